@@ -42,7 +42,7 @@ def test_a_supervisor_that_is_about_to_let_go_is_waited_for(tmp_path: Path) -> N
     used = DataDirectory(tmp_path / "data", numbered_cluster(1, 1, combined=True))
     letting_go = threading.Timer(0.2, used.close)
     letting_go.start()
-    remove_data(tmp_path / "data", patience_s=30.0)
+    remove_data(tmp_path / "data", timeout_s=30.0)
     letting_go.join()
     assert not (tmp_path / "data").exists()
 

@@ -24,7 +24,7 @@ from confluent_kafka.admin import (
 
 from fencepost.base.errors import ErrorCode
 
-PATIENCE_S = 15.0
+TIMEOUT_S = 15.0
 
 
 class Admin(Protocol):
@@ -64,11 +64,11 @@ class ConfluentAdmin:
     def configs(self, bootstrap: str, topic: str) -> Mapping[str, str]:
         resource = ConfigResource(ConfigResource.Type.TOPIC, topic)
         client = self._client(bootstrap)
-        found = client.describe_configs([resource])[resource].result(PATIENCE_S)
+        found = client.describe_configs([resource])[resource].result(TIMEOUT_S)
         return {name: entry.value for name, entry in found.items()}
 
     def partition_count(self, bootstrap: str, topic: str) -> int:
-        topics = self._client(bootstrap).list_topics(timeout=PATIENCE_S).topics
+        topics = self._client(bootstrap).list_topics(timeout=TIMEOUT_S).topics
         return len(topics[topic].partitions) if topic in topics else 0
 
     def _client(self, bootstrap: str) -> AdminClient:
@@ -77,7 +77,7 @@ class ConfluentAdmin:
     def _outcome(self, bootstrap: str, call: Callable[[AdminClient], Any]) -> str:
         client = self._client(bootstrap)  # kept: a client that is forgotten answers nothing
         try:
-            call(client).result(PATIENCE_S)
+            call(client).result(TIMEOUT_S)
         except KafkaException as error:
             return ErrorCode(error.args[0].code()).name
         return "NONE"
@@ -161,7 +161,7 @@ class AiokafkaAdmin:
             finally:
                 await client.close()
 
-        return asyncio.run(asyncio.wait_for(main(), PATIENCE_S))
+        return asyncio.run(asyncio.wait_for(main(), TIMEOUT_S))
 
     def _outcome(self, bootstrap: str, call: Callable[[Any], Any]) -> str:
         """Tell the error, which some calls raise and others return in their reply."""

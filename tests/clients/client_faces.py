@@ -21,7 +21,7 @@ from kafka import TopicPartition as PythonTopicPartition
 
 from fencepost.base.ids import TopicPartition
 
-PATIENCE_S = 20.0
+TIMEOUT_S = 20.0
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 """In the order of their numbers in a batch's attributes."""
 
@@ -92,14 +92,14 @@ class Confluent:
                 to.topic, record.value, record.key, to.partition, headers=list(record.headers),
                 on_delivery=lambda error, _: failures.append(error) if error else None, **timestamp,
             )  # fmt: skip
-        assert producer.flush(PATIENCE_S) == 0
+        assert producer.flush(TIMEOUT_S) == 0
         assert failures == []
 
     def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
         consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "nobody", "enable.auto.commit": False})
         try:
             # librdkafka that is told a place before it knows the leader asks for its offset half a second later.
-            consumer.list_topics(of.topic, PATIENCE_S)
+            consumer.list_topics(of.topic, TIMEOUT_S)
             consumer.assign([self._place(consumer, of, start)])
             return [self._got(message) for message in self._messages(consumer, count)]
         finally:
@@ -108,14 +108,14 @@ class Confluent:
     def _place(self, consumer: Consumer, of: TopicPartition, start: Start) -> ConfluentTopicPartition:
         if start.place == "time":
             asked = ConfluentTopicPartition(of.topic, of.partition, start.timestamp_ms)
-            (found,) = consumer.offsets_for_times([asked], timeout=PATIENCE_S)
+            (found,) = consumer.offsets_for_times([asked], timeout=TIMEOUT_S)
             return found
         offset = OFFSET_END if start.place == "end" else OFFSET_BEGINNING
         return ConfluentTopicPartition(of.topic, of.partition, offset)
 
     def _messages(self, consumer: Consumer, count: int) -> list[Any]:
         found: list[Any] = []
-        deadline_s = time.monotonic() + PATIENCE_S
+        deadline_s = time.monotonic() + TIMEOUT_S
         while len(found) < count:
             assert time.monotonic() < deadline_s, f"{len(found)} of {count} records came"
             for message in consumer.consume(count - len(found), 0.5):
@@ -146,7 +146,7 @@ class Kcat:
 
     def _run(self, bootstrap: str, at: TopicPartition, *options: str, text: str = "") -> str:
         command = ["kcat", "-b", bootstrap, "-t", at.topic, "-p", str(at.partition), *options]
-        run = subprocess.run(command, input=text, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        run = subprocess.run(command, input=text, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
         assert (run.returncode, run.stderr) == (0, ""), run.stderr
         return run.stdout
 
@@ -163,7 +163,7 @@ class Aiokafka:
     def produce(
         self, bootstrap: str, to: TopicPartition, records: Sequence[Given], codec: str = "none", acks: Acks = "all"
     ) -> None:
-        asyncio.run(asyncio.wait_for(self._produce(bootstrap, to, records, codec, acks), PATIENCE_S))
+        asyncio.run(asyncio.wait_for(self._produce(bootstrap, to, records, codec, acks), TIMEOUT_S))
 
     async def _produce(
         self, bootstrap: str, to: TopicPartition, records: Sequence[Given], codec: str, acks: Acks
@@ -182,7 +182,7 @@ class Aiokafka:
             await asyncio.gather(*sent)
 
     def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
-        return asyncio.run(asyncio.wait_for(self._read(bootstrap, of, start, count), PATIENCE_S))
+        return asyncio.run(asyncio.wait_for(self._read(bootstrap, of, start, count), TIMEOUT_S))
 
     async def _read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
         partition = AioTopicPartition(of.topic, of.partition)
@@ -223,15 +223,15 @@ class KafkaPython:
                 )
                 for record in records
             ]
-            producer.flush(PATIENCE_S)
+            producer.flush(TIMEOUT_S)
             for future in sent:
-                future.get(PATIENCE_S)
+                future.get(TIMEOUT_S)
         finally:
-            producer.close(PATIENCE_S)
+            producer.close(TIMEOUT_S)
 
     def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
         partition = PythonTopicPartition(of.topic, of.partition)
-        consumer = KafkaConsumer(bootstrap_servers=bootstrap, consumer_timeout_ms=PATIENCE_S * 1000)
+        consumer = KafkaConsumer(bootstrap_servers=bootstrap, consumer_timeout_ms=TIMEOUT_S * 1000)
         try:
             consumer.assign([partition])
             if start.place == "time":

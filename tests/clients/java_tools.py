@@ -14,8 +14,8 @@ from pathlib import Path
 
 import pytest
 
-PATIENCE_S = 120.0
-_FETCH_PATIENCE_S = 900.0
+TIMEOUT_S = 120.0
+_FETCH_TIMEOUT_S = 900.0
 
 _POM = """<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
@@ -65,7 +65,7 @@ class JavaTools:
         """Run a tool and return what it printed, both streams together. Another exit code fails the test."""
         done = subprocess.run(
             [*self._java, self._classes[tool], *words],
-            input=lines, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=PATIENCE_S,
+            input=lines, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT_S,
         )  # fmt: skip
         assert done.returncode == exit_code, f"{tool} {words} ended with {done.returncode}: {done.stdout}"
         return "\n".join(line for line in done.stdout.splitlines() if not _is_chatter(line)) + "\n"
@@ -104,5 +104,5 @@ def _jars(name: str, artifacts: Sequence[str], version: str) -> Path:
     coordinates = [one.split(":") if ":" in one else ("org.apache.kafka", one, version) for one in artifacts]
     pom.write_text(_POM.format(of_kafka="".join(_DEPENDENCY.format(*one) for one in coordinates)))
     goal = ["dependency:copy-dependencies", f"-DoutputDirectory={directory}", "-DincludeScope=runtime"]
-    subprocess.run([maven, "-q", "-B", "-f", str(pom), *goal], check=True, timeout=_FETCH_PATIENCE_S)
+    subprocess.run([maven, "-q", "-B", "-f", str(pom), *goal], check=True, timeout=_FETCH_TIMEOUT_S)
     return directory

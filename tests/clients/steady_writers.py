@@ -17,7 +17,7 @@ from kafka import KafkaProducer
 from fencepost.base.ids import TopicPartition
 
 PACE_S = 0.002
-PATIENCE_S = 30.0
+TIMEOUT_S = 30.0
 
 
 class SteadyWriter:
@@ -43,7 +43,7 @@ class SteadyWriter:
     def finish(self) -> None:
         """Write no more, wait for all answers, and raise what went wrong in the client itself."""
         self._stopping.set()
-        self._outcome.result(PATIENCE_S)
+        self._outcome.result(TIMEOUT_S)
         self._thread.join()
 
     def _main(self) -> None:
@@ -74,7 +74,7 @@ class ConfluentWriter(SteadyWriter):
         while not self._stopping.is_set():
             producer.produce(self._to.topic, self._next(), partition=self._to.partition, on_delivery=self._heard)
             producer.poll(PACE_S)
-        assert producer.flush(PATIENCE_S) == 0, "librdkafka did not hear about all records"
+        assert producer.flush(TIMEOUT_S) == 0, "librdkafka did not hear about all records"
 
     def _heard(self, error: Any, message: Any) -> None:
         if error is None:
@@ -112,7 +112,7 @@ class KcatWriter(SteadyWriter):
                 process.stdin.write(self._next() + b"\n")
             process.stdin.close()
             said = process.stderr.read().decode()
-            code = process.wait(PATIENCE_S)
+            code = process.wait(TIMEOUT_S)
         self.failures += [line for line in said.splitlines() if "Delivery failed" in line]
         assert code == 0, said
         if not self.failures:
@@ -123,7 +123,7 @@ class AiokafkaWriter(SteadyWriter):
     """aiokafka with idempotence: every record is in the log once, in the order of sending."""
 
     def _write(self) -> None:
-        asyncio.run(asyncio.wait_for(self._produce(), 2 * PATIENCE_S))
+        asyncio.run(asyncio.wait_for(self._produce(), 2 * TIMEOUT_S))
 
     async def _produce(self) -> None:
         async with AIOKafkaProducer(bootstrap_servers=self._bootstrap, enable_idempotence=True) as producer:
@@ -151,8 +151,8 @@ class KafkaPythonWriter(SteadyWriter):
             future = producer.send(self._to.topic, value=value, partition=self._to.partition)
             future.add_callback(lambda _, value=value: self.acknowledged.append(value))
             future.add_errback(lambda error: self.failures.append(str(error)))
-        producer.flush(PATIENCE_S)
-        producer.close(PATIENCE_S)
+        producer.flush(TIMEOUT_S)
+        producer.close(TIMEOUT_S)
 
 
 NEEDS_KCAT = pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")

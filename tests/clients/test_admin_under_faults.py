@@ -25,7 +25,7 @@ from fencepost.base.ids import TopicPartition
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 20.0
+MAX_WAIT_S = 20.0
 TIMEOUT_MS = 15_000
 FEATURE = "eligible.leader.replicas.version"
 
@@ -49,7 +49,7 @@ class ConfluentAdmin:
     def elect_preferred(self, bootstrap: str, partition: TopicPartition) -> None:
         wanted = confluent_kafka.TopicPartition(*partition)
         client = AdminClient({"bootstrap.servers": bootstrap})
-        results = client.elect_leaders(ElectionType.PREFERRED, [wanted]).result(PATIENCE_S)
+        results = client.elect_leaders(ElectionType.PREFERRED, [wanted]).result(MAX_WAIT_S)
         assert list(results.values()) == [None]
 
     def set_configs(self, bootstrap: str, kind: str, name: str, values: Mapping[str, str]) -> None:
@@ -57,23 +57,23 @@ class ConfluentAdmin:
         for key, value in values.items():
             resource.add_incremental_config(ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET))
         client = AdminClient({"bootstrap.servers": bootstrap})
-        client.incremental_alter_configs([resource])[resource].result(PATIENCE_S)
+        client.incremental_alter_configs([resource])[resource].result(MAX_WAIT_S)
 
     def configs(self, bootstrap: str, kind: str, name: str) -> Mapping[str, str]:
         resource = ConfigResource(ConfigResource.Type[kind], name)
         client = AdminClient({"bootstrap.servers": bootstrap})
-        found = client.describe_configs([resource])[resource].result(PATIENCE_S)
+        found = client.describe_configs([resource])[resource].result(MAX_WAIT_S)
         return {key: entry.value for key, entry in found.items()}
 
     def offsets(self, bootstrap: str, partition: TopicPartition) -> list[int]:
         client, key = AdminClient({"bootstrap.servers": bootstrap}), confluent_kafka.TopicPartition(*partition)
         specs = (OffsetSpec.earliest(), OffsetSpec.latest(), OffsetSpec.max_timestamp())
-        return [client.list_offsets({key: spec})[key].result(PATIENCE_S).offset for spec in specs]
+        return [client.list_offsets({key: spec})[key].result(MAX_WAIT_S).offset for spec in specs]
 
     def delete_records(self, bootstrap: str, partition: TopicPartition, before: int) -> int:
         key = confluent_kafka.TopicPartition(*partition, before)
         client = AdminClient({"bootstrap.servers": bootstrap})
-        low_watermark: int = client.delete_records([key])[key].result(PATIENCE_S).low_watermark
+        low_watermark: int = client.delete_records([key])[key].result(MAX_WAIT_S).low_watermark
         return low_watermark
 
 

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.live
 NAME = "asyncio"
 TRANSACTIONS = 24
 PARTITIONS = 2
-PATIENCE_S = 150.0
+TIMEOUT_S = 150.0
 
 
 def victims(cluster: ThreeBrokers, topic: str) -> Iterator[str]:
@@ -68,9 +68,9 @@ async def committed_offset(cluster: ThreeBrokers, topic: str) -> int | None:
 
 def test_aiokafkas_transactions_are_whole_while_brokers_die(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=PARTITIONS)
-    committed = asyncio.run(asyncio.wait_for(write_transactions(cluster, topic), PATIENCE_S))
+    committed = asyncio.run(asyncio.wait_for(write_transactions(cluster, topic), TIMEOUT_S))
     assert len(committed) == TRANSACTIONS * 2 // 3
     read = read_with_kafka_python(cluster, topic, PARTITIONS * len(committed))
     assert Counter(read) == Counter(committed * PARTITIONS)
-    offset = asyncio.run(asyncio.wait_for(committed_offset(cluster, topic), PATIENCE_S))
+    offset = asyncio.run(asyncio.wait_for(committed_offset(cluster, topic), TIMEOUT_S))
     assert offset == int(committed[-1])

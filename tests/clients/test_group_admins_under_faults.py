@@ -19,7 +19,7 @@ from fencepost.server.broker.coordinator import key_hash
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 20.0
+MAX_WAIT_S = 20.0
 TIMEOUT_MS = 15_000
 
 
@@ -39,22 +39,22 @@ class ConfluentAdmin:
         wanted = [confluent_kafka.TopicPartition(*partition, offset) for partition, offset in offsets.items()]
         client = AdminClient({"bootstrap.servers": bootstrap})
         asked = client.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, wanted)])
-        assert [each.error for each in asked[group].result(PATIENCE_S).topic_partitions] == [None] * len(wanted)
+        assert [each.error for each in asked[group].result(MAX_WAIT_S).topic_partitions] == [None] * len(wanted)
 
     def committed(self, bootstrap: str, group: str) -> dict[TopicPartition, int]:
         client = AdminClient({"bootstrap.servers": bootstrap})
-        found = client.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(PATIENCE_S)
+        found = client.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(MAX_WAIT_S)
         return {TopicPartition(each.topic, each.partition): each.offset for each in found.topic_partitions}
 
     def groups(self, bootstrap: str) -> set[str]:
         client = AdminClient({"bootstrap.servers": bootstrap})
-        found = client.list_consumer_groups().result(PATIENCE_S)
+        found = client.list_consumer_groups().result(MAX_WAIT_S)
         assert not found.errors
         return {each.group_id for each in found.valid}
 
     def delete(self, bootstrap: str, group: str) -> None:
         client = AdminClient({"bootstrap.servers": bootstrap})
-        client.delete_consumer_groups([group])[group].result(PATIENCE_S)
+        client.delete_consumer_groups([group])[group].result(MAX_WAIT_S)
 
 
 class KafkaPythonAdmin:

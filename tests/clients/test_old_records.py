@@ -20,7 +20,7 @@ from fencepost.lab.targets.replica_files import read_stored_batches
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 60.0
+TIMEOUT_S = 60.0
 PROPERTIES = {"log.cleaner.backoff.ms": "200", "replica.selector.class": "RackAwareReplicaSelector"}
 RACKS = ("east", "west", "north")
 COMPACTED = {"cleanup_policy": "compact", "internal_segment_bytes": "4096", "min_cleanable_dirty_ratio": "0.01"}
@@ -44,7 +44,7 @@ def produce(cluster: ThreeBrokers, topic: str, records: list[tuple[str | None, s
 
     for key, value in records:
         producer.produce(topic, value, key, on_delivery=delivered)
-    assert producer.flush(PATIENCE_S) == 0
+    assert producer.flush(TIMEOUT_S) == 0
     return errors
 
 
@@ -53,7 +53,7 @@ def consume_with_confluent(cluster: ThreeBrokers, topic: str) -> list[tuple[int,
     consumer.assign([confluent_kafka.TopicPartition(topic, 0, confluent_kafka.OFFSET_BEGINNING)])
     found = []
     while True:
-        message = consumer.poll(PATIENCE_S)
+        message = consumer.poll(TIMEOUT_S)
         assert message is not None, "the end was never reached"
         if message.error():
             assert message.error().code() == confluent_kafka.KafkaError._PARTITION_EOF
@@ -95,7 +95,7 @@ def test_old_values_go_from_every_replica_and_the_last_ones_stay(cluster: ThreeB
     cluster.until(
         "every replica has got rid of old values",
         lambda now: all(stored(cluster, name, partition) < 250 for name in cluster.target.node_names),
-        PATIENCE_S,
+        TIMEOUT_S,
     )
     for found in (consume_with_confluent(cluster, topic), consume_with_kafka_python(cluster, topic)):
         assert {key.decode(): value.decode() for _, key, value in found} == last
@@ -118,7 +118,7 @@ def test_deleted_records_are_gone_from_every_replica(cluster: ThreeBrokers, clie
         place = confluent_kafka.TopicPartition(topic, 0, 30)
         asking = AdminClient({"bootstrap.servers": cluster.bootstrap})  # it must live until it is answered
         (answer,) = asking.delete_records([place]).values()
-        assert answer.result(PATIENCE_S).low_watermark == 30
+        assert answer.result(TIMEOUT_S).low_watermark == 30
     else:
         admin = kafka.KafkaAdminClient(bootstrap_servers=cluster.bootstrap)
         answered = admin.delete_records({kafka.TopicPartition(topic, 0): 30})
@@ -158,7 +158,7 @@ def test_a_consumer_reads_from_the_follower_in_its_rack(cluster: ThreeBrokers) -
     consumer.assign([confluent_kafka.TopicPartition(partition.topic, 0, confluent_kafka.OFFSET_BEGINNING)])
     found: list[bytes] = []
     follower = cluster.target.node_ids[cluster.target.node_names[number]]
-    deadline_s = time.monotonic() + PATIENCE_S
+    deadline_s = time.monotonic() + TIMEOUT_S
     while len(found) < 400 or sources[-1:] != [follower]:
         assert time.monotonic() < deadline_s, f"{len(found)} records came, from {sources[-1:]}"
         message = consumer.poll(0.1)  # statistics come between messages

@@ -15,7 +15,7 @@ from fencepost.tools.client.protocol_client import GROUP_KEY, ProtocolClient
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 60
+TIMEOUT_S = 60
 
 
 @pytest.fixture(scope="module")
@@ -29,7 +29,7 @@ def fill(cluster: ThreeBrokers, topic: str) -> None:
     producer = Producer({"bootstrap.servers": cluster.bootstrap})
     for number in range(20):
         producer.produce(topic, b"%d" % number)
-    assert producer.flush(PATIENCE_S) == 0
+    assert producer.flush(TIMEOUT_S) == 0
 
 
 def test_kafka_python_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> None:
@@ -44,7 +44,7 @@ def test_kafka_python_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> Non
         found += [record.value for records in consumer.poll(1000).values() for record in records]
     consumer.close()
     assert found == [b"%d" % number for number in range(20)]
-    with ProtocolClient(cluster.bootstrap, PATIENCE_S * 1000) as tool:
+    with ProtocolClient(cluster.bootstrap, TIMEOUT_S * 1000) as tool:
         assert tool.coordinator(GROUP_KEY, "g", "asked for one group, as before KIP-699") in tool.nodes()
 
 
@@ -53,6 +53,6 @@ def test_kcat_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic()
     fill(cluster, topic)
     command = ["kcat", "-b", cluster.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-X", "debug=feature"]
-    run = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE_S, check=True)
+    run = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True)
     assert run.stdout.split() == [str(number) for number in range(20)]
     assert "ApiKey Fetch (1) Versions 4..8" in run.stderr

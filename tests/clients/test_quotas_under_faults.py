@@ -18,7 +18,7 @@ from fencepost.tools.client.protocol_client import ProtocolClient
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 20.0
+MAX_WAIT_S = 20.0
 TIMEOUT_MS = 15_000
 CLIENT = "greedy"
 RECORDS = 3
@@ -41,7 +41,7 @@ def write_with_confluent(bootstrap: str, partition: TopicPartition) -> bool:
     )
     for _ in range(RECORDS):
         producer.produce(partition.topic, RECORD, partition=partition.partition)
-        assert producer.flush(PATIENCE_S) == 0
+        assert producer.flush(MAX_WAIT_S) == 0
     producer.poll(0.1)
     return any(wait_s > 0 for wait_s in waits_s)
 
@@ -59,7 +59,7 @@ def read_with_confluent(bootstrap: str, partition: TopicPartition) -> bool:
         }
     )
     consumer.assign([confluent_kafka.TopicPartition(*partition, 0)])
-    left, deadline_s = RECORDS, time.monotonic() + PATIENCE_S
+    left, deadline_s = RECORDS, time.monotonic() + MAX_WAIT_S
     with closing(consumer):
         while left and not any(waits_s):
             assert time.monotonic() < deadline_s, "neither records nor a word"
@@ -73,7 +73,7 @@ def read_with_confluent(bootstrap: str, partition: TopicPartition) -> bool:
 def write_with_kafka_python(bootstrap: str, partition: TopicPartition) -> bool:
     with closing(kafka.KafkaProducer(bootstrap_servers=bootstrap, client_id=CLIENT)) as producer:
         for _ in range(RECORDS):
-            producer.send(partition.topic, RECORD, partition=partition.partition).get(PATIENCE_S)
+            producer.send(partition.topic, RECORD, partition=partition.partition).get(MAX_WAIT_S)
         return was_told_to_wait(producer)
 
 
@@ -84,7 +84,7 @@ def read_with_kafka_python(bootstrap: str, partition: TopicPartition) -> bool:
         auto_offset_reset="earliest",
         max_partition_fetch_bytes=len(RECORD),
     )
-    left, deadline_s = RECORDS, time.monotonic() + PATIENCE_S
+    left, deadline_s = RECORDS, time.monotonic() + MAX_WAIT_S
     with closing(consumer):
         consumer.assign([kafka.TopicPartition(*partition)])
         while left and not was_told_to_wait(consumer):
@@ -126,7 +126,7 @@ def test_a_quota_that_is_set_while_a_leader_is_dead_holds_with_its_successor_and
 
     def until_told(server: str, told: bool) -> None:
         what = f"{server} {'asks for' if told else 'goes without'} patience"  # it may learn of the change a little late
-        cluster.until(what, lambda _: is_told(cluster.bootstrap_of(server), partition) == told, 2 * PATIENCE_S)
+        cluster.until(what, lambda _: is_told(cluster.bootstrap_of(server), partition) == told, 2 * MAX_WAIT_S)
 
     cluster.kill(first)
     second = cluster.new_leader(partition, first)
@@ -136,7 +136,7 @@ def test_a_quota_that_is_set_while_a_leader_is_dead_holds_with_its_successor_and
         cluster.mend()
         preferred = confluent_kafka.TopicPartition(*partition)
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-        admin.elect_leaders(ElectionType.PREFERRED, [preferred]).result(PATIENCE_S)
+        admin.elect_leaders(ElectionType.PREFERRED, [preferred]).result(MAX_WAIT_S)
         assert cluster.new_leader(partition, second) == first
         until_told(first, True)
     finally:

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.live
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 CORRUPT_MESSAGE, UNSUPPORTED_VERSION = 2, 35
-PATIENCE_S = 15.0
+TIMEOUT_S = 15.0
 
 
 def text(value: str) -> bytes:
@@ -53,7 +53,7 @@ class RawConnection:
 
     def __init__(self, address: str) -> None:
         host, _, port = address.rpartition(":")
-        self.socket = socket.create_connection((host, int(port)), PATIENCE_S)
+        self.socket = socket.create_connection((host, int(port)), TIMEOUT_S)
 
     def __enter__(self) -> RawConnection:
         return self

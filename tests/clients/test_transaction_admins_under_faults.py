@@ -19,7 +19,7 @@ from fencepost.server.broker.coordinator import key_hash
 
 pytestmark = pytest.mark.live
 
-PATIENCE_S = 20.0
+MAX_WAIT_S = 20.0
 TIMEOUT_MS = 15_000
 
 
@@ -123,13 +123,13 @@ def test_an_open_transaction_is_told_by_the_next_coordinator_and_aborted_by_the_
 ) -> None:
     partition, name = TopicPartition(cluster.new_topic(), 0), cluster.new_name()
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": name})
-    producer.init_transactions(PATIENCE_S)
+    producer.init_transactions(MAX_WAIT_S)
     for end in (producer.commit_transaction, None):
         producer.begin_transaction()
         producer.produce(partition.topic, b"kept or not", partition=0)
-        producer.flush(PATIENCE_S)
+        producer.flush(MAX_WAIT_S)
         if end is not None:
-            end(PATIENCE_S)
+            end(MAX_WAIT_S)
     others = kill_leader(cluster, TopicPartition("__transaction_state", key_hash(name) % 50))
     assert admin.listed(others)[name] == "Ongoing"
     assert admin.described(others, name) == ("Ongoing", True)

@@ -25,7 +25,7 @@ from fencepost.server.broker.coordinator import key_hash
 pytestmark = pytest.mark.live
 
 RECORDS = 2_000
-PATIENCE_S = 120.0
+TIMEOUT_S = 120.0
 ABORTS_EVERY = 5
 
 CALL_S = 30.0
@@ -45,7 +45,7 @@ class Copier(threading.Thread):
         self.may_finish = threading.Event()
 
     def run(self) -> None:
-        deadline = time.monotonic() + PATIENCE_S
+        deadline = time.monotonic() + TIMEOUT_S
         while self.committed < RECORDS and time.monotonic() < deadline:
             try:
                 self._copy(deadline)
@@ -114,7 +114,7 @@ def finish(copier: Copier, again: Callable[[], Copier]) -> Copier:
         copier = again()
         copier.may_finish.set()
         copier.start()
-        copier.join(PATIENCE_S)
+        copier.join(TIMEOUT_S)
     return copier
 
 
@@ -132,7 +132,7 @@ def read(cluster: ThreeBrokers, topic: str, isolation: str) -> Iterator[bytes]:
         | {"enable.partition.eof": True, "enable.auto.commit": False}
     )
     consumer.assign([Place(topic, 0, 0)])
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while time.monotonic() < deadline:
         message = consumer.poll(1.0)
         if message is not None and message.error() is None:
@@ -195,7 +195,7 @@ async def read_with_aiokafka(cluster: ThreeBrokers, topic: str, count: int) -> l
     )
     await consumer.start()
     try:
-        async with asyncio.timeout(PATIENCE_S):
+        async with asyncio.timeout(TIMEOUT_S):
             return [(await consumer.getone()).value for _ in range(count)]
     finally:
         await consumer.stop()

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import Any, TypeVar
 
-from fencepost.analysis.checks import ORACLES
+from fencepost.analysis.checks import INVARIANTS
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
 from fencepost.lab.spec import TopicSpec, numbered_cluster
@@ -42,7 +42,7 @@ class ThreeBrokers:
     ) -> None:
         self._properties = {**PROPERTIES, **properties}
         self._racks = racks or ("", "", "")
-        self._oracles = [ORACLES[name]() for name in _WATCHED]
+        self._invariants = [INVARIANTS[name]() for name in _WATCHED]
         self._numbers = count(1)
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
@@ -51,7 +51,7 @@ class ThreeBrokers:
         self.target = self._do(self._make_target(directory))
         self.bootstrap = self.target.bootstrap
         try:
-            self._do(self.target.start(), patience_s=60)
+            self._do(self.target.start(), timeout_s=60)
         except BaseException:
             self._end()
             raise
@@ -60,7 +60,7 @@ class ThreeBrokers:
         """Stop everything. Raises AssertionError when the trace or the logs show what must never be."""
         try:
             self._do(self.target.settle())
-            violations = [violation for oracle in self._oracles for violation in oracle.violations]
+            violations = [violation for invariant in self._invariants for violation in invariant.violations]
             complaints = [line for name in self.target.node_names for line in self._complaints(name)]
         finally:
             self._end()
@@ -93,9 +93,9 @@ class ThreeBrokers:
 
     # --- looking and waiting -----------------------------------------------------------------------
 
-    def until(self, what: str, claim: Callable[[Observation], T], patience_s: float = SOON_S) -> T:
+    def until(self, what: str, claim: Callable[[Observation], T], timeout_s: float = SOON_S) -> T:
         """Look until the claim is truthy and return what it returned. Raises AssertionError when time is up."""
-        return self._do(self._until(what, claim, patience_s), patience_s + 10)
+        return self._do(self._until(what, claim, timeout_s), timeout_s + 10)
 
     def leader(self, partition: TopicPartition) -> str:
         """Wait for a running leader and return its name."""
@@ -131,7 +131,7 @@ class ThreeBrokers:
 
     def stop(self, name: str) -> None:
         """SIGTERM: a controlled shutdown."""
-        self._do(self.target.stop(name), patience_s=30)
+        self._do(self.target.stop(name), timeout_s=30)
 
     def pause(self, name: str) -> None:
         """SIGSTOP."""
@@ -173,7 +173,7 @@ class ThreeBrokers:
         return target
 
     def _end(self) -> None:
-        self._do(self.target.close(), patience_s=60)
+        self._do(self.target.close(), timeout_s=60)
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
         self._loop.close()
@@ -186,23 +186,23 @@ class ThreeBrokers:
             if not self.target.is_running(name):
                 await self.target.start_node(name)
 
-    async def _until(self, what: str, claim: Callable[[Observation], T], patience_s: float) -> T:
-        deadline_s = self._loop.time() + patience_s
+    async def _until(self, what: str, claim: Callable[[Observation], T], timeout_s: float) -> T:
+        deadline_s = self._loop.time() + timeout_s
         while True:
             now = await self.target.observe()
             if outcome := claim(now):
                 return outcome
             if self._loop.time() > deadline_s:
-                raise AssertionError(f"after {patience_s:g} s it is not so that {what}: {summary(now)}")
+                raise AssertionError(f"after {timeout_s:g} s it is not so that {what}: {summary(now)}")
             await asyncio.sleep(_LOOK_AGAIN_S)
 
-    def _do(self, work: Coroutine[Any, Any, T], patience_s: float = SOON_S) -> T:
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result(patience_s)
+    def _do(self, work: Coroutine[Any, Any, T], timeout_s: float = SOON_S) -> T:
+        return asyncio.run_coroutine_threadsafe(work, self._loop).result(timeout_s)
 
     def _show(self, traced: Traced) -> None:
-        for oracle in self._oracles:
-            if traced.event.kind in oracle.kinds:
-                oracle.on_event(traced)
+        for invariant in self._invariants:
+            if traced.event.kind in invariant.kinds:
+                invariant.on_event(traced)
 
     def _complaints(self, name: str) -> list[str]:
         lines = (self.target.directory(name) / "node.log").read_text(errors="replace").splitlines()

@@ -69,11 +69,11 @@ def alarms_without_mutant(schedule: str, seed: int) -> tuple[str, ...]:
 
 
 def alarms(schedule: str, seed: int) -> tuple[str, ...]:
-    """Run a schedule and name every oracle, check and assertion that objects."""
+    """Run a schedule and name every invariant, check and assertion that objects."""
     panels: list[InvariantSet] = []
 
-    def watched_panel(oracles: Iterable[Invariant], setting: Setting) -> InvariantSet:
-        panels.append(InvariantSet(oracles, setting))
+    def watched_panel(invariants: Iterable[Invariant], setting: Setting) -> InvariantSet:
+        panels.append(InvariantSet(invariants, setting))
         return panels[-1]
 
     with pytest.MonkeyPatch.context() as patch:
@@ -81,8 +81,8 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
         try:
             result = run_in_simulation(plan_of(schedule), seed, "").result
         except (SimulationError, AssertionError, LabError) as error:
-            # The run has no verdict, but what the oracles had seen until then counts.
-            seen = [name for panel in panels for name, oracle in panel.oracles.items() if oracle.count]
+            # The run has no verdict, but what the invariants had seen until then counts.
+            seen = [name for panel in panels for name, invariant in panel.by_name.items() if invariant.count]
             return (*seen, _assertion_of(error))
     names: list[str] = []
     for check in result.checks:

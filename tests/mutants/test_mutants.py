@@ -10,7 +10,7 @@ import pytest
 from mutant_catalogue import MUTANTS
 from mutant_hunt import SCHEDULES, Mutant, alarms_without_mutant, hunt
 
-from fencepost.analysis.checks import ORACLES
+from fencepost.analysis.checks import INVARIANTS
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "mutants.md"
 
@@ -37,6 +37,6 @@ def test_no_schedule_is_left_over() -> None:
     assert sorted({mutant.schedule for mutant in MUTANTS}) == sorted(path.stem for path in SCHEDULES.glob("*.yaml"))
 
 
-def test_whoever_catches_is_an_oracle_unless_the_schedule_itself_asks() -> None:
-    others = {mutant.caught_by for mutant in MUTANTS} - set(ORACLES)
+def test_whoever_catches_is_an_invariant_unless_the_schedule_itself_asks() -> None:
+    others = {mutant.caught_by for mutant in MUTANTS} - set(INVARIANTS)
     assert others == {"leader-undisturbed"}

@@ -20,7 +20,7 @@ from kio.static.constants import EntityType
 from fencepost.protocol.wire.primitives import Cursor
 from fencepost.protocol.wire.schema import read_message
 
-PATIENCE_S = 40.0
+TIMEOUT_S = 40.0
 CLIENT_ID = "parity"
 WAIT = timedelta(seconds=10)
 """What a request says about its time when the conversation does not."""
@@ -37,15 +37,15 @@ class BrokerConnection:
         host, _, port = address.rpartition(":")
         self._client_id = client_id
         self._correlation_id = 0
-        self._socket = socket.create_connection((host, int(port)), PATIENCE_S)
+        self._socket = socket.create_connection((host, int(port)), TIMEOUT_S)
 
     def close(self) -> None:
         self._socket.close()
 
-    def ask(self, api: str, version: int, values: Mapping[str, Any], patience_s: float = PATIENCE_S) -> Any:
+    def ask(self, api: str, version: int, values: Mapping[str, Any], timeout_s: float = TIMEOUT_S) -> Any:
         """Send one request and return the reply. Raises NoReply."""
         self.tell(api, version, values)
-        return self.listen(api, version, patience_s)
+        return self.listen(api, version, timeout_s)
 
     def tell(self, api: str, version: int, values: Mapping[str, Any]) -> None:
         """Send one request and wait for nothing."""
@@ -67,10 +67,10 @@ class BrokerConnection:
         except ConnectionError as error:
             raise NoReply("closed") from error
 
-    def listen(self, api: str, version: int, patience_s: float = PATIENCE_S) -> Any:
+    def listen(self, api: str, version: int, timeout_s: float = TIMEOUT_S) -> Any:
         """Return the next reply. Raises NoReply."""
         schema = load_response_schema(api_key(api), version)
-        frame = self.listen_for_frame(patience_s)
+        frame = self.listen_for_frame(timeout_s)
         assert struct.unpack_from(">i", frame)[0] == self._correlation_id, "a reply to another request"
         cursor = Cursor(memoryview(frame)[4:])
         if schema.__flexible__ and api != "ApiVersions":
@@ -79,9 +79,9 @@ class BrokerConnection:
         assert cursor.position == len(cursor.buffer), f"{api} {version}: more bytes than the reply has"
         return message
 
-    def listen_for_frame(self, patience_s: float = PATIENCE_S) -> bytes:
+    def listen_for_frame(self, timeout_s: float = TIMEOUT_S) -> bytes:
         """Return the bytes of the next reply. Raises NoReply."""
-        self._socket.settimeout(patience_s)
+        self._socket.settimeout(timeout_s)
         return self._exactly(struct.unpack(">i", self._exactly(4))[0])
 
     def _exactly(self, size: int) -> bytes:

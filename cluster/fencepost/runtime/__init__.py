@@ -1,1 +1,1 @@
-"""Runtime: the two worlds that a node can live in, real and simulated. They never meet."""
+"""The clock, disk and network of a node: real in `live`, simulated in `sim`. Neither imports the other."""

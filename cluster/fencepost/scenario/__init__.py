@@ -1,6 +1,6 @@
 """The scenario language and its runner: one cluster, some clients, one fault schedule, and what must be seen.
 
-The face: read a document, make plans of it, run a plan in a world. Importing it loads aiokafka.
+The face: read a document, make plans of it, run a plan in a backend. Importing it loads aiokafka.
 """
 
 from fencepost.scenario.errors import ScenarioError

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from tests.analysis.checks.test_oracles import BROKEN as BROKEN_ELSEWHERE
+from tests.analysis.checks.test_invariants import BROKEN as BROKEN_ELSEWHERE
 from tests.analysis.checks.traced_partition import (
     BEGUN,
     DARK,
@@ -274,9 +274,9 @@ def test_a_trace_as_it_should_be_is_accepted(name: str) -> None:
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_trace_is_seen_and_explained(name: str) -> None:
-    oracle = judge(name, BROKEN[name])
-    assert oracle.count == 1, oracle.violations
-    assert len(oracle.violations[0].message) > 20
+    invariant = judge(name, BROKEN[name])
+    assert invariant.count == 1, invariant.violations
+    assert len(invariant.violations[0].message) > 20
 
 
 @pytest.mark.parametrize(("name", "trace"), MORE_BROKEN)

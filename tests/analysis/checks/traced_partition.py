@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.checks import ORACLES, Evidence, Invariant, InvariantSet, Setting, TopicSetting
+from fencepost.analysis.checks import INVARIANTS, Evidence, Invariant, InvariantSet, Setting, TopicSetting
 from fencepost.base.trace.events import (
     BatchAppended,
     BrokerStateChanged,
@@ -32,11 +32,11 @@ SETTING = Setting(
 
 
 def judge(name: str, trace: Sequence[Step], setting: Setting = SETTING) -> Invariant:
-    panel = InvariantSet([ORACLES[name]()], setting)
+    panel = InvariantSet([INVARIANTS[name]()], setting)
     for number, (node, event) in enumerate(trace):
         panel.on_event(Traced(number, node, event))
     panel.at_end(Evidence(len(trace), read_back=True))
-    return panel.oracles[name]
+    return panel.by_name[name]
 
 
 def metadata(

@@ -88,8 +88,8 @@ def test_a_torn_write_leaves_half_a_batch_that_recovery_cuts_off() -> None:
 def test_a_wiped_disk_is_filled_again_from_the_other_replicas() -> None:
     run = tell(Times().story("wipe", "one(followers(orders-0))"))
     assert_recovered(run)
-    oracle = [check for check in run.result.checks if check.id == "recovered"]
-    assert oracle[0].outcome == "holds"
+    invariant = [check for check in run.result.checks if check.id == "recovered"]
+    assert invariant[0].outcome == "holds"
 
 
 def test_the_metadata_survive_controllers_that_are_wiped_one_after_the_other() -> None:

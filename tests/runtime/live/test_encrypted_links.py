@@ -44,8 +44,8 @@ def answers(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
         return reply is not None
 
     async def node_hears(port: int, own: str) -> bool:
-        world = LiveRuntime("b1", directory / "b1", names=NAMES, identity=own)
-        async with world.channel(NodeId(2), "127.0.0.1", port) as channel:
+        runtime = LiveRuntime("b1", directory / "b1", names=NAMES, identity=own)
+        async with runtime.channel(NodeId(2), "127.0.0.1", port) as channel:
             try:
                 await inspect_pb2_grpc.InspectStub(channel).Describe(inspect_pb2.DescribeRequest(), timeout=5)
             except grpc.aio.AioRpcError as error:

@@ -30,11 +30,11 @@ def test_a_message_that_was_sent_before_a_voter_listened_is_not_lost(tmp_path: P
     terms = list(range(1, 21))
 
     async def main() -> list[int]:
-        world = LiveRuntime("c1", tmp_path, names={NodeId(2): "c2"})
+        runtime = LiveRuntime("c1", tmp_path, names={NodeId(2): "c2"})
         voter = Voter(NodeId(2), "127.0.0.1", free_port())
         running = []
         for term in terms:
-            peer = RaftPeer(world, voter, STALE_AFTER_MS)
+            peer = RaftPeer(runtime, voter, STALE_AFTER_MS)
             running.append(asyncio.create_task(peer.run()))
             await asyncio.sleep(0.01)
             message = Message(NodeId(1), NodeId(2), term, RequestVoteReply(pre_vote=True, granted=True))
@@ -51,7 +51,7 @@ def test_a_message_that_was_sent_before_a_voter_listened_is_not_lost(tmp_path: P
         def register(server: grpc.aio.Server) -> None:
             add_RaftServicer_to_server(RaftService(receive), server)
 
-        server = await world.serve_rpc("127.0.0.1", voter.rpc_port, register)
+        server = await runtime.serve_rpc("127.0.0.1", voter.rpc_port, register)
         with suppress(TimeoutError):
             await asyncio.wait_for(has_heard_all.wait(), SOON_S)
         for task in running:

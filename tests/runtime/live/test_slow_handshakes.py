@@ -30,9 +30,9 @@ class Inspected(inspect_pb2_grpc.InspectServicer):
 @asynccontextmanager
 async def slow_server(directory: Path) -> AsyncIterator[int]:
     """A node behind a relay that lets the first bytes of each connection wait, as a process without a turn does."""
-    world = LiveRuntime("b2", directory, names=NAMES)
+    runtime = LiveRuntime("b2", directory, names=NAMES)
     port, slow_port = free_port(), free_port()
-    listening = await world.serve_rpc(
+    listening = await runtime.serve_rpc(
         "127.0.0.1", port, lambda server: inspect_pb2_grpc.add_InspectServicer_to_server(Inspected(), server)
     )
 

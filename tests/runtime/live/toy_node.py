@@ -14,9 +14,9 @@ from fencepost.server.node.runtime import Runtime
 class ToyNode(inspect_pb2_grpc.InspectServicer):
     """Says that it is ready as soon as it listens."""
 
-    def __init__(self, config: NodeConfig, world: Runtime) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
         self._config = config
-        self._world = world
+        self._runtime = runtime
         self._stop = asyncio.Event()
 
     def request_stop(self) -> None:
@@ -24,7 +24,7 @@ class ToyNode(inspect_pb2_grpc.InspectServicer):
 
     async def run(self) -> None:
         config = self._config
-        server = await self._world.serve_rpc(config.host, config.rpc_port, self._register)
+        server = await self._runtime.serve_rpc(config.host, config.rpc_port, self._register)
         await self._stop.wait()
         await server.stop(None)
 

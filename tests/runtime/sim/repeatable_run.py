@@ -42,7 +42,7 @@ async def toy(simulation: Simulation) -> Any:
             seen.append((await reader.readline()).decode())
 
     async def client(process: Process) -> None:
-        channel = simulation.world(process).channel(NodeId(1), "b", 9093)
+        channel = simulation.runtime(process).channel(NodeId(1), "b", 9093)
         fetches = replication_pb2_grpc.ReplicationStub(channel).Fetch()
         async with asyncio.TaskGroup() as group:
             for name in SortedSet("xyzw") | {str(number) for number in range(9)}:

@@ -23,7 +23,7 @@ def begun(rule: LinkRule) -> list[str]:
         simulation.network.set_rules("loose", [rule])
 
         async def ask(process: Process) -> None:
-            stub = controller_pb2_grpc.ControllerStub(simulation.world(process).channel(NodeId(1), "a", RPC_PORT))
+            stub = controller_pb2_grpc.ControllerStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             calls: list[Any] = []
             for number in NUMBERS:
                 calls.append(stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=number)))
@@ -55,7 +55,7 @@ def test_what_is_overtaken_has_left_and_arrives_whatever_befalls_its_sender() ->
         simulation.network.set_rules("loose", [LinkRule("b", "a", reorder_rate=1.0)])
 
         async def ask(process: Process) -> None:
-            stub = controller_pb2_grpc.ControllerStub(simulation.world(process).channel(NodeId(1), "a", RPC_PORT))
+            stub = controller_pb2_grpc.ControllerStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             await stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=7))
 
         simulation.run_process("b", ask, is_critical=False)
@@ -74,7 +74,7 @@ def test_a_stream_keeps_order_and_number_whatever_the_rules_say() -> None:
         simulation.network.set_rules("loose", [LinkRule("b", "a", duplicate_rate=1.0, reorder_rate=1.0)])
 
         async def ask(process: Process) -> list[int]:
-            stub = replication_pb2_grpc.ReplicationStub(simulation.world(process).channel(NodeId(1), "a", RPC_PORT))
+            stub = replication_pb2_grpc.ReplicationStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             call = stub.Fetch()
             for number in NUMBERS:
                 await call.write(replication_pb2.FetchRequest(replica_id=number))

@@ -11,11 +11,11 @@ from fencepost.runtime.sim.machines import Process
 
 def test_tracers_are_off_once_nobody_listens() -> None:
     async def main(simulation: Simulation) -> list[bool]:
-        before = simulation.world(simulation.run_process("b1", idle)).tracer
+        before = simulation.runtime(simulation.run_process("b1", idle)).tracer
         was_on = before.enabled
         before.emit(NodeReady(1))
         simulation.stop_tracing()
-        after = simulation.world(simulation.run_process("b2", idle)).tracer
+        after = simulation.runtime(simulation.run_process("b2", idle)).tracer
         before.emit(NodeReady(2))
         after.emit(NodeReady(3))
         return [was_on, before.enabled, after.enabled]

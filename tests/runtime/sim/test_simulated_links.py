@@ -28,17 +28,17 @@ async def connected(simulation: Simulation) -> Streams:
     return await ready
 
 
-async def answer(streams: Streams, line: bytes, patience_s: float = 5.0) -> bytes | None:
+async def answer(streams: Streams, line: bytes, timeout_s: float = 5.0) -> bytes | None:
     """Send a line and return the echo; None when none comes in time."""
     reader, writer = streams
     writer.write(line)
-    return await wait_line(reader, patience_s)
+    return await wait_line(reader, timeout_s)
 
 
-async def wait_line(reader: asyncio.StreamReader, patience_s: float = 5.0) -> bytes | None:
+async def wait_line(reader: asyncio.StreamReader, timeout_s: float = 5.0) -> bytes | None:
     """Return the next line; None when none comes in time."""
     try:
-        async with asyncio.timeout(patience_s):
+        async with asyncio.timeout(timeout_s):
             return await reader.readline()
     except TimeoutError:
         return None

@@ -36,7 +36,7 @@ def with_channel(
         opened: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
         async def client(process: Process) -> None:
-            opened.set_result(simulation.world(process).channel(NodeId(1), "a", RPC_PORT))
+            opened.set_result(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             await asyncio.sleep(1e9)
 
         await asyncio.sleep(0.1)
@@ -184,7 +184,7 @@ def test_a_server_without_power_hangs_calls_until_their_deadline() -> None:
         await ask(channel, 7)
         simulation.machine("a").power_off()
         known = await code_of(ask(channel, 7, timeout=50))
-        other = simulation.world(simulation.machine("p").process).channel(NodeId(1), "a", RPC_PORT)  # type: ignore[arg-type]  # it is alive
+        other = simulation.runtime(simulation.machine("p").process).channel(NodeId(1), "a", RPC_PORT)  # type: ignore[arg-type]  # it is alive
         return known, await code_of(ask(other, 7, timeout=3))
 
     assert simulate(with_channel(main)) == (Code.DEADLINE_EXCEEDED, Code.DEADLINE_EXCEEDED)
@@ -269,7 +269,7 @@ def test_stopping_a_server_ends_its_calls_and_its_port() -> None:
             def register(server: Any) -> None:
                 controller_pb2_grpc.add_ControllerServicer_to_server(services, server)
 
-            rpc = await simulation.world(process).serve_rpc("a", RPC_PORT, register)
+            rpc = await simulation.runtime(process).serve_rpc("a", RPC_PORT, register)
             await asyncio.sleep(2)
             await rpc.stop(1.0)
             await asyncio.sleep(1e9)
@@ -278,7 +278,7 @@ def test_stopping_a_server_ends_its_calls_and_its_port() -> None:
         await asyncio.sleep(0.1)
         lab = simulation.machine("lab").process
         assert lab is not None
-        channel = simulation.world(lab).channel(NodeId(1), "a", RPC_PORT)
+        channel = simulation.runtime(lab).channel(NodeId(1), "a", RPC_PORT)
         running = await code_of(ask(channel, 0))
         assert services.events == ["begin 0", "end 0"]
         return running, await code_of(ask(channel, 7))

@@ -114,7 +114,7 @@ def start_services(simulation: Simulation, name: str) -> ToyServices:
         replication_pb2_grpc.add_ReplicationServicer_to_server(services, server)
 
     async def run(process: Process) -> None:
-        await simulation.world(process).serve_rpc(name, RPC_PORT, register)
+        await simulation.runtime(process).serve_rpc(name, RPC_PORT, register)
         await asyncio.sleep(1e9)
 
     simulation.run_process(name, run, is_critical=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fencepost.analysis.checks import (
-    ORACLES,
+    INVARIANTS,
     WHITE_BOX,
     ClientSetting,
     DiskFault,
@@ -193,10 +193,10 @@ def test_an_invariant_is_excused_only_by_a_loss_that_is_permitted(
 
 def judged(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
     """What becomes of one violation of orders-0 after two and a half seconds."""
-    panel = InvariantSet([ORACLES[one]() for one in WHITE_BOX], setting)
+    panel = InvariantSet([INVARIANTS[one]() for one in WHITE_BOX], setting)
     for one in trace or traced(knows(ORDERS, 1, 2)):
         panel.on_event(one)
-    panel.oracles[name].violated(Violation(2_500_000, "b2 lacks it", ORDERS, 3))
+    panel.by_name[name].violated(Violation(2_500_000, "b2 lacks it", ORDERS, 3))
     return check_invariants(panel, 1_000_000)
 
 
@@ -214,7 +214,7 @@ def test_the_contract_knows_every_mistake_that_can_be_switched_on() -> None:
 
 
 def test_violations_that_are_not_described_are_counted() -> None:
-    panel = InvariantSet([ORACLES[one]() for one in WHITE_BOX], Setting())
+    panel = InvariantSet([INVARIANTS[one]() for one in WHITE_BOX], Setting())
     for number in range(250):
-        panel.oracles["leader-in-isr"].violated(Violation(number, "so"))
+        panel.by_name["leader-in-isr"].violated(Violation(number, "so"))
     assert check_invariants(panel, 0).violation_count == 250

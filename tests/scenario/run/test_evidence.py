@@ -10,7 +10,7 @@ import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from tests.analysis.checks.traced_partition import BEGUN, Step, append, commit, down, judge
 
-from fencepost.analysis.checks import ORACLES, Evidence
+from fencepost.analysis.checks import INVARIANTS, Evidence
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text, variants_text
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import RecordConsumed, RecordSent, Traced
@@ -82,7 +82,7 @@ def test_a_fault_that_hit_nothing_is_reported(optional: bool, verdict: str) -> N
 
 
 def test_a_stalled_workload_violates_clients_recover() -> None:
-    invariant = ORACLES["clients-recover"]()
+    invariant = INVARIANTS["clients-recover"]()
     invariant.at_end(Evidence(0, read_back=True, workloads=("p1", "p2"), stalled={"p2": "no record was acknowledged"}))
     assert [one.message for one in invariant.violations] == ["p2 did not recover: no record was acknowledged"]
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from fencepost.analysis.checks import ORACLES, Evidence, Invariant, InvariantSet, Setting, Violation
+from fencepost.analysis.checks import INVARIANTS, Evidence, Invariant, InvariantSet, Setting, Violation
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.report import (
     CheckResult,
@@ -200,7 +200,7 @@ def test_a_rate_is_seen_though_no_event_says_so() -> None:
     assert judged("sometimes: rate(acked(p1)) > 14", acks(3, 5)).outcome == "violated"
 
 
-def of_oracle(check: str, oracle: Invariant, *, read_back: bool) -> str:
+def of_invariant(check: str, invariant: Invariant, *, read_back: bool) -> str:
     moments = Observer(
         ClusterState({}, [], []), InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})
     ).moments
@@ -209,41 +209,43 @@ def of_oracle(check: str, oracle: Invariant, *, read_back: bool) -> str:
     trace = [seconds(0, PartitionRoleChanged("orders", 0, "leader", 0, 0, 0), "b1"), *acks(0, 1)]
     return (
         CheckEvaluator(moments, 0, 10_000_000, Evidence(0, read_back, trace=trace))
-        .of_oracle(planned(check), oracle)
+        .of_invariant(planned(check), invariant)
         .outcome
     )
 
 
-def test_an_oracle_that_needs_the_reading_back_knows_nothing_without_it() -> None:
-    oracle = ORACLES["no-lost-acks"]()
-    assert of_oracle("finally: no-lost-acks", oracle, read_back=True) == "holds"
-    assert of_oracle("finally: no-lost-acks", oracle, read_back=False) == "unknown"
-    oracle.violated(Violation(1, "lost"))
-    assert of_oracle("finally: no-lost-acks", oracle, read_back=True) == "violated"
+def test_an_invariant_that_needs_the_reading_back_knows_nothing_without_it() -> None:
+    invariant = INVARIANTS["no-lost-acks"]()
+    assert of_invariant("finally: no-lost-acks", invariant, read_back=True) == "holds"
+    assert of_invariant("finally: no-lost-acks", invariant, read_back=False) == "unknown"
+    invariant.violated(Violation(1, "lost"))
+    assert of_invariant("finally: no-lost-acks", invariant, read_back=True) == "violated"
 
 
-def test_an_oracle_is_judged_within_its_scope() -> None:
-    oracle = ORACLES["one-leader-per-epoch"]()
-    oracle.violated(Violation(5_000_000, "two leaders"))
-    assert of_oracle("always: one-leader-per-epoch", oracle, read_back=True) == "violated"
-    assert of_oracle("always: one-leader-per-epoch, between: [one, one.end]", oracle, read_back=True) == "holds"
+def test_an_invariant_is_judged_within_its_scope() -> None:
+    invariant = INVARIANTS["one-leader-per-epoch"]()
+    invariant.violated(Violation(5_000_000, "two leaders"))
+    assert of_invariant("always: one-leader-per-epoch", invariant, read_back=True) == "violated"
+    assert of_invariant("always: one-leader-per-epoch, between: [one, one.end]", invariant, read_back=True) == "holds"
 
 
 def test_many_violations_outside_the_scope_hide_none_inside() -> None:
-    oracle = ORACLES["one-leader-per-epoch"]()
+    invariant = INVARIANTS["one-leader-per-epoch"]()
     for time_us in (*range(500), 2_000_000):
-        oracle.violated(Violation(time_us, "two leaders"))
-    assert of_oracle("always: one-leader-per-epoch, between: [one, one.end]", oracle, read_back=True) == "violated"
+        invariant.violated(Violation(time_us, "two leaders"))
+    assert (
+        of_invariant("always: one-leader-per-epoch, between: [one, one.end]", invariant, read_back=True) == "violated"
+    )
 
 
 def test_a_violation_says_where_it_can_be_looked_up() -> None:
-    oracle = ORACLES["no-lost-acks"]()
-    oracle.violated(Violation(3_500_000, "lost", TopicPartition("orders", 0), 7, "p1-000007"))
+    invariant = INVARIANTS["no-lost-acks"]()
+    invariant.violated(Violation(3_500_000, "lost", TopicPartition("orders", 0), 7, "p1-000007"))
     moments = Observer(
         ClusterState({}, [], []), InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})
     ).moments
-    result = CheckEvaluator(moments, 1_000_000, 10_000_000, Evidence(0, read_back=True)).of_oracle(
-        planned("finally: no-lost-acks"), oracle
+    result = CheckEvaluator(moments, 1_000_000, 10_000_000, Evidence(0, read_back=True)).of_invariant(
+        planned("finally: no-lost-acks"), invariant
     )
     assert result.sightings == (Sighting(2.5, "orders-0", 7, "p1-000007"),)
     led = judged("never: leader(orders-0) == b2", [leader(-1, 1, 0), leader(2, 2, 1)])

@@ -95,7 +95,7 @@ class ListTracer:
         return [event for event in self.events if isinstance(event, kind)]
 
 
-class LoneWorld:
+class LoneRuntime:
     def __init__(self, loop: asyncio.AbstractEventLoop, disk: MemoryDisk) -> None:
         self.tracer = ListTracer()
         self.disk = disk
@@ -241,7 +241,7 @@ class LoneBroker:
         self.loop = loop
         self.disk = MemoryDisk()
         self.configs = Configs.of(properties or {})
-        self.world = LoneWorld(loop, self.disk)
+        self.runtime = LoneRuntime(loop, self.disk)
         self.replicas = Replicas(NodeId(1), self.disk, self.configs, SilentTracer())
         self.image = MetadataImage.empty(CLUSTER_ID)
         self.calls: list[str] = []
@@ -255,7 +255,7 @@ class LoneBroker:
             node_id=NodeId(1),
             cluster_id=CLUSTER_ID,
             configs=self.configs,
-            world=self.world,
+            runtime=self.runtime,
             replicas=self.replicas,
             image=lambda: self.image,
             controller=self,
@@ -277,7 +277,7 @@ class LoneBroker:
         if self.flush_gate is not None:
             await self.flush_gate.wait()
         self.flushed.append(partition.topic_partition)
-        now_ms, wall_ms = self.world.clock.monotonic_ms(), self.world.clock.wall_ms()
+        now_ms, wall_ms = self.runtime.clock.monotonic_ms(), self.runtime.clock.wall_ms()
         partition.log.finish_flush(partition.log.begin_flush(), wall_ms)
         partition.flushed(now_ms, wall_ms)
 
@@ -285,7 +285,7 @@ class LoneBroker:
         """Apply metadata as a node does."""
         delta = delta_between(self.image, image)
         self.image = image
-        self.replicas.apply(delta, self.world.clock.monotonic_ms(), self.world.clock.wall_ms())
+        self.replicas.apply(delta, self.runtime.clock.monotonic_ms(), self.runtime.clock.wall_ms())
         self.context.image_changed()
 
     def add_topic(self, name: str, *states: PartitionState) -> UUID:
@@ -327,7 +327,7 @@ class LoneBroker:
         await asyncio.sleep(0.005)
         if self.controller_error is not None:
             raise self.controller_error
-        image, rng, configs = self.image, self.world.rng, self.configs
+        image, rng, configs = self.image, self.runtime.rng, self.configs
         decide: dict[str, Callable[[], Any]] = {
             "CreateTopics": lambda: controller.create_topics(image, configs, request, rng),
             "DeleteTopics": lambda: controller.delete_topics(image, request),

@@ -113,7 +113,7 @@ def write(broker: LoneBroker, count: int) -> None:
 
 
 def write_batch(broker: LoneBroker, data: bytes) -> None:
-    clock = broker.world.clock
+    clock = broker.runtime.clock
     outcome = broker.partition("orders").append(memoryview(bytearray(data)), -1, clock.monotonic_ms(), clock.wall_ms())
     assert outcome.error == 0
 

@@ -22,7 +22,7 @@ OFFSET_5 = [{"name": "orders", "partitions": [{"partition_index": 0, "committed_
 
 def test_nothing_is_traced_until_tracing_begins_and_the_client_is_still_identified() -> None:
     async def run(broker: LoneBroker) -> None:
-        tracer = broker.world.tracer
+        tracer = broker.runtime.tracer
         tracer.enabled = False
         broker.add_topic("orders")
         client = broker.client()
@@ -48,9 +48,9 @@ def test_an_idempotent_retry_names_the_original_offset_and_epoch() -> None:
         await broker.client().ask(PRODUCE, 13, request)
         broker.change_partition("orders", 0, leader_epoch=4)
         await broker.client().ask(PRODUCE, 13, request)
-        (appended,) = broker.world.tracer.of(clients.ProduceAppended)
+        (appended,) = broker.runtime.tracer.of(clients.ProduceAppended)
         assert (appended.topic, appended.count, appended.producer_id, appended.value) == ("orders", 2, 7, r"\x00first")
-        done = broker.world.tracer.of(clients.ProduceCompleted)
+        done = broker.runtime.tracer.of(clients.ProduceCompleted)
         assert [(one.base_offset, one.leader_epoch, one.duplicate) for one in done] == [(0, 0, False), (0, 0, True)]
         assert all(one.is_acknowledged and one.checksum == appended.checksum for one in done)
 
@@ -66,7 +66,7 @@ def test_a_response_that_was_ready_but_never_sent_is_no_acknowledgement() -> Non
             client.send(PRODUCE, 9, produce("orders", batch(b"a"), acks))
         client.transport.close()
         await turns()
-        done = broker.world.tracer.of(clients.ProduceCompleted)
+        done = broker.runtime.tracer.of(clients.ProduceCompleted)
         assert [(one.base_offset, one.is_acknowledged) for one in done] == [(offset, False) for offset in range(4)]
         assert (done[0].error, round(done[0].latency_us / 1e6)) == ("REQUEST_TIMED_OUT", 1)
 
@@ -86,9 +86,11 @@ def test_a_response_that_was_ready_but_never_sent_is_no_acknowledgement() -> Non
 def test_a_rejected_batch_is_traced(records: bytes | None, count: int, first_record: int) -> None:
     async def run(broker: LoneBroker) -> None:
         await broker.client().ask(PRODUCE, 9, produce("missing", records))
-        (done,) = broker.world.tracer.of(clients.ProduceCompleted)
+        (done,) = broker.runtime.tracer.of(clients.ProduceCompleted)
         assert (done.base_offset, done.count, done.first_record) == (-1, count, first_record)
-        assert broker.world.tracer.events[-1] == clients.RequestFailed("test", "Produce", "UNKNOWN_TOPIC_OR_PARTITION")
+        assert broker.runtime.tracer.events[-1] == clients.RequestFailed(
+            "test", "Produce", "UNKNOWN_TOPIC_OR_PARTITION"
+        )
 
     on_broker(run)
 
@@ -99,7 +101,7 @@ def test_tracing_survives_any_damaged_byte_of_a_rejected_batch() -> None:
         for sound in (batch(b"value", compression=codec) for codec in range(5)):
             for index in range(len(sound)):
                 await client.ask(PRODUCE, 9, produce("missing", sound[:index] + b"\xff" + sound[index + 1 :]))
-        assert {one.base_offset for one in broker.world.tracer.of(clients.ProduceCompleted)} == {-1}
+        assert {one.base_offset for one in broker.runtime.tracer.of(clients.ProduceCompleted)} == {-1}
 
     on_broker(run)
 
@@ -111,9 +113,9 @@ def test_only_fetches_with_records_have_events_but_all_are_counted() -> None:
         for offset in (1, 3, 3):
             await broker.client().ask(FETCH, 12, fetch(("orders", offset)))
         await asyncio.sleep(2)
-        (fetched,) = broker.world.tracer.of(clients.RecordsFetched)
+        (fetched,) = broker.runtime.tracer.of(clients.RecordsFetched)
         assert (fetched.first_offset, fetched.last_offset, fetched.count) == (1, 2, 2)
-        assert sum(summary.count for summary in broker.world.tracer.of(clients.RequestsServed)) == 3
+        assert sum(summary.count for summary in broker.runtime.tracer.of(clients.RequestsServed)) == 3
 
     on_broker(run)
 
@@ -123,14 +125,14 @@ def test_errors_are_found_in_cached_and_nested_responses() -> None:
         for _ in range(2):
             await broker.client().ask(METADATA, 9, {"topics": [{"name": "a b"}, {"name": "c d"}]})
         failed = clients.RequestFailed("test", "Metadata", "INVALID_TOPIC_EXCEPTION", 2)
-        assert broker.world.tracer.of(clients.RequestFailed) == [failed, failed]
+        assert broker.runtime.tracer.of(clients.RequestFailed) == [failed, failed]
 
     on_broker(run)
 
 
 def test_transactions_decide_what_was_fetched_and_committed() -> None:
     async def run(broker: LoneBroker) -> None:
-        producer, tracer = Transactor(broker), broker.world.tracer
+        producer, tracer = Transactor(broker), broker.runtime.tracer
         await producer.prepare()
         for is_commit in (False, True):
             await producer.send(b"a", b"b", version=12)
@@ -151,8 +153,8 @@ def test_an_offset_that_expires_is_traced() -> None:
         await Transactor(broker).prepare()
         await broker.client().ask(OFFSET_COMMIT, 8, {"group_id": "g", "member_id": "", "topics": OFFSET_5})
         await asyncio.sleep(90)
-        assert broker.world.tracer.of(groups.OffsetCommitted)[0].client == "test"
-        assert broker.world.tracer.of(groups.OffsetRemoved) == [groups.OffsetRemoved("g", "orders", 0, "expired")]
+        assert broker.runtime.tracer.of(groups.OffsetCommitted)[0].client == "test"
+        assert broker.runtime.tracer.of(groups.OffsetRemoved) == [groups.OffsetRemoved("g", "orders", 0, "expired")]
 
     on_broker(run, {**PROPERTIES, "offsets.retention.minutes": "1", "offsets.retention.check.interval.ms": "10000"})
 
@@ -163,7 +165,7 @@ def test_a_failed_login_is_traced_without_the_password() -> None:
         await client.ask(SASL_HANDSHAKE, 1, {"mechanism": "PLAIN"})
         client.send(SASL_AUTHENTICATE, 2, {"auth_bytes": b"\0alice\0hunter2"})
         await asyncio.sleep(1)
-        tracer = broker.world.tracer
+        tracer = broker.runtime.tracer
         errors = [one.error for one in (*tracer.of(clients.LoginFailed), *tracer.of(clients.RequestFailed))]
         assert errors == ["SASL_AUTHENTICATION_FAILED"] * 2
         assert "hunter2" not in repr(tracer.events)

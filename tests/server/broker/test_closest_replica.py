@@ -28,7 +28,7 @@ def followed(broker: LoneBroker, *ends: tuple[int, int]) -> None:
     partition = broker.partition("orders")
     for node, end in ends:
         fetched = FollowerFetch(NodeId(node), 7, partition.leader_epoch, end, 0 if end else -1)
-        partition.follower_fetched(fetched, FetchPulse(), broker.world.clock.monotonic_ms())
+        partition.follower_fetched(fetched, FetchPulse(), broker.runtime.clock.monotonic_ms())
 
 
 async def preferred(broker: LoneBroker, rack: str, offset: int = 0, version: int = 12) -> Any:
@@ -86,7 +86,7 @@ def test_a_follower_serves_consumers_with_a_rack_below_its_high_watermark() -> N
         broker.add_topic("orders", three_replicas(UUID(int=9), leader=2, leader_epoch=3))
         follower = broker.partition("orders")
         copied = bytearray(batch(b"a", leader_epoch=3) + batch(b"b", leader_epoch=3, base_offset=1))
-        follower.append_fetched(copied, 1, 0, broker.world.clock.wall_ms())
+        follower.append_fetched(copied, 1, 0, broker.runtime.clock.wall_ms())
 
         async def part(offset: int, rack: str = "east", **more: Any) -> Any:
             question = fetch(("orders", offset, more), rack_id=rack, max_wait_ms=100)
@@ -101,7 +101,7 @@ def test_a_follower_serves_consumers_with_a_rack_below_its_high_watermark() -> N
         verifying = {**fetch(("orders", 0)), "replica_id": -2}  # as kafka-replica-verification does
         assert values(part_of(await broker.client().ask(FETCH, 12, verifying))) == [b"a"]
         question = fetch(("orders", 1), rack_id="east", max_wait_ms=5000)
-        broker.loop.call_later(0.1, follower.append_fetched, b"", 2, 0, broker.world.clock.wall_ms())
+        broker.loop.call_later(0.1, follower.append_fetched, b"", 2, 0, broker.runtime.clock.wall_ms())
         held = part_of(await broker.client().ask(FETCH, 12, question))
         assert values(held) == [b"b"], "a held fetch is answered when the high watermark comes"
 

@@ -375,7 +375,7 @@ def test_the_registry_has_the_versions_of_kafka_4_2() -> None:
 def test_deadlines_are_kept_in_order_and_forgotten_when_cancelled() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
-        deadlines = Deadlines(broker.world.clock)
+        deadlines = Deadlines(broker.runtime.clock)
         third = deadlines.set(300, lambda: due.append("cancelled"))
         deadlines.set(200, lambda: due.append("second"))
         deadlines.set(100, lambda: due.append("first"))
@@ -395,7 +395,7 @@ def test_deadlines_are_kept_in_order_and_forgotten_when_cancelled() -> None:
 def test_a_deadline_that_fails_takes_no_other_with_it() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
-        deadlines = Deadlines(broker.world.clock)
+        deadlines = Deadlines(broker.runtime.clock)
         deadlines.set(100, lambda: due.append(str(1 // 0)))
         deadlines.set(100, lambda: due.append("same moment"))
         deadlines.set(200, lambda: due.append("later"))
@@ -409,7 +409,7 @@ def test_a_deadline_that_fails_takes_no_other_with_it() -> None:
 def test_a_deadline_that_sets_a_later_one_holds_up_nothing_that_is_due_before() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
-        deadlines = Deadlines(broker.world.clock)
+        deadlines = Deadlines(broker.runtime.clock)
         deadlines.set(100, lambda: deadlines.set(60_000, lambda: due.append("in a minute")) and None)
         deadlines.set(200, lambda: due.append("soon"))
         await asyncio.sleep(1)

@@ -45,7 +45,7 @@ def error_of(part: Any) -> str:
 
 
 def append(broker: LoneBroker, topic: str, *records: bytes) -> None:
-    clock = broker.world.clock
+    clock = broker.runtime.clock
     outcome = broker.partition(topic).append(
         memoryview(bytearray(batch(*records))), 1, clock.monotonic_ms(), clock.wall_ms()
     )
@@ -134,11 +134,11 @@ def test_a_fetch_does_not_wait_for_more_than_fits(partition_max_bytes: int, max_
         broker.add_topic("orders")
         for _ in range(5):
             append(broker, "orders", b"x" * 400)
-        client, began_ms = broker.client(), broker.world.clock.monotonic_ms()
+        client, began_ms = broker.client(), broker.runtime.clock.monotonic_ms()
         wanted = ("orders", 0, {"partition_max_bytes": partition_max_bytes})
         reply = await client.ask(FETCH, 12, fetch(wanted, max_wait_ms=5000, min_bytes=min_bytes, max_bytes=max_bytes))
         assert len(values(part_of(reply))) >= 1
-        assert broker.world.clock.monotonic_ms() - began_ms < 100
+        assert broker.runtime.clock.monotonic_ms() - began_ms < 100
 
     on_broker(run)
 

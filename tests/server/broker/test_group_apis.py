@@ -305,9 +305,9 @@ def test_a_commit_that_does_not_get_through_in_time_may_be_tried_again() -> None
         nodes = (NodeId(1), NodeId(2))
         for number in range(4):
             broker.change_partition("__consumer_offsets", number, replicas=nodes, isr=nodes)
-        begun_ms = broker.world.clock.monotonic_ms()
+        begun_ms = broker.runtime.clock.monotonic_ms()
         assert await client.commit(7) == "COORDINATOR_NOT_AVAILABLE"
-        assert broker.world.clock.monotonic_ms() - begun_ms == pytest.approx(5000, abs=50)
+        assert broker.runtime.clock.monotonic_ms() - begun_ms == pytest.approx(5000, abs=50)
 
     on_broker(run, PROPERTIES)
 

@@ -16,7 +16,7 @@ def test_a_flush_fails_when_the_partition_goes_offline_meanwhile() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         partition = broker.partition("orders")
-        flusher = LogFlusher(broker.world, broker.replicas)
+        flusher = LogFlusher(broker.runtime, broker.replicas)
         assert partition.append(memoryview(bytearray(batch(b"a"))), 1, 0, EPOCH_MS).error is ErrorCode.NONE
         flush = asyncio.ensure_future(flusher.flush(partition))
         partition.go_offline(ErrorCode.KAFKA_STORAGE_ERROR)
@@ -32,7 +32,7 @@ def test_a_sync_commits_also_when_nobody_waits_for_it_any_more() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         partition = broker.partition("orders")
-        flusher = LogFlusher(broker.world, broker.replicas)
+        flusher = LogFlusher(broker.runtime, broker.replicas)
         partition.append(memoryview(bytearray(batch(b"a"))), 1, 0, EPOCH_MS)
         assert partition.high_watermark == 0
         flush = asyncio.ensure_future(flusher.flush(partition))

@@ -17,7 +17,7 @@ DELETE_RECORDS, ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS = 21, 34, 35
 def append(broker: LoneBroker, topic: str, count: int) -> None:
     for number in range(count):
         records = memoryview(bytearray(batch(b"%d" % number, timestamp_ms=EPOCH_MS)))
-        broker.partition(topic).append(records, 1, broker.world.clock.monotonic_ms(), broker.world.clock.wall_ms())
+        broker.partition(topic).append(records, 1, broker.runtime.clock.monotonic_ms(), broker.runtime.clock.wall_ms())
 
 
 def deletion(topic: str, *places: tuple[int, int], timeout_ms: int = 1000) -> dict[str, Any]:
@@ -68,11 +68,11 @@ def test_a_topic_may_be_named_several_times() -> None:
 def test_followers_that_do_not_hear_are_waited_for_until_time_is_up() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
-        began_ms = broker.world.clock.monotonic_ms()
+        began_ms = broker.runtime.clock.monotonic_ms()
         reply = await broker.client().ask(DELETE_RECORDS, 2, deletion("orders", (0, 0), timeout_ms=700))
         (row,) = reply.topics[0].partitions
         assert (row.low_watermark, error_of(row)) == (-1, "REQUEST_TIMED_OUT")
-        assert broker.world.clock.monotonic_ms() - began_ms >= 700
+        assert broker.runtime.clock.monotonic_ms() - began_ms >= 700
 
     on_broker(run)
 

@@ -20,7 +20,7 @@ LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH = 2, 23
 
 def append(broker: LoneBroker, topic: str, *values: bytes, timestamp_ms: int = EPOCH_MS) -> None:
     records = memoryview(bytearray(batch(*values, timestamp_ms=timestamp_ms)))
-    broker.partition(topic).append(records, 1, broker.world.clock.monotonic_ms(), broker.world.clock.wall_ms())
+    broker.partition(topic).append(records, 1, broker.runtime.clock.monotonic_ms(), broker.runtime.clock.wall_ms())
 
 
 @pytest.mark.parametrize("version", range(1, 12))

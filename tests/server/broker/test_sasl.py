@@ -217,7 +217,7 @@ TOKENS = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
 
 def test_a_token_names_the_user_until_it_ends() -> None:
     async def run(broker: LoneBroker) -> None:
-        now_s = broker.world.clock.wall_ms() / 1000
+        now_s = broker.runtime.clock.wall_ms() / 1000
         client = broker.client(SECURE)
         answer = await show(client, token_of({"sub": "alice", "exp": now_s + 60}))
         assert (error_of(answer), answer.session_lifetime.total_seconds()) == ("NONE", pytest.approx(60, abs=1))

@@ -110,7 +110,7 @@ def test_what_was_acknowledged_survives_the_leader_and_what_was_not_comes_again(
 def test_markers_of_transactions_hold_nobody_up_however_little_is_read_at_once() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
-        clock, partition = broker.world.clock, broker.partition("orders")
+        clock, partition = broker.runtime.clock, broker.partition("orders")
         for number in range(2):
             marker = EndMarker(5, number, True, 0)
             assert partition.append_marker(marker, False, clock.monotonic_ms(), clock.wall_ms()).error == 0
@@ -131,7 +131,7 @@ def write_of(broker: LoneBroker, producer_id: int, sequence: int = 0) -> None:
 
 
 def end(broker: LoneBroker, producer_id: int, *, is_commit: bool) -> None:
-    marker, clock = EndMarker(producer_id, 0, is_commit, 0), broker.world.clock
+    marker, clock = EndMarker(producer_id, 0, is_commit, 0), broker.runtime.clock
     assert broker.partition("orders").append_marker(marker, False, clock.monotonic_ms(), clock.wall_ms()).error == 0
 
 

@@ -26,7 +26,7 @@ from share_client import (
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
-from fencepost.server.broker.share_states import PATIENCE_MS, read_state, write_state
+from fencepost.server.broker.share_states import TIMEOUT_MS, read_state, write_state
 from fencepost.server.share import ACCEPT, RELEASE, SharePartitionKey, ShareState
 
 
@@ -239,7 +239,7 @@ def test_partitions_do_not_wait_for_each_other_while_there_is_no_share_coordinat
         reply = await broker.client().ask(DESCRIBE_OFFSETS, 1, asked)
         answers = reply.groups[0].topics[0].partitions
         assert [error_of(part) for part in answers] == [away] * 3
-        assert broker.loop.now - began_s < 3 * PATIENCE_MS / 1000
+        assert broker.loop.now - began_s < 3 * TIMEOUT_MS / 1000
 
     held(run)
 

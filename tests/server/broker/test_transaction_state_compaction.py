@@ -44,7 +44,7 @@ def test_a_coordinator_that_loads_a_compacted_log_knows_every_transaction() -> N
                 await broker.disk.sync(path)
             await asyncio.sleep(0)
         assert log.size_bytes < size_bytes / 2, "it shrinks"
-        shard = TransactionShard(settings_of(broker.configs), broker.world.tracer)
+        shard = TransactionShard(settings_of(broker.configs), broker.runtime.tracer)
         await HostedShard(broker.context, partition, shard).load()
         known = broker.context.transactions.look_up("t", lambda shard: shard.get("t"))
         assert known is not None

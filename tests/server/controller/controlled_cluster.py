@@ -25,10 +25,10 @@ PORT = 9000
 class BareBroker:
     """A broker's dealings with the controller."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs) -> None:
-        self.client = ControllerClient(config, world, configs)
-        self.follower = MetadataFollower(config, world, configs, self.client, self._check)
-        self.lifecycle = BrokerLifecycle(config, world, configs, self.client, self.follower)
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
+        self.client = ControllerClient(config, runtime, configs)
+        self.follower = MetadataFollower(config, runtime, configs, self.client, self._check)
+        self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower)
         self.deltas: list[MetadataDelta] = []
 
     def _check(self, delta: MetadataDelta) -> None:
@@ -84,14 +84,14 @@ class ControlledCluster:
         self.simulation.run_process(name, lambda process: main(config, process), is_critical=True)
 
     async def _run_controller(self, config: NodeConfig, process: Process) -> None:
-        world = self.simulation.world(process)
-        role = ControllerRole(config, world, config.configs())
+        runtime = self.simulation.runtime(process)
+        role = ControllerRole(config, runtime, config.configs())
         self.controllers[config.name] = role
-        await world.serve_rpc(config.host, config.rpc_port, role.register)
+        await runtime.serve_rpc(config.host, config.rpc_port, role.register)
         await role.run()
 
     async def _run_broker(self, config: NodeConfig, process: Process) -> None:
-        broker = BareBroker(config, self.simulation.world(process), config.configs())
+        broker = BareBroker(config, self.simulation.runtime(process), config.configs())
         self.brokers[config.name] = broker
         await broker.run()
 
@@ -141,7 +141,7 @@ class ControlledCluster:
         """A client of its own, on a machine of its own."""
         process = self.simulation.machine(name).process or self.simulation.machine(name).start()
         config = NodeConfig(CLUSTER_ID, NodeId(999), name, True, False, name, PORT, self.voters, profile="fast")
-        return ControllerClient(config, self.simulation.world(process), config.configs())
+        return ControllerClient(config, self.simulation.runtime(process), config.configs())
 
 
 def new_topic(name: str, factor: int = 3, partitions: int = 1) -> rpc.CreateTopicsRequest:

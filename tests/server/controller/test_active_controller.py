@@ -45,7 +45,7 @@ class Tracer:
         self.events.append(event)
 
 
-class FakeWorld:
+class FakeRuntime:
     """The ports that the controller uses."""
 
     def __init__(self) -> None:
@@ -113,16 +113,16 @@ class FakeQuorum:
 
 
 class Stage:
-    """A controller, its quorum and its world."""
+    """A controller, its quorum and its runtime."""
 
     def __init__(self) -> None:
         config = NodeConfig(
             CLUSTER_ID, NodeId(1), "c1", False, True, "c1", 1, (Voter(NodeId(1), "c1", 1),), profile="fast"
         )
-        self.world = FakeWorld()
+        self.runtime = FakeRuntime()
         self.configs = config.configs()
-        world: Any = self.world
-        self.controller = ActiveController(config, world, self.configs)
+        runtime: Any = self.runtime
+        self.controller = ActiveController(config, runtime, self.configs)
         self.quorum = FakeQuorum(self.controller)
         self.controller.attach(self.quorum)
 
@@ -131,7 +131,7 @@ class Stage:
 
     def create(self, name: str) -> asyncio.Task[Any]:
         request = rpc.CreateTopicsRequest(topics=[rpc.NewTopic(name=name, partitions=1, replication_factor=1)])
-        rng = self.world.rng
+        rng = self.runtime.rng
         return self.begin(self.controller.decide(lambda image: create_topics(image, self.configs, request, rng)))
 
     def delete(self, name: str) -> asyncio.Task[Any]:
@@ -265,12 +265,12 @@ def test_silence_is_fenced_but_not_the_silence_of_a_controller_that_slept() -> N
     async def story(stage: Stage) -> None:
         await stage.with_broker()
         timeout_ms = stage.configs.integer("broker.session.timeout.ms")
-        woken_ms = stage.world.clock.now_ms + timeout_ms
-        stage.world.clock.now_ms = woken_ms + timeout_ms
+        woken_ms = stage.runtime.clock.now_ms + timeout_ms
+        stage.runtime.clock.now_ms = woken_ms + timeout_ms
         stage.controller._fence_overdue(woken_ms)
         assert stage.quorum.last_index == stage.quorum.commit_index, "it slept: everybody gets a new session"
-        stage.world.clock.now_ms += timeout_ms
-        stage.controller._fence_overdue(stage.world.clock.now_ms)
+        stage.runtime.clock.now_ms += timeout_ms
+        stage.controller._fence_overdue(stage.runtime.clock.now_ms)
         stage.quorum.commit()
         assert stage.controller.committed.brokers[7].fenced
 
@@ -281,8 +281,8 @@ def test_a_quorum_that_takes_no_proposals_for_a_moment_is_asked_again_and_not_wi
     async def story(stage: Stage) -> None:
         await stage.with_broker()
         stage.quorum.takes_proposals = False
-        stage.world.clock.now_ms += stage.configs.integer("broker.session.timeout.ms")
-        stage.controller._fence_overdue(stage.world.clock.now_ms)
+        stage.runtime.clock.now_ms += stage.configs.integer("broker.session.timeout.ms")
+        stage.controller._fence_overdue(stage.runtime.clock.now_ms)
         assert not stage.controller.committed.brokers[7].fenced
         timer = stage.controller._fencing_timer
         assert timer is not None and timer.when() > asyncio.get_running_loop().time()
@@ -294,7 +294,7 @@ def test_the_trace_tells_when_a_controller_came_and_went_and_what_it_learned() -
     async def story(stage: Stage) -> None:
         await stage.with_broker()
         stage.quorum.depose()
-        kinds = [event.kind for event in stage.world.tracer.events]
+        kinds = [event.kind for event in stage.runtime.tracer.events]
         assert kinds == ["ControllerActivated", "BrokerStateChanged", "BrokerStateChanged", "ControllerResigned"]
 
     play(story)

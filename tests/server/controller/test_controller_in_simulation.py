@@ -371,7 +371,7 @@ def test_the_active_controller_describes_the_quorum_with_offsets_and_times_of_da
         passive = next(name for name in cluster.controllers if name != cluster.active)
         cluster.kill(passive)
         await asyncio.sleep(0.3)
-        world_ms = cluster.simulation.world(cluster.simulation.machine("b1").process).clock.wall_ms()  # type: ignore[arg-type]
+        world_ms = cluster.simulation.runtime(cluster.simulation.machine("b1").process).clock.wall_ms()  # type: ignore[arg-type]
         reply = await cluster.brokers["b1"].client.call("DescribeQuorum", rpc.DescribeQuorumRequest(), timeout_ms=1000)
         assert reply.status.leader_id == role.controller.node_id
         assert reply.high_watermark == role.controller.committed.offset + 1

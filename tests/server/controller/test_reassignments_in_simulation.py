@@ -14,7 +14,7 @@ from random import Random
 import aiokafka
 import pytest
 
-from fencepost.analysis.checks import ORACLES, Evidence
+from fencepost.analysis.checks import INVARIANTS, Evidence
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.trace.events import ControllerActivated, PartitionMetadataApplied, Traced
@@ -43,12 +43,12 @@ class Operator:
         self.controller = ""
         self.elections = 0
         self.state: PartitionMetadataApplied | None = None
-        self.oracles = [ORACLES[name]() for name in ("one-leader-per-epoch", "single-value-per-offset")]
+        self.invariants = [INVARIANTS[name]() for name in ("one-leader-per-epoch", "single-value-per-offset")]
         target.subscribe(self._on_event)
         process = simulation.machine("operator").start()
         voters = tuple(Voter(target.node_ids[name], name, RPC_PORT) for name in target.spec.controllers)
         config = NodeConfig("", NodeId(999), "operator", True, False, "operator", RPC_PORT, voters, profile="fast")
-        self.client = ControllerClient(config, simulation.world(process), config.configs())
+        self.client = ControllerClient(config, simulation.runtime(process), config.configs())
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
@@ -58,9 +58,9 @@ class Operator:
         newer = isinstance(event, PartitionMetadataApplied) and event.topic == "orders"
         if newer and (self.state is None or event.metadata_offset > self.state.metadata_offset):
             self.state = event
-        for oracle in self.oracles:
-            if event.kind in oracle.kinds:
-                oracle.on_event(traced)
+        for invariant in self.invariants:
+            if event.kind in invariant.kinds:
+                invariant.on_event(traced)
 
     async def move(self, nodes: list[int]) -> ErrorCode:
         """Ask for these replicas, for none to take the move back; ask again until a controller answers."""
@@ -91,9 +91,9 @@ class Operator:
             self.acknowledged.append(str(number))
             await asyncio.sleep(0.02)
 
-    async def until(self, claim: Callable[[], bool], patience_s: float = 60.0) -> None:
+    async def until(self, claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
         loop = asyncio.get_running_loop()
-        deadline_s = loop.time() + patience_s
+        deadline_s = loop.time() + timeout_s
         while not claim():
             assert loop.time() < deadline_s, f"it did not come true: {self.state}"
             await asyncio.sleep(0.05)
@@ -155,7 +155,7 @@ def test_no_acknowledged_record_is_lost_while_replicas_move_and_nodes_are_killed
     result = run_simulation(main, seed, virtual_time_limit_s=300)
     assert result.errors == ()
     (operator,) = operators
-    for oracle in operator.oracles:
-        oracle.at_end(Evidence(0))
-        assert oracle.violations == []
+    for invariant in operator.invariants:
+        invariant.at_end(Evidence(0))
+        assert invariant.violations == []
     assert len(operator.acknowledged) > 50

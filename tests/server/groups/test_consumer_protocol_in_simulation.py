@@ -1,4 +1,4 @@
-"""Members of the new protocol in the simulated world, while their coordinator is killed, cut off, paused.
+"""Members of the new protocol in the simulated runtime, while their coordinator is killed, cut off, paused.
 
 No client for Python speaks this protocol, so that these members are written here, on the wire: a heartbeat every so
 often, an answer that may get lost, partitions given up in their own time. What must hold whatever happens: no two
@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from test_groups_in_simulation import GROUP, OFFSETS_PARTITIONS, PARTITIONS, SPEC, break_coordinator, heal
 
-from fencepost.analysis.checks import ORACLES
+from fencepost.analysis.checks import INVARIANTS
 from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, ConsumerReported
@@ -97,13 +97,13 @@ async def exchange(address: str, client_id: str, api_key: int, version: int, req
 
 
 class NewGroup:
-    """Three members, and the oracle that watches what they are told."""
+    """Three members, and the invariant that watches what they are told."""
 
     def __init__(self, target: SimTarget) -> None:
         self.target = target
         self.coordinator = ""
-        self.oracle = ORACLES["one-owner-at-a-time"]()
-        self.counts = dict.fromkeys(self.oracle.kinds, 0)
+        self.invariant = INVARIANTS["one-owner-at-a-time"]()
+        self.counts = dict.fromkeys(self.invariant.kinds, 0)
         self.members = {name: Member(target, name) for name in ("m1", "m2", "m3")}
         target.subscribe(self._on_event)
 
@@ -111,16 +111,16 @@ class NewGroup:
         event = traced.event
         if isinstance(event, CoordinatorLoaded) and event.partition == key_hash(GROUP) % OFFSETS_PARTITIONS:
             self.coordinator = traced.node
-        if event.kind in self.oracle.kinds:
+        if event.kind in self.invariant.kinds:
             self.counts[event.kind] += 1
-            self.oracle.on_event(traced)
+            self.invariant.on_event(traced)
 
     def start(self, name: str) -> None:
         self.target.spawn_client(name, self.members[name].run)
 
-    async def until(self, claim: Callable[[], bool], patience_s: float = 60.0) -> None:
+    async def until(self, claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
         loop = asyncio.get_running_loop()
-        deadline_s = loop.time() + patience_s
+        deadline_s = loop.time() + timeout_s
         while not claim():
             assert loop.time() < deadline_s, "it did not come true"
             await asyncio.sleep(0.05)
@@ -133,7 +133,7 @@ class NewGroup:
 
 
 def with_members(story: Callable[[NewGroup], Awaitable[None]], seed: int = 1) -> list[str]:
-    """Run a story, let the group come to rest, and return what the oracle saw."""
+    """Run a story, let the group come to rest, and return what the invariant saw."""
 
     async def main(simulation: Simulation) -> list[str]:
         target = SimTarget(simulation, SPEC)
@@ -148,7 +148,7 @@ def with_members(story: Callable[[NewGroup], Awaitable[None]], seed: int = 1) ->
         await group.until(lambda: group.is_shared("m1", "m2", "m3"))
         assert group.counts[ConsumerAssigned.kind] >= 3 and group.counts[ConsumerReported.kind] >= 10, group.counts
         await target.close()
-        return [violation.message for violation in group.oracle.violations]
+        return [violation.message for violation in group.invariant.violations]
 
     result = run_simulation(main, seed, virtual_time_limit_s=300)
     assert result.errors == ()

@@ -1,4 +1,4 @@
-"""Groups of unmodified aiokafka consumers in the simulated world, while their coordinator is killed, cut off, paused.
+"""Groups of unmodified aiokafka consumers in the simulated runtime, while their coordinator is killed, cut off, paused.
 
 What must hold whatever happens: no two members own a partition in one generation, committed offsets never go back,
 and when all is healed the group reads everything.
@@ -14,7 +14,7 @@ from typing import Any
 import aiokafka
 import pytest
 
-from fencepost.analysis.checks import ORACLES, Evidence
+from fencepost.analysis.checks import INVARIANTS, Evidence
 from fencepost.base.trace.events import CoordinatorLoaded, Traced
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
 from fencepost.lab import TopicSpec, numbered_cluster
@@ -36,7 +36,7 @@ SPEC = replace(
 
 
 class ReadingGroup:
-    """Members that read and commit as they go, a producer for them, and the oracles that watch."""
+    """Members that read and commit as they go, a producer for them, and the invariants that watch."""
 
     def __init__(self, simulation: Simulation, target: SimTarget) -> None:
         self.simulation = simulation
@@ -45,7 +45,7 @@ class ReadingGroup:
         self.written = 0
         self.is_over = False
         self.coordinator = ""
-        self.oracles = [ORACLES[name]() for name in ("one-owner-per-generation", "committed-offsets-kept")]
+        self.invariants = [INVARIANTS[name]() for name in ("one-owner-per-generation", "committed-offsets-kept")]
         self.counts = {GroupAssigned.kind: 0, OffsetCommitted.kind: 0, CoordinatorLoaded.kind: 0}
         target.subscribe(self._on_event)
 
@@ -55,9 +55,9 @@ class ReadingGroup:
             self.counts[event.kind] += 1
         if isinstance(event, CoordinatorLoaded) and event.partition == key_hash(GROUP) % OFFSETS_PARTITIONS:
             self.coordinator = traced.node
-        for oracle in self.oracles:
-            if event.kind in oracle.kinds:
-                oracle.on_event(traced)
+        for invariant in self.invariants:
+            if event.kind in invariant.kinds:
+                invariant.on_event(traced)
 
     def start_member(self, name: str) -> None:
         self.target.spawn_client(name, lambda: self._member(name))
@@ -103,10 +103,10 @@ class ReadingGroup:
             await asyncio.sleep(0.05)
         await producer.stop()
 
-    async def until(self, claim: Callable[[], bool], patience_s: float = 60.0) -> None:
+    async def until(self, claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
         """Let virtual time pass until something is so."""
         loop = asyncio.get_running_loop()
-        deadline_s = loop.time() + patience_s
+        deadline_s = loop.time() + timeout_s
         while not claim():
             assert loop.time() < deadline_s, "it did not come true"
             await asyncio.sleep(0.05)
@@ -116,15 +116,15 @@ class ReadingGroup:
         return len(self.read) == self.written
 
     def judge(self) -> list[str]:
-        """Return which oracles saw something wrong; they must have seen something at all."""
+        """Return which invariants saw something wrong; they must have seen something at all."""
         assert self.counts[GroupAssigned.kind] >= 3 and self.counts[OffsetCommitted.kind] >= 20, self.counts
-        for oracle in self.oracles:
-            oracle.at_end(Evidence(self.target.now_us()))
-        return [oracle.name for oracle in self.oracles if oracle.violations]
+        for invariant in self.invariants:
+            invariant.at_end(Evidence(self.target.now_us()))
+        return [invariant.name for invariant in self.invariants if invariant.violations]
 
 
 def with_group(story: Callable[[ReadingGroup], Awaitable[None]], seed: int = 1) -> list[str]:
-    """Run a story, let the group read all that was written, and return which oracles saw something wrong."""
+    """Run a story, let the group read all that was written, and return which invariants saw something wrong."""
 
     async def main(simulation: Simulation) -> list[str]:
         target = SimTarget(simulation, SPEC)

@@ -27,7 +27,7 @@ def test_committed_offsets_outlive_compaction_and_their_coordinator(monkeypatch:
     found: list[LogCompacted] = []
 
     async def story(group: ReadingGroup) -> None:
-        await group.until(lambda: len(compactions(group)) >= 6, patience_s=200)
+        await group.until(lambda: len(compactions(group)) >= 6, timeout_s=200)
         victim, loads = group.coordinator, group.counts[CoordinatorLoaded.kind]
         await group.target.kill(victim)
         await group.until(lambda: group.counts[CoordinatorLoaded.kind] > loads and group.coordinator != victim)

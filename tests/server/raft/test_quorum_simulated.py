@@ -75,11 +75,11 @@ class Controllers:
         config = NodeConfig(
             "test", number, name, False, True, name, PORT, self._voters, profile="fast", properties=self._properties
         )
-        world = self.simulation.world(process)
+        runtime = self.simulation.runtime(process)
         register = Register()
-        quorum = Quorum(config, world, config.configs(), register)
+        quorum = Quorum(config, runtime, config.configs(), register)
         self.quorums[name], self.registers[name] = quorum, register
-        await world.serve_rpc(name, PORT, lambda server: add_RaftServicer_to_server(quorum.servicer, server))
+        await runtime.serve_rpc(name, PORT, lambda server: add_RaftServicer_to_server(quorum.servicer, server))
         try:
             await quorum.run()
         except ExceptionGroup as failure:
@@ -350,7 +350,7 @@ def test_a_sync_that_returns_with_the_failure_of_the_disk_changes_nothing_any_mo
         leader = controllers.quorums[await controllers.leader()]
         controllers.kill("c3")
         returned = asyncio.get_running_loop().create_future()
-        monkeypatch.setattr(leader._world.disk, "sync", lambda path: returned)
+        monkeypatch.setattr(leader._runtime.disk, "sync", lambda path: returned)
         stored = leader.propose(b"stored")
         await asyncio.sleep(0.01)  # c2 has it; this voter's own disk decides
         assert not stored.done()

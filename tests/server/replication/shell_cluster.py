@@ -43,22 +43,22 @@ class Broker:
         self.lab = lab
         self.configs = Configs.of({**PROPERTIES, **lab.properties}, "kafka")
         self.process = lab.simulation.run_process(self.name, self._main)
-        self.world = lab.simulation.world(self.process)
-        self.replicas = Replicas(self.node_id, self.world.disk, self.configs, self.world.tracer)
+        self.runtime = lab.simulation.runtime(self.process)
+        self.replicas = Replicas(self.node_id, self.runtime.disk, self.configs, self.runtime.tracer)
         self.started = asyncio.Event()
 
     async def _main(self, _: Any) -> None:
         config = NodeConfig("c", self.node_id, self.name, True, False, self.name, PORT, ())
         self.shell = ReplicationShell(
             config,
-            self.world,
+            self.runtime,
             self.configs,
             self.replicas,
             self.lab,
             broker_epoch=lambda: self.lab.image.brokers[self.node_id].broker_epoch,
-            metadata_checkpoint=MetadataCheckpoint(self.world.disk),
+            metadata_checkpoint=MetadataCheckpoint(self.runtime.disk),
         )
-        await self.world.serve_rpc(
+        await self.runtime.serve_rpc(
             self.name, PORT, lambda server: add_ReplicationServicer_to_server(self.shell.servicer, server)
         )
         self.started.set()
@@ -167,11 +167,11 @@ class ShellCluster:
     async def produce(self, leader: int, value: str, topic: str = "orders", limit_s: float = 10) -> ErrorCode:
         """Append one record with acks=all and wait for the answer."""
         broker = self.brokers[leader]
-        batch = build_batch([(None, value.encode(), ())], timestamp_ms=broker.world.clock.wall_ms())
+        batch = build_batch([(None, value.encode(), ())], timestamp_ms=broker.runtime.clock.wall_ms())
         answered: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
         async def append() -> None:
-            clock = broker.world.clock
+            clock = broker.runtime.clock
             partition = broker.partition(topic)
             outcome = partition.append(memoryview(batch), -1, clock.monotonic_ms(), clock.wall_ms())
             if outcome.error is not ErrorCode.NONE:

@@ -163,7 +163,7 @@ def test_what_its_leader_has_not_synced_is_not_committed() -> None:
 
     async def test(lab: ShellCluster) -> None:
         leader = lab.brokers[1]
-        partition, clock = leader.partition(), leader.world.clock
+        partition, clock = leader.partition(), leader.runtime.clock
         batch = build_batch([(None, b"v", ())], timestamp_ms=0)
         outcome = partition.append(memoryview(batch), -1, clock.monotonic_ms(), clock.wall_ms())
         await asyncio.sleep(0.01)

@@ -1,4 +1,4 @@
-"""Members of a share group in the simulated world, while leaders and share coordinators are killed and cut off.
+"""Members of a share group in the simulated runtime, while leaders and share coordinators are killed and cut off.
 
 What must hold: a record whose acknowledgement was answered is never delivered again, and when all is healed every
 record has been processed.
@@ -135,9 +135,9 @@ async def produce(target: SimTarget) -> None:
         await asyncio.sleep(0.3)
 
 
-async def until(claim: Callable[[], bool], patience_s: float = 90.0) -> None:
+async def until(claim: Callable[[], bool], timeout_s: float = 90.0) -> None:
     loop = asyncio.get_running_loop()
-    deadline_s = loop.time() + patience_s
+    deadline_s = loop.time() + timeout_s
     while not claim():
         assert loop.time() < deadline_s, "it did not come true"
         await asyncio.sleep(0.05)

@@ -21,7 +21,7 @@ PRODUCE, METADATA, FIND_COORDINATOR, INIT_PRODUCER_ID, END_TXN, TXN_OFFSET_COMMI
 VERSIONS = {PRODUCE: 12, METADATA: 12, FIND_COORDINATOR: 4, INIT_PRODUCER_ID: 5, END_TXN: 5, TXN_OFFSET_COMMIT: 5}
 PARTITIONS = 2
 GROUP_KEY, TRANSACTION_KEY = 0, 1
-PATIENCE_S = 3.0
+TIMEOUT_S = 3.0
 
 AGAIN = (
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -138,7 +138,7 @@ class EpochProducer:
         """Ask whoever serves it until there is an answer that is final."""
         while True:
             with suppress(OSError, TimeoutError, asyncio.IncompleteReadError):
-                async with asyncio.timeout(PATIENCE_S):
+                async with asyncio.timeout(TIMEOUT_S):
                     address = await find()
                     reply = await _ask_once(address, api_key, fields) if address else None
                 if reply is not None:

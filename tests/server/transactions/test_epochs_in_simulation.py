@@ -1,4 +1,4 @@
-"""Transactions of version 2 (KIP-890) in the simulated world, while leaders and both coordinators are lost.
+"""Transactions of version 2 (KIP-890) in the simulated runtime, while leaders and both coordinators are lost.
 
 What must hold: a transaction whose end was answered is as it was answered, in every partition and in the group's
 offset; no producer is told what it cannot survive; and when all is healed nobody's transaction holds readers up.
@@ -65,9 +65,9 @@ class Cluster:
         await asyncio.sleep(4)
 
 
-async def until(claim: Callable[[], bool], patience_s: float = 60.0) -> None:
+async def until(claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
     loop = asyncio.get_running_loop()
-    deadline_s = loop.time() + patience_s
+    deadline_s = loop.time() + timeout_s
     while not claim():
         assert loop.time() < deadline_s, "it did not come true"
         await asyncio.sleep(0.05)

@@ -12,7 +12,7 @@ from fencepost.analysis.checks.evidence import Evidence, ReplicaBatch, ReplicaLo
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.invariant_set import InvariantSet
 from fencepost.analysis.checks.judgement import Judgement, weigh
-from fencepost.analysis.checks.registry import ORACLES, WHITE_BOX
+from fencepost.analysis.checks.registry import INVARIANTS, WHITE_BOX
 from fencepost.analysis.model.setting import (
     ClientSetting,
     Setting,
@@ -23,7 +23,7 @@ from fencepost.analysis.model.setting import (
 )
 
 __all__ = [
-    "ORACLES",
+    "INVARIANTS",
     "WHITE_BOX",
     "Circumstances",
     "ClientSetting",

@@ -54,7 +54,7 @@ class Invariant:
         """Set if the evidence cannot rule out a violation."""
 
     def begin(self, setting: Setting, model: ClusterState) -> None:
-        """Learn what is configured, and the model that other oracles read too; called before the first event."""
+        """Learn what is configured, and the model that other invariants read too; called before the first event."""
         self.setting = setting
         self.model = model
 

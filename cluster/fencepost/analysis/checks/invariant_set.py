@@ -27,10 +27,10 @@ from fencepost.base.trace.events import Traced
 class InvariantSet:
     """Invariants by name. An event goes to the model first."""
 
-    def __init__(self, oracles: Iterable[Invariant], setting: Setting) -> None:
+    def __init__(self, invariants: Iterable[Invariant], setting: Setting) -> None:
         self.setting = setting
         self.model = ClusterState(setting=setting)
-        self.oracles: dict[str, Invariant] = {oracle.name: oracle for oracle in oracles}
+        self.by_name: dict[str, Invariant] = {invariant.name: invariant for invariant in invariants}
         self.listeners: dict[str, list[Callable[[Traced], None]]] = {}
         """The handlers of each kind of event, in order."""
         self.trace: list[Traced] = []
@@ -44,33 +44,33 @@ class InvariantSet:
         for fold in (self.timeline, self.ledger, self.availability):
             for kind, handler in fold.handlers.items():
                 self.listeners.setdefault(kind, []).append(partial(_dispatch, handler))
-        for oracle in self.oracles.values():
-            oracle.begin(setting, self.model)
-            self._listen(oracle)
+        for invariant in self.by_name.values():
+            invariant.begin(setting, self.model)
+            self._listen(invariant)
 
     def share(self, model: ClusterState, trace: list[Traced]) -> None:
         """Use the caller's model and trace, which it updates before it calls `listeners`."""
         self.model, self.trace = model, trace
         self.timeline.model = model
         model.setting = self.setting
-        for oracle in self.oracles.values():
-            oracle.begin(self.setting, model)
+        for invariant in self.by_name.values():
+            invariant.begin(self.setting, model)
 
-    def add(self, oracle: Invariant, past: Iterable[Traced]) -> None:
+    def add(self, invariant: Invariant, past: Iterable[Traced]) -> None:
         """Add an invariant, and replay the past to it."""
         then = ClusterState(setting=self.setting)
-        oracle.begin(self.setting, then)
+        invariant.begin(self.setting, then)
         for traced in past:
             then.apply(traced)
-            if traced.event.kind in oracle.kinds:
-                oracle.on_event(traced)
-        oracle.model = self.model
-        self.oracles[oracle.name] = oracle
-        self._listen(oracle)
+            if traced.event.kind in invariant.kinds:
+                invariant.on_event(traced)
+        invariant.model = self.model
+        self.by_name[invariant.name] = invariant
+        self._listen(invariant)
 
-    def _listen(self, oracle: Invariant) -> None:
-        for kind in oracle.kinds:
-            self.listeners.setdefault(kind, []).append(oracle.on_event)
+    def _listen(self, invariant: Invariant) -> None:
+        for kind in invariant.kinds:
+            self.listeners.setdefault(kind, []).append(invariant.on_event)
 
     def on_event(self, traced: Traced) -> None:
         """Take one event in."""
@@ -104,9 +104,9 @@ class InvariantSet:
         causes = Causes(evidence, self.history.versions, losses) if is_traced else PolledCauses(evidence, self.history)
         self.judgements = summarize((finding, causes.explain(finding)) for finding in findings.all())
         self.evidence = evidence
-        for oracle in self.oracles.values():
-            if oracle.can_finish(evidence):
-                oracle.at_end(self.evidence)
+        for invariant in self.by_name.values():
+            if invariant.can_finish(evidence):
+                invariant.at_end(self.evidence)
 
 
 def _dispatch(handler: Callable[[Traced, Any], None], traced: Traced) -> None:

@@ -82,7 +82,7 @@ _WHITE_BOX: tuple[type[Invariant], ...] = (
     MetadataConverges,
 )
 
-WHITE_BOX = tuple(oracle.name for oracle in _WHITE_BOX)
+WHITE_BOX = tuple(invariant.name for invariant in _WHITE_BOX)
 """What the brokers' own design demands in every run; a violation is a bug unless the configuration permits the loss."""
 
 _NAMED: tuple[type[Invariant], ...] = (
@@ -109,8 +109,8 @@ _NAMED: tuple[type[Invariant], ...] = (
 )
 """What a scenario asks for by name."""
 
-ORACLES: Mapping[str, type[Invariant]] = {oracle.name: oracle for oracle in (*_WHITE_BOX, *_NAMED)}
-"""Every oracle by its name."""
+INVARIANTS: Mapping[str, type[Invariant]] = {invariant.name: invariant for invariant in (*_WHITE_BOX, *_NAMED)}
+"""Every invariant by its name."""
 
 
 def markdown() -> str:

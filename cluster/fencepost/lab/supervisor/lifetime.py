@@ -54,7 +54,7 @@ async def _process_end(pid: int) -> None:
         os.close(descriptor)
 
 
-def await_process_end(pid: int, patience_s: float) -> bool:
+def await_process_end(pid: int, timeout_s: float) -> bool:
     """Wait for the end of a process that need not be a child of this one; False when that takes too long."""
     if hasattr(os, "pidfd_open"):
         try:
@@ -62,10 +62,10 @@ def await_process_end(pid: int, patience_s: float) -> bool:
         except ProcessLookupError:
             return True
         try:
-            return bool(select.select([descriptor], [], [], patience_s)[0])
+            return bool(select.select([descriptor], [], [], timeout_s)[0])
         finally:
             os.close(descriptor)
-    deadline_s = time.monotonic() + patience_s
+    deadline_s = time.monotonic() + timeout_s
     while _is_there(pid):
         if time.monotonic() > deadline_s:
             return False

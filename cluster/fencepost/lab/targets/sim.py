@@ -278,7 +278,7 @@ class SimTarget:
 
     def _boot(self, name: str) -> None:
         async def run(process: Process) -> None:
-            node = self._node_factory(self._configs[name], self._simulation.world(process))
+            node = self._node_factory(self._configs[name], self._simulation.runtime(process))
             self._nodes[name] = node
             await node.run()
 
@@ -397,8 +397,8 @@ class SimTarget:
         """Ask one controller after the other until the active one answers. Raises LabError when it refuses."""
         lab = self._simulation.machine(LAB).process
         assert lab is not None
-        world = self._simulation.world(lab)
-        stubs = [ControllerStub(world.channel(self.node_ids[name], name, RPC_PORT)) for name in self.spec.controllers]
+        runtime = self._simulation.runtime(lab)
+        stubs = [ControllerStub(runtime.channel(self.node_ids[name], name, RPC_PORT)) for name in self.spec.controllers]
         while True:
             for stub in stubs:
                 try:
@@ -419,7 +419,7 @@ def _raise_refusals(results: Sequence[controller_pb2.TopicResult]) -> None:
             raise LabError(f"{result.name}: {why}.", "Change the topic.")
 
 
-def _new_node(config: NodeConfig, world: Runtime) -> RunningNode:
+def _new_node(config: NodeConfig, runtime: Runtime) -> RunningNode:
     from fencepost.server.node.node import Node  # here, so that a run of other nodes does not load all of a broker
 
-    return Node(config, world)
+    return Node(config, runtime)

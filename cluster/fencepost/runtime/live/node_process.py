@@ -89,7 +89,7 @@ def _first(error: BaseException) -> BaseException:
 
 async def _serve(order: NodeOrder, factory: NodeFactory) -> None:
     config = order.config
-    world = LiveRuntime(
+    runtime = LiveRuntime(
         config.name,
         Path(order.directory),
         names=order.names,
@@ -99,16 +99,16 @@ async def _serve(order: NodeOrder, factory: NodeFactory) -> None:
         bind_host=order.bind_host,
         identity=order.identity,
     )
-    world.links.replace(order.rules)
+    runtime.links.replace(order.rules)
     try:
-        node = factory(config, world)
+        node = factory(config, runtime)
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
             loop.add_signal_handler(number, node.request_stop)
         await node.run()
         await _let_calls_end()
     finally:
-        world.close()
+        runtime.close()
 
 
 async def _let_calls_end() -> None:

@@ -1,4 +1,4 @@
-"""The simulated world: one process, virtual time, machines that die, one seed.
+"""The simulated runtime: one process, virtual time, machines that die, one seed.
 
 The face: `run_simulation` runs a coroutine in it; `Simulation` is what that coroutine works with.
 """

@@ -36,7 +36,7 @@ class SimClock:
 
 
 class SimRuntime:
-    """What one process of one machine sees of the world. A new process gets a new one over the same disk."""
+    """What one process of one machine sees of the runtime. A new process gets a new one over the same disk."""
 
     def __init__(self, network: Network, process: Process, tracer: Tracer, seed: int) -> None:
         self._network = network

@@ -105,8 +105,8 @@ class Simulation:
             self.network.machines[name] = machine
         return machine
 
-    def world(self, process: Process) -> SimRuntime:
-        """Return the world of a node that runs as this process."""
+    def runtime(self, process: Process) -> SimRuntime:
+        """Return the runtime of a node that runs as this process."""
         tracer = SimTracer(self.trace, process.name, enabled=self.is_tracing)
         self._tracers.append(tracer)
         return SimRuntime(self.network, process, tracer, self.seed)
@@ -173,7 +173,7 @@ def run_simulation(
     is_tracing: bool = True,
     keep_lines: bool = False,
 ) -> SimulationResult[_T]:
-    """Run a coroutine in a world of its own, made from the seed.
+    """Run a coroutine in a runtime of its own, made from the seed.
 
     The hash is the same in every process, unless the coroutine depends on the order of a set of strings.
     Raises SimDeadlock, SimLivelock, SimTimeExhausted, SimProcessFailed, or what the coroutine raises.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.checks import ORACLES
+from fencepost.analysis.checks import INVARIANTS
 from fencepost.lab.selectors import SelectorError, did_you_mean
 from fencepost.scenario.language.expressions import Expression
 from fencepost.scenario.language.field_types import VerdictWord
@@ -21,10 +21,10 @@ def plan_check(
     kind = check.kinds[0]
     statement = check.statement(kind)
     assert statement is not None
-    is_oracle = statement in ORACLES
-    if is_oracle and kind not in ("always", "finally"):
+    is_invariant = statement in INVARIANTS
+    if is_invariant and kind not in ("always", "finally"):
         raise ValueError(f"{statement} is an invariant: use always or finally, not {kind}")
-    expression = None if is_oracle else _condition(statement, steps)
+    expression = None if is_invariant else _condition(statement, steps)
     if expression is not None and expression.at_end_only and kind != "finally":
         raise ValueError(f"{statement!r} is known at the end only: use finally")
     if expression is not None and expression.of_running_clients and kind == "finally" and not is_running:
@@ -33,7 +33,7 @@ def plan_check(
         id=check.id,
         kind=kind,
         statement=statement,
-        oracle=statement if is_oracle else None,
+        oracle=statement if is_invariant else None,
         expression=expression,
         within_us=check.within,
         of=None if check.of is None else steps.moment(check.of),
@@ -46,6 +46,6 @@ def _condition(text: str, steps: StepPlanner) -> Expression:
     try:
         return steps.expression(text, at_end=True)
     except SelectorError as error:
-        if " " not in text and "(" not in text and (hint := did_you_mean(text, ORACLES)).startswith("; did"):
+        if " " not in text and "(" not in text and (hint := did_you_mean(text, INVARIANTS)).startswith("; did"):
             raise SelectorError(f"unknown invariant {text!r}{hint}") from None
         raise SelectorError(str(error)) from None

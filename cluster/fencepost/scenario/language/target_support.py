@@ -14,14 +14,14 @@ _BY_FEATURE = ("eligible.leader.replicas.enable",)
 """Configs of Fencepost's own that Apache Kafka has as the level of a feature."""
 
 
-def complaints(plan: Plan, world: str, *, is_attached: bool = False) -> list[str]:
-    """Say what of a plan cannot be had in a world, and why. `is_attached`: on a cluster that others started."""
+def complaints(plan: Plan, backend: str, *, is_attached: bool = False) -> list[str]:
+    """Say what of a plan cannot be had in a backend, and why. `is_attached`: on a cluster that others started."""
     found = [
-        f"steps/{step.id}: {step.verb} is not available on {world}: {BY_VERB[step.verb].lacking[world]}"
+        f"steps/{step.id}: {step.verb} is not available on {backend}: {BY_VERB[step.verb].lacking[backend]}"
         for step in plan.steps
-        if step.verb in BY_VERB and world in BY_VERB[step.verb].lacking
+        if step.verb in BY_VERB and backend in BY_VERB[step.verb].lacking
     ]
-    if world != "kafka":
+    if backend != "kafka":
         return found
     found += [
         f"steps/{step.id}: {step.when.text} cannot be observed on Apache Kafka"

@@ -43,7 +43,7 @@ def check_contract(judgements: Sequence[Judgement], is_read: bool) -> CheckResul
 def check_invariants(invariants: InvariantSet, start_us: int) -> CheckResult:
     """Check the invariants of the brokers' design, apart from violations that follow from a permitted loss."""
     losses = LossCauses(invariants.timeline, invariants.setting, start_us)
-    seen = [invariants.oracles[name] for name in WHITE_BOX if name in invariants.oracles]
+    seen = [invariants.by_name[name] for name in WHITE_BOX if name in invariants.by_name]
     violations = [
         (one, each) for one in seen for each in one.violations if each.time_us >= invariants.evidence.since_us
     ]

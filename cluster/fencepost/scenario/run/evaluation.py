@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.checks import ORACLES, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
+from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
@@ -73,8 +73,8 @@ def evaluate_trace(
 
 def named_check(name: str) -> PlannedCheck:
     """Return the check that an invariant holds. Raises ValueError for an unknown name."""
-    if name not in ORACLES:
-        raise ValueError(f"unknown invariant {name!r}{did_you_mean(name, ORACLES)}")
+    if name not in INVARIANTS:
+        raise ValueError(f"unknown invariant {name!r}{did_you_mean(name, INVARIANTS)}")
     return PlannedCheck(name, "finally", name, name, None, None, None, None, "holds")
 
 
@@ -109,7 +109,7 @@ class Evaluation:
             racks=spec.racks,
             passing=[name for name in setting.clients if name not in (*clients, READER)],
         )
-        built_in = [ORACLES[name] for name in (*WHITE_BOX, *_TOTALS.values(), _CLIENTS_RECOVER)]
+        built_in = [INVARIANTS[name] for name in (*WHITE_BOX, *_TOTALS.values(), _CLIENTS_RECOVER)]
         self._invariants = InvariantSet((one() for one in built_in if self._sees(one)), setting)
         self.bindings: dict[str, tuple[str, ...]] = {}
         self.observer = Observer(view, self._invariants, (), Scope(view, self.bindings))
@@ -128,9 +128,9 @@ class Evaluation:
         if any(known.id == check.id for known in self._checks):
             raise ScenarioError([f"check {check.id}: the check id {check.id!r} appears twice"])
         self._checks.append(check)
-        if check.oracle is not None and check.oracle not in self._invariants.oracles:
-            if self._sees(ORACLES[check.oracle]):
-                self.observer.consult(ORACLES[check.oracle]())
+        if check.oracle is not None and check.oracle not in self._invariants.by_name:
+            if self._sees(INVARIANTS[check.oracle]):
+                self.observer.consult(INVARIANTS[check.oracle]())
         elif check.expression is not None and check.kind != "finally":
             self._watches[check.id] = Watch(check)
             self.observer.watch(self._watches[check.id])
@@ -169,8 +169,8 @@ class Evaluation:
             failed=counts["failed"],
             unknown=counts["unknown"],
             consumed=counts["consumed"],
-            lost=invariants.oracles[_TOTALS["lost"]].count,
-            duplicates=invariants.oracles[_TOTALS["duplicates"]].count,
+            lost=invariants.by_name[_TOTALS["lost"]].count,
+            duplicates=invariants.by_name[_TOTALS["duplicates"]].count,
             leaderless_s=_seconds(observer.leader_gaps.total_us(end_us)),
             story=story.text,
             history=story.history,
@@ -189,15 +189,15 @@ class Evaluation:
         return has_disks and (self._sees_inside or not what.needs_insight)
 
     def _evaluate(self, evaluator: CheckEvaluator, check: PlannedCheck) -> CheckResult:
-        wanted = check.expression if check.oracle is None else ORACLES[check.oracle]
+        wanted = check.expression if check.oracle is None else INVARIANTS[check.oracle]
         if wanted is not None and not self._sees(wanted):
             return evaluator.unseen(check)
         if check.oracle is not None:
-            result = evaluator.of_oracle(check, self._invariants.oracles[check.oracle])
+            result = evaluator.of_invariant(check, self._invariants.by_name[check.oracle])
             is_moot = check.id in self._optional and result.outcome == "unknown" and result.evidence_count == 0
             return replace(result, expected="any") if is_moot else result
         if check.kind == "finally":
-            totals = {word: self._invariants.oracles[name] for word, name in _TOTALS.items()}
+            totals = {word: self._invariants.by_name[name] for word, name in _TOTALS.items()}
             return evaluator.at_end(check, replace(self.observer.scope), totals)
         return evaluator.of_watch(check, self._watches[check.id])
 
@@ -219,7 +219,7 @@ class Evaluation:
         return counts
 
     def _topics(self, evidence: Evidence, start_us: int, end_us: int) -> tuple[TopicResult, ...]:
-        availability, durability = self._invariants.availability, self._invariants.oracles[_TOTALS["lost"]]
+        availability, durability = self._invariants.availability, self._invariants.by_name[_TOTALS["lost"]]
         acked = Counter(one.event.topic for one in evidence.trace if type(one.event) is RecordAcknowledged)
         for batch in evidence.observed:
             acked[batch.event.topic] += 0 if batch.acknowledged_us is None else batch.event.count

@@ -34,12 +34,12 @@ class CheckEvaluator:
         self.faults_end_us = faults_end_us
         self.evidence = evidence
 
-    def of_oracle(self, check: PlannedCheck, oracle: Invariant) -> CheckResult:
+    def of_invariant(self, check: PlannedCheck, invariant: Invariant) -> CheckResult:
         """Evaluate an invariant within the check's time window."""
-        if not oracle.can_finish(self.evidence):
+        if not invariant.can_finish(self.evidence):
             return _result(check, "unknown", NOT_READ_BACK)
-        checked = oracle.subject.count(self.evidence, *scope_of(check, self.moments))
-        if violations := [violation for violation in oracle.violations if self._in_scope(check, violation)]:
+        checked = invariant.subject.count(self.evidence, *scope_of(check, self.moments))
+        if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
             count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_TOLD_MAX]
             messages = tuple(f"{one.message} [{self._when(one.time_us)}]" for one in shown)
             sightings = tuple(self._sighting(one) for one in shown)
@@ -49,8 +49,8 @@ class CheckEvaluator:
         elif missing := self._missing(check):
             result = _result(check, "unknown", f"{missing} never happened")
         else:
-            result = _unproven(check, oracle, checked) or _result(check, "holds")
-        return replace(result, evidence=oracle.subject.describe(checked), evidence_count=checked)
+            result = _unproven(check, invariant, checked) or _result(check, "holds")
+        return replace(result, evidence=invariant.subject.describe(checked), evidence_count=checked)
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Say of a check that the target does not tell enough to judge it."""

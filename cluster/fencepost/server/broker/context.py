@@ -39,7 +39,7 @@ from fencepost.server.replication import Partition, Replicas
 
 
 class BrokerRuntime(Protocol):
-    """The part of a node's world that the Kafka listener uses (`fencepost.server.node.World` has it)."""
+    """The part of a node's runtime that the Kafka listener uses (`fencepost.server.node.Runtime` has it)."""
 
     @property
     def clock(self) -> Clock: ...
@@ -82,7 +82,7 @@ class BrokerContext:
     node_id: NodeId
     cluster_id: str
     configs: Configs
-    world: BrokerRuntime
+    runtime: BrokerRuntime
     replicas: Replicas
     image: Callable[[], MetadataImage]
     controller: ControllerPort
@@ -120,15 +120,15 @@ class BrokerContext:
         self.fetch_bytes_max = min(self.configs.integer("fetch.max.bytes"), RECORDS_READ_BYTES_MAX)
         has_acls = bool(self.configs.text("authorizer.class.name"))
         self.access = AccessControl(self.configs) if has_acls else None
-        self.statistics = RequestStatistics(self.world.tracer)
-        self.deadlines = Deadlines(self.world.clock)
-        self.fetch_sessions = FetchSessions(self.configs, self.world.rng)
+        self.statistics = RequestStatistics(self.runtime.tracer)
+        self.deadlines = Deadlines(self.runtime.clock)
+        self.fetch_sessions = FetchSessions(self.configs, self.runtime.rng)
         self.groups = GroupCoordinator(self)
         self.quotas = ClientQuotas(self.configs)
         self.transactions = TransactionCoordinator(self)
         self.shares = ShareCoordinator(self)
         self.share_partitions = SharePartitions(self)
-        self.share_sessions = ShareSessions(self.configs, self.world.clock)
+        self.share_sessions = ShareSessions(self.configs, self.runtime.clock)
 
     def for_caller(self, listener: Listener, host: str, certificate: Mapping[str, Any] | None = None) -> BrokerContext:
         """Return this broker as one client sees it: everything is shared but what depends on the client."""
@@ -156,13 +156,13 @@ class BrokerContext:
 
     @property
     def clock(self) -> Clock:
-        """The world's clock."""
-        return self.world.clock
+        """The runtime's clock."""
+        return self.runtime.clock
 
     @property
     def tracer(self) -> Tracer:
-        """The world's tracer."""
-        return self.world.tracer
+        """The runtime's tracer."""
+        return self.runtime.tracer
 
     def image_changed(self) -> None:
         """Coordinate what is led here now, and let those go on who wait for the metadata that was just applied."""
@@ -180,7 +180,7 @@ class BrokerContext:
 
     def _credentials(self) -> Credentials:
         if not self._login_secret:
-            self._login_secret = self.world.rng.getrandbits(256).to_bytes(32, "big")
+            self._login_secret = self.runtime.rng.getrandbits(256).to_bytes(32, "big")
         if self._token_rules is None:
             self._token_rules = TokenRules.reload(self.configs)
         known = self.image().scram_credentials

@@ -34,8 +34,8 @@ async def ask_controller(context: BrokerContext, method: str, request: Any, time
     """
     if timeout_ms <= 0:
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, "Nothing was changed: the request's timeout is not positive.")
-    patience_ms = max(timeout_ms, _CALL_TIMEOUT_MS_MIN)
-    reply = await context.controller.call(method, request, timeout_ms=patience_ms)
+    call_timeout_ms = max(timeout_ms, _CALL_TIMEOUT_MS_MIN)
+    reply = await context.controller.call(method, request, timeout_ms=call_timeout_ms)
     status = reply.status
     if status.error_code != ErrorCode.NONE:
         raise KafkaError(ErrorCode(status.error_code), status.error_message)

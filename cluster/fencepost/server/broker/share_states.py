@@ -19,7 +19,7 @@ from fencepost.server.metadata import MetadataImage
 from fencepost.server.share import RecordState, SharePartitionKey, ShareShard, ShareState, StateBatch
 
 CALL_TIMEOUT_MS = 10_000
-PATIENCE_MS = 15_000
+TIMEOUT_MS = 15_000
 """How long a coordinator is looked for: longer than it takes to elect another, shorter than clients wait."""
 
 RETRY_MS = 20
@@ -64,7 +64,7 @@ async def read_state(
     """Return what is kept of a share partition. Raises KafkaError, as all of these do.
 
     With leader epoch -1 somebody merely looks; a leader may let a group begin at `start_offset` that has not yet begun.
-    COORDINATOR_NOT_AVAILABLE when no coordinator could be asked in `PATIENCE_MS`.
+    COORDINATOR_NOT_AVAILABLE when no coordinator could be asked in `TIMEOUT_MS`.
     """
     request = rpc.ReadStateRequest(partition=_name(key), leader_epoch=leader_epoch, start_offset=start_offset)
     return await _ask(context, key, "ReadState", request)
@@ -86,7 +86,7 @@ async def delete_state(context: ShareHost, key: SharePartitionKey) -> None:
 
 
 async def _ask(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:
-    deadline_ms = context.clock.monotonic_ms() + PATIENCE_MS
+    deadline_ms = context.clock.monotonic_ms() + TIMEOUT_MS
     pause_ms = RETRY_MS
     while True:
         await ensure_topic(context, SHARE_GROUP_STATE)

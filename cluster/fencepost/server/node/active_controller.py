@@ -75,12 +75,12 @@ class MetadataQuorum(Protocol):
 class ActiveController:
     """A voter's state machine; it listens to the quorum (`QuorumListener`) and must be attached to it."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self.node_id = config.node_id
         self.committed = MetadataImage.empty(config.cluster_id)
         self.sessions = BrokerSessions(configs.integer("broker.session.timeout.ms"))
         self._replica_logs = ReplicaLogs(self.sessions)
-        self._world = world
+        self._runtime = runtime
         self._configs = configs
         # In combined mode the broker follows the metadata too, and tells the trace.
         self._tells_trace = not config.is_broker
@@ -126,7 +126,7 @@ class ActiveController:
     async def register(self, request: rpc.RegisterBrokerRequest) -> rpc.RegisterBrokerReply:
         """Register a broker and begin its session. Raises as `decide`."""
         self._check_active()
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         decision = register_broker(self._speculative, self._configs, self.sessions, request, now_ms)
         waiting = self._propose(decision.records)
         self.sessions.touch(NodeId(request.broker_id), decision.reply.broker_epoch, now_ms)
@@ -138,7 +138,7 @@ class ActiveController:
         """Hear a broker, and let it in or out. Raises as `decide`."""
         self._check_active()
         broker_id = NodeId(request.broker_id)
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         decision, following = heartbeat(self._speculative, self._configs, self.sessions, request)
         decision.reply.doubt_ms = self.quorum.doubt_ms
         waiting = self._propose(decision.records) if decision.records else self._last_proposal
@@ -199,7 +199,7 @@ class ActiveController:
         before = self.committed
         self.committed = self._speculative = read_snapshot(data, index, term)
         if self._tells_trace:
-            trace_delta(self._world.tracer, delta_between(before, self.committed))
+            trace_delta(self._runtime.tracer, delta_between(before, self.committed))
         self._notify()
 
     def on_committed(self, entries: Sequence[Entry]) -> None:
@@ -208,7 +208,7 @@ class ActiveController:
             records = pb.MetadataBatch.FromString(entry.data).records if entry.kind is EntryKind.DATA else ()
             self.committed, delta = apply_batch(self.committed, records, entry.index, entry.term)
             if self._tells_trace:
-                trace_delta(self._world.tracer, delta)
+                trace_delta(self._runtime.tracer, delta)
             if self._term is not None:
                 log_changes(delta)
         if self.committed.offset >= self._speculative.offset:
@@ -223,10 +223,10 @@ class ActiveController:
         _logger.info("became the active controller in epoch %d", term)
         self._speculative = self.committed
         self._last_proposal = None
-        self.sessions.restart(self.committed, self._world.clock.monotonic_ms())
+        self.sessions.restart(self.committed, self._runtime.clock.monotonic_ms())
         self._replica_logs.restart()
-        if self._world.tracer.enabled:
-            self._world.tracer.emit(ControllerActivated(term))
+        if self._runtime.tracer.enabled:
+            self._runtime.tracer.emit(ControllerActivated(term))
         self._arm_fencing()
         self._arm_balancing()
         self._arm_unclean_elections()
@@ -242,8 +242,8 @@ class ActiveController:
             if timer is not None:
                 timer.cancel()
         self._fencing_timer = self._balance_timer = self._unclean_timer = None
-        if self._world.tracer.enabled:
-            self._world.tracer.emit(ControllerResigned(term))
+        if self._runtime.tracer.enabled:
+            self._runtime.tracer.emit(ControllerResigned(term))
         self._notify()
 
     def take_snapshot(self) -> bytes:
@@ -259,7 +259,7 @@ class ActiveController:
         """Wake up when the next broker may be overdue. Contact only moves deadlines later, so one timer is enough."""
         if self._fencing_timer is not None:
             return
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         deadline_ms = self.sessions.next_deadline_ms(self._speculative, now_ms)
         if deadline_ms is not None:
             # Never at once: while leadership is handed over, the quorum takes no proposals and the deadline stays.
@@ -269,7 +269,7 @@ class ActiveController:
 
     def _fence_overdue(self, wake_ms: int) -> None:
         self._fencing_timer = None
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         if self.sessions.is_asleep(wake_ms, now_ms):
             self.sessions.restart(self._speculative, now_ms)
         for broker_id in self.sessions.expired(self._speculative, now_ms):

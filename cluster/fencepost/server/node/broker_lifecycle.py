@@ -75,7 +75,7 @@ class BrokerLifecycle:
     def __init__(
         self,
         config: NodeConfig,
-        world: Runtime,
+        runtime: Runtime,
         configs: Configs,
         client: ControllerClient,
         follower: MetadataFollower,
@@ -84,10 +84,10 @@ class BrokerLifecycle:
     ) -> None:
         self.state = BrokerState.NOT_RUNNING
         self.broker_epoch = NO_EPOCH
-        self.incarnation_id = UUID(int=world.rng.getrandbits(128), version=4)
+        self.incarnation_id = UUID(int=runtime.rng.getrandbits(128), version=4)
         self.ready = asyncio.Event()
         self._config = config
-        self._world = world
+        self._runtime = runtime
         self._client = client
         self._follower = follower
         self._logs = logs
@@ -107,7 +107,7 @@ class BrokerLifecycle:
         Its heartbeats are answered too late to count from then, so they count from when they were sent; earlier, if
         whoever answered may have had a successor by then, who had not heard them.
         """
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         return self._heard_since_ms is None or now_ms - self._heard_since_ms >= self._session_timeout_ms
 
     async def heard_again(self, timeout_ms: int) -> bool:
@@ -167,7 +167,7 @@ class BrokerLifecycle:
         """
         assert self.state is BrokerState.SHUTTING_DOWN, "only a stopped broker can have stopped cleanly"
         if self._previous_broker_epoch != NO_EPOCH:
-            self._world.disk.replace(CLEAN_SHUTDOWN_FILE, str(self._previous_broker_epoch).encode())
+            self._runtime.disk.replace(CLEAN_SHUTDOWN_FILE, str(self._previous_broker_epoch).encode())
 
     def _become(self, state: BrokerState) -> None:
         assert state in TRANSITIONS[self.state], f"{self.state} -> {state}"
@@ -175,7 +175,7 @@ class BrokerLifecycle:
 
     def _take_clean_shutdown_epoch(self) -> int:
         """Read the file and delete it: from now on a crash is a crash. Without it, the last stop was not clean."""
-        disk = self._world.disk
+        disk = self._runtime.disk
         if not disk.exists(CLEAN_SHUTDOWN_FILE):
             return NO_EPOCH
         content = disk.read(CLEAN_SHUTDOWN_FILE, 0, disk.size(CLEAN_SHUTDOWN_FILE))
@@ -225,7 +225,7 @@ class BrokerLifecycle:
         """Send heartbeats until this process may stop, or has to register again."""
         while not self._may_stop.is_set():
             self._wake.clear()
-            began_ms = self._world.clock.monotonic_ms()
+            began_ms = self._runtime.clock.monotonic_ms()
             request = rpc.BrokerHeartbeatRequest(
                 broker_id=self._config.node_id,
                 broker_epoch=self.broker_epoch,
@@ -259,8 +259,8 @@ class BrokerLifecycle:
         elif not reply.is_fenced and self.state is BrokerState.RECOVERY:
             self._become(BrokerState.RUNNING)
             self.ready.set()
-            if self._world.tracer.enabled:
-                self._world.tracer.emit(NodeReady(self.broker_epoch))
+            if self._runtime.tracer.enabled:
+                self._runtime.tracer.emit(NodeReady(self.broker_epoch))
 
     async def _pause(self, reply: rpc.BrokerHeartbeatReply, began_ms: int) -> None:
         """Sleep until the next heartbeat; a broker that waits to be let in or out asks more often."""
@@ -268,7 +268,7 @@ class BrokerLifecycle:
             return
         is_waiting = reply.is_fenced or self._wants_shut_down
         interval_ms = min(_RETRY_MS, self._interval_ms) if is_waiting else self._interval_ms
-        left_ms = began_ms + interval_ms - self._world.clock.monotonic_ms()
+        left_ms = began_ms + interval_ms - self._runtime.clock.monotonic_ms()
         timer = asyncio.get_running_loop().call_later(max(left_ms, 1) / 1000, self._wake.set)
         try:
             await self._wake.wait()

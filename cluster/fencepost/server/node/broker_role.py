@@ -32,29 +32,29 @@ _logger = logging.getLogger(__name__)
 class BrokerRole:
     """Everything that `process.roles=broker` adds to a node."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self._config = config
-        self._world = world
-        self.client = ControllerClient(config, world, configs)
-        self.follower = MetadataFollower(config, world, configs, self.client)
-        self.replicas = Replicas(config.node_id, world.disk, configs, world.tracer)
-        self.lifecycle = BrokerLifecycle(config, world, configs, self.client, self.follower, logs=self.replicas)
+        self._runtime = runtime
+        self.client = ControllerClient(config, runtime, configs)
+        self.follower = MetadataFollower(config, runtime, configs, self.client)
+        self.replicas = Replicas(config.node_id, runtime.disk, configs, runtime.tracer)
+        self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower, logs=self.replicas)
         self.replicas.on_log_news = self.lifecycle.speak_up
         self._replication = ReplicationShell(
             config,
-            world,
+            runtime,
             configs,
             self.replicas,
             self.client,
             broker_epoch=lambda: self.lifecycle.broker_epoch,
             metadata_checkpoint=self.follower.checkpoint,
         )
-        self._peers = PeerClient(config.node_id, world, lambda: self.follower.image)
+        self._peers = PeerClient(config.node_id, runtime, lambda: self.follower.image)
         self._context = BrokerContext(
             node_id=config.node_id,
             cluster_id=config.cluster_id,
             configs=configs,
-            world=world,
+            runtime=runtime,
             replicas=self.replicas,
             image=lambda: self.follower.image,
             controller=self.client,
@@ -63,7 +63,7 @@ class BrokerRole:
             may_have_replaced_us=self.lifecycle.may_be_replaced,
             heard_again=self.lifecycle.heard_again,
             flush=self._replication.flush,
-            request_faults=world.request_faults,
+            request_faults=runtime.request_faults,
             peers=self._peers,
         )
         self._transactions = TransactionService(self._context)
@@ -73,7 +73,7 @@ class BrokerRole:
         self._listener = KafkaListener(self._context)
         self.follower.listen(self._on_delta, self._replication.prepare)
         self._hands_over = configs.flag("controlled.shutdown.enable")
-        self._patience_ms = configs.integer("broker.session.timeout.ms")
+        self._session_timeout_ms = configs.integer("broker.session.timeout.ms")
         self._running: asyncio.Task[None] | None = None
 
     def register(self, server: grpc.aio.Server) -> None:
@@ -85,11 +85,11 @@ class BrokerRole:
     async def run(self) -> None:
         """Serve until the controller lets this broker go, or until cancelled."""
         self._running = asyncio.current_task()
-        self.replicas.open_logs(self._world.clock.wall_ms())
+        self.replicas.open_logs(self._runtime.clock.wall_ms())
         async with asyncio.TaskGroup() as tasks:
             following = tasks.create_task(self.follower.run(), name="metadata-follower")
             replicating = tasks.create_task(self._replication.run(), name="replication")
-            while not await self.follower.when(lambda image: image.offset > 0, timeout_ms=self._patience_ms):
+            while not await self.follower.when(lambda image: image.offset > 0, timeout_ms=self._session_timeout_ms):
                 voters = ",".join(f"{voter.node_id}@{voter.host}:{voter.rpc_port}" for voter in self._config.voters)
                 _logger.warning("%s waits for an active controller; its voters are %s", self._config.name, voters)
             await self.lifecycle.run(self._let_clients_in)

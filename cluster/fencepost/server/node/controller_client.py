@@ -28,8 +28,8 @@ _REPEATABLE = ("RegisterBroker", "BrokerHeartbeat", "AlterPartition", "DescribeQ
 class ControllerClient:
     """Calls to whichever voter is active. Build it on the loop; `close` ends its channels."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs) -> None:
-        self._world = world
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
+        self._runtime = runtime
         self._voters = config.voters
         self._believed = config.voters[0].node_id
         self._fetch_timeout_ms = configs.integer("controller.quorum.fetch.timeout.ms")
@@ -45,7 +45,7 @@ class ControllerClient:
         """Return the stub for a voter; its channel is opened once."""
         if voter_id not in self._stubs:
             voter = self._voter(voter_id)
-            channel = self._world.channel(voter_id, voter.host, voter.rpc_port)
+            channel = self._runtime.channel(voter_id, voter.host, voter.rpc_port)
             self._channels[voter_id] = channel
             self._stubs[voter_id] = ControllerStub(channel)
         return self._stubs[voter_id]
@@ -76,10 +76,10 @@ class ControllerClient:
         carried out all the same. A request whose answer was lost is sent again, so a topic that one attempt created
         may be reported as existing by the next, as in Kafka.
         """
-        deadline_ms = self._world.clock.monotonic_ms() + timeout_ms
+        deadline_ms = self._runtime.clock.monotonic_ms() + timeout_ms
         attempt_ms = self._fetch_timeout_ms * (1 if method in _REPEATABLE else 3)
         backoff_ms = _BACKOFF_MS_MIN
-        while (left_ms := deadline_ms - self._world.clock.monotonic_ms()) > 0:
+        while (left_ms := deadline_ms - self._runtime.clock.monotonic_ms()) > 0:
             asked = self._believed
             try:
                 reply = await getattr(self.stub(asked), method)(request, timeout=min(left_ms, attempt_ms) / 1000)

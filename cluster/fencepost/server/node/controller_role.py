@@ -19,11 +19,11 @@ from fencepost.server.node.runtime import Runtime
 class ControllerRole:
     """Everything that `process.roles=controller` adds to a node."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs) -> None:
-        self.controller = ActiveController(config, world, configs)
-        self.quorum = Quorum(config, world, configs, self.controller)
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
+        self.controller = ActiveController(config, runtime, configs)
+        self.quorum = Quorum(config, runtime, configs, self.controller)
         self.controller.attach(self.quorum)
-        self._service = ControllerService(self.controller, config, world, configs)
+        self._service = ControllerService(self.controller, config, runtime, configs)
         self._hurry = asyncio.Event()
 
     def register(self, server: grpc.aio.Server) -> None:

@@ -41,11 +41,11 @@ _Context = Any  # nothing is asked of the RPC's context
 class ControllerService(ControllerServicer):
     """The servicer. It answers on every voter; the passive ones only know who might be active."""
 
-    def __init__(self, controller: ActiveController, config: NodeConfig, world: Runtime, configs: Configs) -> None:
+    def __init__(self, controller: ActiveController, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self._controller = controller
         self._configs = configs
-        self._world = world
-        self._rng = world.rng
+        self._runtime = runtime
+        self._rng = runtime.rng
         self._voters = config.voters
         # Twice in the time after which a follower believes the controller to be gone.
         self._keep_alive_ms = configs.integer("controller.quorum.fetch.timeout.ms") // 2
@@ -150,7 +150,7 @@ class ControllerService(ControllerServicer):
         controller = self._controller
         if controller.term is None:
             return rpc.DescribeQuorumReply(status=self._not_controller())
-        clock = self._world.clock
+        clock = self._runtime.clock
         start_ms = clock.wall_ms() - clock.monotonic_ms()  # what the monotonic clock counts from
         voters = [
             rpc.QuorumReplica(

@@ -28,7 +28,7 @@ class IsrUpdates:
     def __init__(
         self,
         node_id: NodeId,
-        world: Runtime,
+        runtime: Runtime,
         configs: Configs,
         replicas: Replicas,
         client: ControllerClient,
@@ -36,7 +36,7 @@ class IsrUpdates:
         broker_epoch: Callable[[], int],
     ) -> None:
         self._node_id = node_id
-        self._clock = world.clock
+        self._clock = runtime.clock
         self._replicas = replicas
         self._client = client
         self._broker_epoch = broker_epoch

@@ -23,8 +23,8 @@ _logger = logging.getLogger(__name__)
 class LogCleaner:
     """Compacts the logs of one broker."""
 
-    def __init__(self, world: Runtime, configs: Configs, replicas: Replicas) -> None:
-        self._world = world
+    def __init__(self, runtime: Runtime, configs: Configs, replicas: Replicas) -> None:
+        self._runtime = runtime
         self._replicas = replicas
         self._is_enabled = configs.flag("log.cleaner.enable")
         self._uncleanable: dict[tuple[TopicId, int], None] = {}
@@ -40,7 +40,7 @@ class LogCleaner:
 
     def _filthiest(self) -> tuple[Partition, Dirt] | None:
         """Return the log that is due for compaction and has the largest part to compact."""
-        now_ms = self._world.clock.wall_ms()
+        now_ms = self._runtime.clock.wall_ms()
         best: tuple[Partition, Dirt] | None = None
         for partition in self._replicas:
             if not partition.is_compacted or _key(partition) in self._uncleanable:
@@ -65,7 +65,7 @@ class LogCleaner:
     async def _compacted(self, partition: Partition, dirt: Dirt) -> bool:
         """Drive a compaction; False when it came to no end."""
         log = partition.log
-        steps = compact(log, dirt, self._world.clock.wall_ms())
+        steps = compact(log, dirt, self._runtime.clock.wall_ms())
         try:
             # A topic may be deleted, or a disk fail, while this waits: the log is not to be touched then.
             while partition.is_online:
@@ -73,7 +73,7 @@ class LogCleaner:
                 if path is _DONE:
                     break
                 if path is not None:
-                    await self._world.disk.sync(path)
+                    await self._runtime.disk.sync(path)
                 await asyncio.sleep(PAUSE_MS / 1000)
         except KafkaError as error:
             # Records that cannot be read: Kafka, too, leaves such a log alone until the broker starts again.
@@ -86,8 +86,8 @@ class LogCleaner:
         return partition.is_online and (log.cleaning.cleaned_offset or 0) > dirt.first_offset
 
     def _tell(self, event: TraceEvent) -> None:
-        if self._world.tracer.enabled:
-            self._world.tracer.emit(event)
+        if self._runtime.tracer.enabled:
+            self._runtime.tracer.emit(event)
 
 
 _DONE = ""

@@ -22,8 +22,8 @@ _logger = logging.getLogger(__name__)
 class LogFlusher:
     """Syncs the logs of one broker; those who wait for the same log share a sync."""
 
-    def __init__(self, world: Runtime, replicas: Replicas) -> None:
-        self._world = world
+    def __init__(self, runtime: Runtime, replicas: Replicas) -> None:
+        self._runtime = runtime
         self._replicas = replicas
         self._running: dict[tuple[TopicId, int], asyncio.Task[None]] = {}
 
@@ -55,11 +55,11 @@ class LogFlusher:
         try:
             flush = partition.log.begin_flush()
             for path in flush.paths:
-                await self._world.disk.sync(path)
-            partition.log.finish_flush(flush, self._world.clock.wall_ms())
-            if self._world.tracer.enabled and partition.log.recovery_point > flushed_before:
-                self._world.tracer.emit(LogFlushed(*partition.topic_partition, partition.log.recovery_point))
-            partition.flushed(self._world.clock.monotonic_ms(), self._world.clock.wall_ms())
+                await self._runtime.disk.sync(path)
+            partition.log.finish_flush(flush, self._runtime.clock.wall_ms())
+            if self._runtime.tracer.enabled and partition.log.recovery_point > flushed_before:
+                self._runtime.tracer.emit(LogFlushed(*partition.topic_partition, partition.log.recovery_point))
+            partition.flushed(self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
         except DiskError as error:
             # A log that was deleted under the sync, or a part of it, has nothing to be synced there any more.
             if partition.is_online and losses == partition.log.cleaning.losses:
@@ -70,7 +70,7 @@ class LogFlusher:
         """Sync closed segments and what is older than `flush.ms`, until cancelled."""
         while True:
             await asyncio.sleep(self._interval_ms() / 1000)
-            now_ms = self._world.clock.wall_ms()
+            now_ms = self._runtime.clock.wall_ms()
             for partition in self._replicas:
                 if partition.is_online and (partition.log.flush_due(now_ms) or partition.log.has_closed_unflushed):
                     await self._flush_or_log(partition)

@@ -45,16 +45,16 @@ class MetadataFollower:
     def __init__(
         self,
         config: NodeConfig,
-        world: Runtime,
+        runtime: Runtime,
         configs: Configs,
         client: ControllerClient,
         on_delta: Callable[[MetadataDelta], None] | None = None,
     ) -> None:
         self.image = MetadataImage.empty(config.cluster_id)
-        self.checkpoint = MetadataCheckpoint(world.disk)
+        self.checkpoint = MetadataCheckpoint(runtime.disk)
         self.active_controller = NO_NODE
         self._node_id = config.node_id
-        self._world = world
+        self._runtime = runtime
         self._client = client
         self._listeners: list[Callable[[MetadataDelta], None]] = [] if on_delta is None else [on_delta]
         self._preparations: list[Callable[[MetadataDelta], Awaitable[None]]] = []
@@ -98,7 +98,7 @@ class MetadataFollower:
         was_active = False
         goes_on: bool | None = None  # from what this broker knows; its first update tells
         # A controller that was deposed without knowing knows less, too, but not for longer than this.
-        patience_ms: int | None = self._world.clock.monotonic_ms() + 2 * self._silence_ms_max
+        reject_at_ms: int | None = self._runtime.clock.monotonic_ms() + 2 * self._silence_ms_max
         watch = IdleTimeout(call, self._silence_ms_max)
         try:
             while True:
@@ -118,9 +118,9 @@ class MetadataFollower:
                     goes_on = _goes_on_from(known, update)
                 if goes_on:
                     await self._apply(update)
-                elif patience_ms is not None and self._world.clock.monotonic_ms() >= patience_ms:
+                elif reject_at_ms is not None and self._runtime.clock.monotonic_ms() >= reject_at_ms:
                     self._refuse(asked, known, update)
-                    patience_ms = None
+                    reject_at_ms = None
         except asyncio.CancelledError as error:
             reason = watch.explain(error)  # which raises it again when this task is to end
             _logger.debug("controller %d is no longer followed: %s", asked, reason)
@@ -164,7 +164,7 @@ class MetadataFollower:
         for prepare in self._preparations:
             await prepare(delta)
         self.image = delta.image_after
-        trace_delta(self._world.tracer, delta)
+        trace_delta(self._runtime.tracer, delta)
         for listener in self._listeners:
             listener(delta)
         self._progress.notify_all()

@@ -30,15 +30,15 @@ _RPC_GRACE_SECONDS = 0.2
 class Node:
     """A broker, a controller, or both (combined mode)."""
 
-    def __init__(self, config: NodeConfig, world: Runtime) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
         """Read what is on the disk. Raises KafkaError when it is damaged, another node's, or the config is wrong."""
         configs = config.configs()
-        check_identity(world.disk, config.cluster_id, config.node_id)
+        check_identity(runtime.disk, config.cluster_id, config.node_id)
         self.config = config
-        self._world = world
+        self._runtime = runtime
         self._configured = NodeConfigured(without_secrets(configs.values))
-        self.controller_role = ControllerRole(config, world, configs) if config.is_controller else None
-        self.broker_role = BrokerRole(config, world, configs) if config.is_broker else None
+        self.controller_role = ControllerRole(config, runtime, configs) if config.is_controller else None
+        self.broker_role = BrokerRole(config, runtime, configs) if config.is_broker else None
         self._stop_requested = asyncio.Event()
         self._is_in_a_hurry = False
 
@@ -47,10 +47,10 @@ class Node:
 
         Raises OSError when an address is taken, and whatever makes it impossible to go on (a failing disk of a voter).
         """
-        if self._world.tracer.enabled:
-            self._world.tracer.emit(NodeStarted(self.config.node_id, self.config.roles, self.config.rack))
-            self._world.tracer.emit(self._configured)
-        server = await self._world.serve_rpc(self.config.host, self.config.rpc_port, self._register)
+        if self._runtime.tracer.enabled:
+            self._runtime.tracer.emit(NodeStarted(self.config.node_id, self.config.roles, self.config.rack))
+            self._runtime.tracer.emit(self._configured)
+        server = await self._runtime.serve_rpc(self.config.host, self.config.rpc_port, self._register)
         try:
             async with asyncio.TaskGroup() as tasks:
                 roles = [tasks.create_task(role.run(), name=type(role).__name__) for role in self._roles]
@@ -60,8 +60,8 @@ class Node:
                     role.cancel()
         finally:
             await server.stop(None if self._is_in_a_hurry else _RPC_GRACE_SECONDS)
-        if self._world.tracer.enabled:
-            self._world.tracer.emit(NodeStopped())
+        if self._runtime.tracer.enabled:
+            self._runtime.tracer.emit(NodeStopped())
 
     def request_stop(self) -> None:
         """Ask the node to stop; `run` returns when it has.
@@ -79,8 +79,8 @@ class Node:
 
     def trace_state(self) -> None:
         """Tell the trace how things stand, for a listener who comes late."""
-        self._world.tracer.emit(self._configured)
-        trace_state(self._world.tracer, self.image, self.controller_role, self.broker_role)
+        self._runtime.tracer.emit(self._configured)
+        trace_state(self._runtime.tracer, self.image, self.controller_role, self.broker_role)
 
     @property
     def ready(self) -> bool:

@@ -16,9 +16,9 @@ from fencepost.server.node.runtime import Runtime
 class PeerClient:
     """Calls to other brokers. Build it on the loop; `close` ends its channels."""
 
-    def __init__(self, node_id: NodeId, world: Runtime, image: Callable[[], MetadataImage]) -> None:
+    def __init__(self, node_id: NodeId, runtime: Runtime, image: Callable[[], MetadataImage]) -> None:
         self._node_id = node_id
-        self._world = world
+        self._runtime = runtime
         self._image = image
         self._channels: dict[NodeId, tuple[Endpoint, grpc.aio.Channel]] = {}
         self._services: dict[str, tuple[Callable[[grpc.aio.Channel], Any], object]] = {}
@@ -54,7 +54,7 @@ class PeerClient:
         known = self._channels.get(broker)
         if known is not None and known[0] == registration.rpc:
             return known[1]
-        channel = self._world.channel(broker, registration.rpc.host, registration.rpc.port)
+        channel = self._runtime.channel(broker, registration.rpc.host, registration.rpc.port)
         self._channels[broker] = (registration.rpc, channel)
         if known is not None:
             await known[1].close()

@@ -64,17 +64,17 @@ class QuorumListener(Protocol):
 class Quorum:
     """The running voter. Reads its files when it is built: KafkaError(KAFKA_STORAGE_ERROR) when they are damaged."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, configs: Configs, listener: QuorumListener) -> None:
-        self._world = world
+    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs, listener: QuorumListener) -> None:
+        self._runtime = runtime
         self._listener = listener
         self._snapshot_after_bytes = configs.integer("metadata.log.max.record.bytes.between.snapshots")
         self._snapshot_due_bytes = self._snapshot_after_bytes
-        self._storage = RaftStorage(world.disk)
+        self._storage = RaftStorage(runtime.disk)
         voters = tuple(voter.node_id for voter in config.voters)
         self._settings = RaftSettings.of(config.node_id, voters, configs)
-        self._node = RaftNode(self._settings, self._storage.restored, world.rng, world.clock.monotonic_ms())
+        self._node = RaftNode(self._settings, self._storage.restored, runtime.rng, runtime.clock.monotonic_ms())
         self._peers = {
-            voter.node_id: RaftPeer(world, voter, self._settings.fetch_timeout_ms)
+            voter.node_id: RaftPeer(runtime, voter, self._settings.fetch_timeout_ms)
             for voter in sorted(config.voters, key=lambda voter: voter.node_id)
             if voter.node_id != config.node_id
         }
@@ -84,7 +84,7 @@ class Quorum:
         self._unsynced = asyncio.Event()
         self._resigned = asyncio.Event()
         self._is_running = False
-        self._may_lack_leader_ms = world.clock.monotonic_ms() + 2 * self._settings.fetch_timeout_ms
+        self._may_lack_leader_ms = runtime.clock.monotonic_ms() + 2 * self._settings.fetch_timeout_ms
         self._carry_out_is_due = False
         self._timer: asyncio.TimerHandle | None = None
         self._failure: asyncio.Future[None] | None = None
@@ -119,7 +119,7 @@ class Quorum:
     @property
     def doubt_ms(self) -> int:
         """For how long another voter may have led without this leader's knowledge."""
-        return self._node.doubt_ms(self._world.clock.monotonic_ms())
+        return self._node.doubt_ms(self._runtime.clock.monotonic_ms())
 
     def entries(self, first_index: int, max_bytes: int) -> tuple[Entry, ...] | None:
         """Return committed entries from `first_index`; None when a snapshot has replaced them."""
@@ -162,7 +162,7 @@ class Quorum:
         """Hand leadership to the best follower and return when it is gone, or after an election timeout."""
         if not self._is_running:
             return
-        if self._node.transfer(NO_NODE, self._world.clock.monotonic_ms()) == NO_NODE:
+        if self._node.transfer(NO_NODE, self._runtime.clock.monotonic_ms()) == NO_NODE:
             return  # does not lead, or leads alone
         self._resigned.clear()
         self._carry_out()
@@ -207,7 +207,7 @@ class Quorum:
 
     def _say_what_is_missing(self) -> None:
         """Tell once why this voter takes no part in elections, when it has waited long for their outcome."""
-        now_ms = self._world.clock.monotonic_ms()
+        now_ms = self._runtime.clock.monotonic_ms()
         if now_ms >= self._may_lack_leader_ms:
             _logger.error(_NO_COPY, METADATA_DIRECTORY)
             self._may_lack_leader_ms = now_ms + _REMINDER_MS
@@ -215,7 +215,7 @@ class Quorum:
     def _arm_timer(self) -> None:
         """Sleep until the core's next deadline. A deadline that moved away is looked at when the old one comes."""
         loop = asyncio.get_running_loop()
-        delay_s = max(self._node.next_tick_ms - self._world.clock.monotonic_ms(), 0) / 1000
+        delay_s = max(self._node.next_tick_ms - self._runtime.clock.monotonic_ms(), 0) / 1000
         if self._timer is not None:
             if self._timer.when() <= loop.time() + delay_s:
                 return
@@ -242,7 +242,7 @@ class Quorum:
         """
         try:
             if cause is not None:
-                cause(self._world.clock.monotonic_ms())
+                cause(self._runtime.clock.monotonic_ms())
             self._carry_out_one(self._node.ready())
             while self._node.applied_index < self._node.commit_index:
                 self._carry_out_one(self._node.ready())
@@ -273,8 +273,8 @@ class Quorum:
                 _logger.info("%s in epoch %d; the quorum's leader is %s", event.role, event.term, leader)
             elif isinstance(event, RaftVoted):
                 _logger.info("voted for %d in epoch %d", event.candidate, event.term)
-            if self._world.tracer.enabled:
-                self._world.tracer.emit(event)
+            if self._runtime.tracer.enabled:
+                self._runtime.tracer.emit(event)
         for message in ready.messages:
             self._peers[message.target].send(message)
         self._notice_resignation()
@@ -325,12 +325,12 @@ class Quorum:
             self._unsynced.clear()
             sync = self._storage.begin_sync()
             if not self._storage.is_synced:
-                await self._world.disk.sync(sync.path)
+                await self._runtime.disk.sync(sync.path)
             if not self._is_running:
                 return  # a failure came in the same moment: nothing may be stored or sent after it
             self._storage.finish_sync(sync)
-            if self._world.tracer.enabled:
-                self._world.tracer.emit(RaftSynced(sync.index, sync.term))
+            if self._runtime.tracer.enabled:
+                self._runtime.tracer.emit(RaftSynced(sync.index, sync.term))
             self._node.on_synced(sync.index, sync.term)
             self._take_snapshot_if_due()
             self._carry_out()

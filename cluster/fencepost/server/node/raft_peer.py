@@ -22,8 +22,8 @@ _BACKOFF_MS_MAX = 500
 class RaftPeer:
     """One peer. `send` never waits: a peer that is cut off or stopped holds up nobody else."""
 
-    def __init__(self, world: Runtime, voter: Voter, stale_after_ms: int) -> None:
-        self._world = world
+    def __init__(self, runtime: Runtime, voter: Voter, stale_after_ms: int) -> None:
+        self._runtime = runtime
         self._voter = voter
         self._stale_after_ms = stale_after_ms
         self._queue: deque[tuple[int, Message]] = deque(maxlen=RAFT_MESSAGES_QUEUED_MAX)
@@ -34,12 +34,12 @@ class RaftPeer:
 
     def send(self, message: Message) -> None:
         """Queue a message; when the queue is full the oldest goes."""
-        self._queue.append((self._world.clock.monotonic_ms(), message))
+        self._queue.append((self._runtime.clock.monotonic_ms(), message))
         self._filled.set()
 
     async def run(self) -> None:
         """Keep a stream open until cancelled."""
-        channel = self._world.channel(self._voter.node_id, self._voter.host, self._voter.rpc_port)
+        channel = self._runtime.channel(self._voter.node_id, self._voter.host, self._voter.rpc_port)
         stub = RaftStub(channel)
         backoff_ms = _BACKOFF_MS_MIN
         try:
@@ -73,7 +73,7 @@ class RaftPeer:
         while call_number == self._call_number:
             while self._queue and call_number == self._call_number:
                 queued_ms, message = self._queue.popleft()
-                if self._world.clock.monotonic_ms() - queued_ms < self._stale_after_ms:
+                if self._runtime.clock.monotonic_ms() - queued_ms < self._stale_after_ms:
                     self._last_sent = (queued_ms, message)
                     yield to_protobuf(message)
                     self._has_sent = True

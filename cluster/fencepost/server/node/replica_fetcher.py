@@ -41,7 +41,7 @@ class ReplicaFetcher:
         self,
         leader: NodeId,
         feed: FetcherState,
-        world: Runtime,
+        runtime: Runtime,
         configs: Configs,
         *,
         endpoint: Callable[[], Endpoint | None],
@@ -50,7 +50,7 @@ class ReplicaFetcher:
     ) -> None:
         self.feed = feed
         self._leader = leader
-        self._world = world
+        self._runtime = runtime
         self._endpoint = endpoint
         self._broker_epoch = broker_epoch
         self._flush = flush
@@ -130,7 +130,7 @@ class ReplicaFetcher:
 
     def _take(self, response: FetchResponse) -> None:
         self._backoff_ms = FIRST_BACKOFF_MS
-        self.feed.receive(response, self._world.clock.monotonic_ms(), self._world.clock.wall_ms())
+        self.feed.receive(response, self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
 
     async def _sync(self, unsynced: Sequence[Partition]) -> None:
         """Make durable what the next fetch could not acknowledge otherwise."""
@@ -155,7 +155,7 @@ class ReplicaFetcher:
     async def _send(self, call: FetchCall) -> None:
         async with self._writing:
             request = self.feed.request(
-                self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._world.clock.monotonic_ms()
+                self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._runtime.clock.monotonic_ms()
             )
             self._unanswered += 1
             await call.write(request)
@@ -167,7 +167,7 @@ class ReplicaFetcher:
             raise FetchFailed("it is not registered")
         if self._channel is None or endpoint != self._connected_to:
             await self._disconnect()
-            self._channel = self._world.channel(self._leader, endpoint.host, endpoint.port)
+            self._channel = self._runtime.channel(self._leader, endpoint.host, endpoint.port)
             self._connected_to = endpoint
         return self._channel
 

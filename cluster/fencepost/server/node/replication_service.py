@@ -39,8 +39,8 @@ GATHERING_PAUSE_MS_MAX = 2
 class ReplicationService(ReplicationServicer):
     """Serves this broker's followers."""
 
-    def __init__(self, world: Runtime, configs: Configs, replicas: Replicas) -> None:
-        self._clock = world.clock
+    def __init__(self, runtime: Runtime, configs: Configs, replicas: Replicas) -> None:
+        self._clock = runtime.clock
         self._partition_bytes_max = configs.integer("replica.fetch.max.bytes")
         self._replicas = replicas
 

@@ -36,7 +36,7 @@ class ReplicationShell:
     def __init__(
         self,
         config: NodeConfig,
-        world: Runtime,
+        runtime: Runtime,
         configs: Configs,
         replicas: Replicas,
         client: ControllerClient,
@@ -44,16 +44,16 @@ class ReplicationShell:
         broker_epoch: Callable[[], int],
         metadata_checkpoint: MetadataCheckpoint,
     ) -> None:
-        self.servicer = ReplicationService(world, configs, replicas)
+        self.servicer = ReplicationService(runtime, configs, replicas)
         self._node_id = config.node_id
-        self._world = world
+        self._runtime = runtime
         self._configs = configs
         self._replicas = replicas
         self._broker_epoch = broker_epoch
         self._metadata_checkpoint = metadata_checkpoint
-        self._flusher = LogFlusher(world, replicas)
-        self._cleaner = LogCleaner(world, configs, replicas)
-        self._isr_updates = IsrUpdates(config.node_id, world, configs, replicas, client, broker_epoch=broker_epoch)
+        self._flusher = LogFlusher(runtime, replicas)
+        self._cleaner = LogCleaner(runtime, configs, replicas)
+        self._isr_updates = IsrUpdates(config.node_id, runtime, configs, replicas, client, broker_epoch=broker_epoch)
         self._fetchers: dict[NodeId, tuple[ReplicaFetcher, asyncio.Task[None]]] = {}
         self._following: dict[tuple[TopicId, int], NodeId] = {}
         self._has_begun = False
@@ -104,7 +104,7 @@ class ReplicationShell:
         """Make ready for a delta that `on_delta` hears next. What takes long is done while clients are served."""
         if self._has_begun:
             self._save_before_new_logs(delta)
-            await in_turns(self._replicas.make_logs(delta, self._world.clock.wall_ms()))
+            await in_turns(self._replicas.make_logs(delta, self._runtime.clock.wall_ms()))
 
     def on_delta(self, delta: MetadataDelta) -> None:
         """Take committed metadata into force: roles first, then who is fetched from.
@@ -117,10 +117,10 @@ class ReplicationShell:
             if own is None or own.broker_epoch != self._broker_epoch():
                 return
             self._has_begun = True
-            self._replicas.set_strays_aside(delta.image_after, self._world.clock.wall_ms())
+            self._replicas.set_strays_aside(delta.image_after, self._runtime.clock.wall_ms())
             delta = delta_between(MetadataImage.empty(delta.image_after.cluster_id), delta.image_after)
             self._save_before_new_logs(delta)
-        clock = self._world.clock
+        clock = self._runtime.clock
         self._replicas.apply(delta, clock.monotonic_ms(), clock.wall_ms())
         self._reconcile()
 
@@ -143,10 +143,10 @@ class ReplicationShell:
         interval_ms = self._configs.integer("log.retention.check.interval.ms")
         while True:
             await asyncio.sleep(interval_ms / 1000)
-            await in_turns(self._replicas.enforce_retention(self._world.clock.wall_ms()))
+            await in_turns(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))
 
     async def _trace_sizes(self) -> None:
-        tracer = self._world.tracer
+        tracer = self._runtime.tracer
         sizes: dict[Partition, int] = {}
         while True:
             await asyncio.sleep(_SIZE_INTERVAL_S)
@@ -210,7 +210,7 @@ class ReplicationShell:
                 self._configs.integer("replica.fetch.backoff.ms"),
                 self._replicas.follower_throttle,
             ),
-            self._world,
+            self._runtime,
             self._configs,
             endpoint=lambda: self._endpoint(leader),
             broker_epoch=self._broker_epoch,

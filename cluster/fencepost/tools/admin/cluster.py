@@ -15,7 +15,7 @@ from fencepost.tools.admin.quorum_text import Quorum, QuorumReplica
 from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import failure
 
-_PATIENCE = timedelta(seconds=30)
+_TIMEOUT = timedelta(seconds=30)
 
 
 def describe_quorum(client: ProtocolClient) -> Quorum:
@@ -72,7 +72,7 @@ def elect_leaders(client: ProtocolClient, *, unclean: bool, partitions: Sequence
     if partitions is not None:
         named = [{"topic": topic, "partitions": tuple(numbers)} for topic, numbers in by_topic.items()]
     answer = client.ask(
-        ApiKey.ELECT_LEADERS, {"election_type": int(unclean), "topic_partitions": named, "timeout": _PATIENCE}
+        ApiKey.ELECT_LEADERS, {"election_type": int(unclean), "topic_partitions": named, "timeout": _TIMEOUT}
     )
     check(answer.error_code, None, "The election request was rejected")
     held, needless, failed = [], [], {}
@@ -125,7 +125,7 @@ def update_features(
     updates = [
         {"feature": name, "max_version_level": level, "upgrade_type": upgrade_type} for name, level in levels.items()
     ]
-    fields = {"timeout": _PATIENCE, "feature_updates": updates, "validate_only": validate_only}
+    fields = {"timeout": _TIMEOUT, "feature_updates": updates, "validate_only": validate_only}
     answer = client.ask(ApiKey.UPDATE_FEATURES, fields)
     check(answer.error_code, answer.error_message, "Could not change features")
 

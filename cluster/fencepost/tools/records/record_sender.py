@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from confluent_kafka import Producer
 
 POLL_S = 0.1
-PATIENCE_S = 2.0
+TIMEOUT_S = 2.0
 """How long records may be under way at the end before the person is told what is waited for."""
 
 
@@ -75,7 +75,7 @@ class RecordSender:
         began_s = time.monotonic()
         is_told = False
         while remaining := self._interrupts.call(self._producer.flush, POLL_S):
-            if not is_told and time.monotonic() - began_s > PATIENCE_S:
+            if not is_told and time.monotonic() - began_s > TIMEOUT_S:
                 is_told = True
                 self._say(f"Waiting for {remaining} records to be acknowledged. Press Ctrl-C to give up.")
 

@@ -137,10 +137,10 @@ def _nodes(path: Path) -> dict[str, str]:
     return nodes
 
 
-def remove_data(path: Path, owner: str = "", patience_s: float = 0.0) -> None:
+def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
     """Remove what a cluster that is down has stored; where nothing is, nothing happens.
 
-    `patience_s`: how long its supervisor may take to let go, which it does last. Raises LabError when the directory is
+    `timeout_s`: how long its supervisor may take to let go, which it does last. Raises LabError when the directory is
     used by another cluster or belongs to one by now, when it is no cluster's, and when it cannot be removed.
     """
     if not path.exists():
@@ -151,7 +151,7 @@ def remove_data(path: Path, owner: str = "", patience_s: float = 0.0) -> None:
             f"{path} is not empty and holds no Fencepost cluster.", "Check its contents, and remove it manually."
         )
     lock = os.open(path / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
-    deadline_s = time.monotonic() + patience_s
+    deadline_s = time.monotonic() + timeout_s
     try:
         while not lock_file(lock):
             if time.monotonic() >= deadline_s:

@@ -20,8 +20,8 @@ _log = logging.getLogger(__name__)
 class StandaloneController:
     """A node with the users of its cluster, by name and password. `identity` is the file by which nodes know it."""
 
-    def __init__(self, config: NodeConfig, world: Runtime, *, users: Mapping[str, str], identity: str) -> None:
-        self._node = Node(config, world)
+    def __init__(self, config: NodeConfig, runtime: Runtime, *, users: Mapping[str, str], identity: str) -> None:
+        self._node = Node(config, runtime)
         self._voters = config.voters
         self._users = users
         self._identity = identity

@@ -539,11 +539,11 @@ class LocalTarget:
             self._watched[name] = None
         await self._launcher.spawn(order)
 
-    async def _terminate(self, name: str, patience_s: float = _STOP_S) -> None:
+    async def _terminate(self, name: str, timeout_s: float = _STOP_S) -> None:
         self._expected[name] = None
         await self._launcher.signal(name, signal.SIGTERM)
         try:
-            async with asyncio.timeout(patience_s):
+            async with asyncio.timeout(timeout_s):
                 await self._launcher.ended(name)
         except TimeoutError:
             await self._launcher.signal(name, signal.SIGKILL)

@@ -84,7 +84,7 @@ def _heartbeat_of(context: BrokerContext, request: Request, message: Message) ->
 
 def new_member_id(context: BrokerContext) -> str:
     """Return an id for a member that has none, in Kafka's short form of a UUID."""
-    return urlsafe_b64encode(UUID(int=context.world.rng.getrandbits(128), version=4).bytes).decode().rstrip("=")
+    return urlsafe_b64encode(UUID(int=context.runtime.rng.getrandbits(128), version=4).bytes).decode().rstrip("=")
 
 
 def _timeout_ms(timeout: timedelta) -> int:

@@ -43,7 +43,7 @@ def _join_request(context: BrokerContext, request: Request, message: Message) ->
     client_id = request.client_id or ""
     session_timeout_ms = milliseconds(message.session_timeout)
     rebalance_timeout = getattr(message, "rebalance_timeout", message.session_timeout)
-    suffix = UUID(int=context.world.rng.getrandbits(128), version=4)
+    suffix = UUID(int=context.runtime.rng.getrandbits(128), version=4)
     return JoinRequest(
         MemberIdentity(message.member_id, instance_id),
         new_member_id=f"{instance_id or client_id}-{suffix}",

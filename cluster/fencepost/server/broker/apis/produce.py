@@ -233,7 +233,7 @@ class _PendingProduce:
             result.error = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE if is_known else ErrorCode.UNKNOWN_SERVER_ERROR
             return
         header = None if self._slot.trace is None else claimed_header(records)  # the append may change its CRC
-        clock = self._context.world.clock
+        clock = self._context.runtime.clock
         admitted = (yield from partition.log.admit(records, clock.wall_ms())) if partition.is_leader else records
         outcome = partition.append(admitted, self.acks, clock.monotonic_ms(), clock.wall_ms())
         result.error = outcome.error

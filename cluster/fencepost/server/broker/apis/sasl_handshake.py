@@ -19,6 +19,6 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     login = context.caller.login
     if login is None:
         return {"error_code": ErrorCode.ILLEGAL_SASL_STATE, "mechanisms": ()}
-    error = login.begin(message.mechanism, f"{context.world.rng.getrandbits(_NONCE_BITS):x}")
+    error = login.begin(message.mechanism, f"{context.runtime.rng.getrandbits(_NONCE_BITS):x}")
     login.takes_tokens = version == 0 and error is ErrorCode.NONE
     return {"error_code": error, "mechanisms": login.mechanisms}

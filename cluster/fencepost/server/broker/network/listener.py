@@ -42,7 +42,7 @@ class KafkaListener:
             accept = partial(self._accept, None if is_alike_for_all else listener)
             configs = checked_configs(self._context.configs, listener)
             tls = TlsSettings.of(configs, shown_instead) if listener.uses_tls else None
-            self._servers.append(await self._context.world.listen(accept, listener.host or host, listener.port, tls))
+            self._servers.append(await self._context.runtime.listen(accept, listener.host or host, listener.port, tls))
 
     def trace_connections(self) -> None:
         """Trace the open connections, for an observer that starts late."""

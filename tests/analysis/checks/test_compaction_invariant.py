@@ -7,7 +7,15 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from fencepost.analysis.checks import ORACLES, ClientSetting, Evidence, Invariant, InvariantSet, Setting, TopicSetting
+from fencepost.analysis.checks import (
+    INVARIANTS,
+    ClientSetting,
+    Evidence,
+    Invariant,
+    InvariantSet,
+    Setting,
+    TopicSetting,
+)
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     ConsumerPlaced,
@@ -41,13 +49,13 @@ def judge(
     evidence: Evidence | None = None,
     name: str = "compaction-keeps-the-latest",
 ) -> Invariant:
-    panel = InvariantSet([ORACLES[name]()], setting)
+    panel = InvariantSet([INVARIANTS[name]()], setting)
     steps = [step for part in history for step in (part if isinstance(part, list) else [part])]
     for number, (node, event) in enumerate(steps):
         # What is read is read at the end, everything else happened at once.
         panel.on_event(Traced(end_us if node == "reader" else number, node, event))
     panel.at_end(evidence or Evidence(end_us, read_back=True))
-    return panel.oracles[name]
+    return panel.by_name[name]
 
 
 def sent(value: str, key: str = "k", tombstone: bool = False, by: str = "p1") -> Step:
@@ -171,18 +179,18 @@ def test_what_compaction_may_do_is_accepted(case: str) -> None:
 
 @pytest.mark.parametrize("case", BROKEN)
 def test_what_compaction_must_not_do_is_seen(case: str) -> None:
-    oracle = judge(BROKEN[case])
-    assert oracle.count == len(oracle.violations) == 1, oracle.violations
-    assert oracle.violations[0].message
+    invariant = judge(BROKEN[case])
+    assert invariant.count == len(invariant.violations) == 1, invariant.violations
+    assert invariant.violations[0].message
 
 
 def test_an_old_tombstone_may_go_and_takes_the_values_before_it_along() -> None:
     history = [stored("a", 0), stored("t", 1, tombstone=True), *OTHER]
     assert judge(history, end_us=LATE_US).violations == []
     back = [stored("a", 0), stored("t", 1, tombstone=True), read("a", 0), *OTHER]
-    oracle = judge(back, end_us=LATE_US)
-    assert [violation.offset for violation in oracle.violations] == [0]
-    assert "reappeared" in oracle.violations[0].message
+    invariant = judge(back, end_us=LATE_US)
+    assert [violation.offset for violation in invariant.violations] == [0]
+    assert "reappeared" in invariant.violations[0].message
 
 
 def test_nobody_says_when_a_tombstone_may_go_once_a_clock_was_set_wrong() -> None:
@@ -249,14 +257,14 @@ def test_replicas_may_have_compacted_at_different_times() -> None:
     ids=["an older value", "another value", "a newer value", "a key that was deleted"],
 )
 def test_replicas_that_disagree_about_a_key_are_seen(other: Sequence[Stored]) -> None:
-    oracle = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE, other))
-    assert oracle.count >= 1
-    assert any("b2" in violation.message for violation in oracle.violations)
+    invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE, other))
+    assert invariant.count >= 1
+    assert any("b2" in violation.message for violation in invariant.violations)
 
 
 def test_a_value_that_no_replica_has_is_seen_on_each_of_them() -> None:
-    oracle = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE[:1], WHOLE[:1]))
-    assert oracle.count == 2
+    invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE[:1], WHOLE[:1]))
+    assert invariant.count == 2
 
 
 def test_above_the_high_watermark_replicas_may_differ() -> None:
@@ -279,8 +287,8 @@ def test_above_the_high_watermark_replicas_may_differ() -> None:
 )
 def test_what_compaction_may_remove_is_not_lost(policy: str, history: list[list[Step]], lost: list[str]) -> None:
     setting = replace(SETTING, topics={"prices": replace(COMPACTED, cleanup_policy=policy)})
-    oracle = judge(history, setting=setting, name="no-lost-acks")
-    assert [violation.value for violation in oracle.violations] == lost
+    invariant = judge(history, setting=setting, name="no-lost-acks")
+    assert [violation.value for violation in invariant.violations] == lost
 
 
 def test_of_old_tombstones_none_is_lost() -> None:

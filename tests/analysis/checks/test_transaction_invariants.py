@@ -1,4 +1,4 @@
-"""The oracles of transactions bite: each has a history that it accepts and one, as small as can be, that breaks it."""
+"""Each transaction invariant accepts a valid history and rejects a minimal invalid one."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from fencepost.analysis.checks import ORACLES, ClientSetting, Evidence, Invariant, InvariantSet, Setting
+from fencepost.analysis.checks import INVARIANTS, ClientSetting, Evidence, Invariant, InvariantSet, Setting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     RecordAcknowledged,
@@ -25,11 +25,11 @@ FIRST, SECOND = "p1-1@t1.1", "p1-2@t1.1"
 
 
 def judge(name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None) -> Invariant:
-    panel = InvariantSet([ORACLES[name]()], SETTING)
+    panel = InvariantSet([INVARIANTS[name]()], SETTING)
     for number, (node, event) in enumerate(history):
         panel.on_event(Traced(number, node, event))
     panel.at_end(evidence or Evidence(len(history), read_back=True))
-    return panel.oracles[name]
+    return panel.by_name[name]
 
 
 def resolved(outcome: str, *values: str) -> tuple[str, TraceEvent]:

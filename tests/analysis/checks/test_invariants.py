@@ -1,4 +1,4 @@
-"""Every oracle bites: each has a history that it accepts and one, as small as can be, that breaks it."""
+"""Every invariant bites: each has a history that it accepts and one, as small as can be, that breaks it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from fencepost.analysis.checks import ORACLES, WHITE_BOX, ClientSetting, Evidence, Invariant, InvariantSet, Setting
+from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, ClientSetting, Evidence, Invariant, InvariantSet, Setting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     BatchAppended,
@@ -51,11 +51,11 @@ class Batch:
 
 
 def judge(name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None) -> Invariant:
-    panel = InvariantSet([ORACLES[name]()], SETTING)
+    panel = InvariantSet([INVARIANTS[name]()], SETTING)
     for number, (node, event) in enumerate(history):
         panel.on_event(Traced(number, node, event))
     panel.at_end(evidence or Evidence(len(history), read_back=True))
-    return panel.oracles[name]
+    return panel.by_name[name]
 
 
 def acked(value: str, offset: int) -> list[tuple[str, TraceEvent]]:
@@ -242,20 +242,20 @@ def test_a_history_as_it_should_be_is_accepted(name: str) -> None:
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_a_broken_history_is_seen(name: str) -> None:
-    oracle = judge(name, BROKEN[name])
-    assert oracle.count == len(oracle.violations) == 1
-    assert oracle.violations[0].message
+    invariant = judge(name, BROKEN[name])
+    assert invariant.count == len(invariant.violations) == 1
+    assert invariant.violations[0].message
 
 
-def test_every_oracle_is_held_against_a_broken_history() -> None:
+def test_every_invariant_is_held_against_a_broken_history() -> None:
     elsewhere = {
         "replicas-identical-below-high-watermark",
         # tests/analysis/checks/test_white_box.py
         "isr-has-all-committed",
         *WHITE_BOX,
-        # tests/analysis/checks/test_compaction_oracle.py
+        # tests/analysis/checks/test_compaction_invariant.py
         "compaction-keeps-the-latest",
-        # tests/analysis/checks/test_transaction_oracles.py
+        # tests/analysis/checks/test_transaction_invariants.py
         "transactions-atomic",
         "aborted-never-read",
         "read-committed-below-lso",
@@ -265,7 +265,7 @@ def test_every_oracle_is_held_against_a_broken_history() -> None:
         "clients-recover",
         "per-key-order",
     }
-    assert {*BROKEN, *elsewhere} == set(ORACLES)
+    assert {*BROKEN, *elsewhere} == set(INVARIANTS)
 
 
 def test_metadata_that_names_two_leaders_in_one_epoch_is_seen() -> None:
@@ -309,9 +309,9 @@ def test_a_tail_above_the_high_watermark_may_differ() -> None:
 )
 def test_replicas_that_differ_below_the_high_watermark_are_seen(other: Sequence[Batch]) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], other, 6)
-    oracle = judge("replicas-identical-below-high-watermark", [], evidence)
-    assert oracle.count == 1
-    assert "orders-0@" in oracle.violations[0].message
+    invariant = judge("replicas-identical-below-high-watermark", [], evidence)
+    assert invariant.count == 1
+    assert "orders-0@" in invariant.violations[0].message
 
 
 def test_what_retention_cut_is_not_compared() -> None:
@@ -324,15 +324,17 @@ def test_what_retention_cut_is_not_compared() -> None:
 @pytest.mark.parametrize("facts", [{"head_offset": 5}, {"head_offset": 5, "log_start_offset": 4}, {}])
 def test_a_replica_that_lost_its_head_is_seen(facts: Any) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(5, 5, 0, 8)], 6, **facts)
-    oracle = judge("replicas-identical-below-high-watermark", [], evidence)
-    assert oracle.count == 1 and oracle.violations[0].offset in (0, 4)
+    invariant = judge("replicas-identical-below-high-watermark", [], evidence)
+    assert invariant.count == 1 and invariant.violations[0].offset in (0, 4)
 
 
 @pytest.mark.parametrize("has_gaps", [False, True])
 def test_a_batch_that_lies_in_a_log_twice_is_seen(has_gaps: bool) -> None:
     once = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)]
-    oracle = judge("replicas-identical-below-high-watermark", [], copies(once, [*once, once[1]], 6, has_gaps=has_gaps))
-    assert oracle.count == 1 and "b2" in oracle.violations[0].message
+    invariant = judge(
+        "replicas-identical-below-high-watermark", [], copies(once, [*once, once[1]], 6, has_gaps=has_gaps)
+    )
+    assert invariant.count == 1 and "b2" in invariant.violations[0].message
 
 
 def test_offsets_that_every_log_leaves_out_are_seen() -> None:
