@@ -54,6 +54,13 @@ class LoginFailed(TraceEvent):
     reason: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class HandshakeFailed(TraceEvent):
+    """A TLS handshake failed. The client had sent no request yet, so its ID is unknown."""
+
+    reason: str
+
+
 @unguarded
 @dataclass(frozen=True, slots=True)
 class ProduceAppended(TraceEvent):
@@ -144,6 +151,20 @@ class RecordsFetched(TraceEvent):
     size_bytes: int = 0
     committed_only: bool = False
     connection: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class ShareRecordsFetched(TraceEvent):
+    """A ShareFetch response gave a member of a share group a range of offsets, for the `delivery_count`th time."""
+
+    client: str
+    group: str
+    topic: str
+    partition: int
+    first_offset: int
+    last_offset: int
+    count: int
+    delivery_count: int
 
 
 @dataclass(frozen=True, slots=True)
