@@ -109,7 +109,7 @@ class LiveRuntime:
         if tls is not None:
             from fencepost.runtime.live.tls import server_context
 
-            encryption = server_context(tls)
+            encryption = server_context(tls, self.tracer)
         try:
             return await loop.create_server(factory, bind_host, port, backlog=512, ssl=encryption)
         except OSError as error:

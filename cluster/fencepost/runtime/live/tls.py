@@ -5,9 +5,12 @@ from __future__ import annotations
 import logging
 import ssl
 from dataclasses import replace
+from typing import cast
 
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.ports import Tracer
 from fencepost.base.security.tls import TlsSettings
+from fencepost.base.trace.clients import HandshakeFailed
 
 _log = logging.getLogger(__name__)
 
@@ -18,10 +21,10 @@ _NO_TLS = ("HTTP_REQUEST", "WRONG_VERSION_NUMBER", "UNSUPPORTED_PROTOCOL", "PACK
 """What OpenSSL says of bytes that are no TLS."""
 
 
-def server_context(settings: TlsSettings) -> ssl.SSLContext:
+def server_context(settings: TlsSettings, tracer: Tracer | None = None) -> ssl.SSLContext:
     """Return what a listener encrypts with. Raises KafkaError(INVALID_CONFIG), naming the file that cannot be used."""
     context = _Context(ssl.PROTOCOL_TLS_SERVER)
-    context.settings, context.others = settings, {}
+    context.settings, context.others, context.tracer = settings, {}, tracer
     versions = sorted(_VERSIONS[name] for name in settings.protocols)
     context.minimum_version, context.maximum_version = versions[0], versions[-1]
     try:
@@ -47,6 +50,7 @@ class _Context(ssl.SSLContext):
 
     settings: TlsSettings
     others: dict[str, ssl.SSLContext]
+    tracer: Tracer | None
 
     def wrap_bio(
         self,
@@ -61,7 +65,8 @@ class _Context(ssl.SSLContext):
         if not keystore:
             return super().wrap_bio(incoming, outgoing, server_side, server_hostname, session)
         if keystore not in self.others:
-            self.others[keystore] = server_context(replace(self.settings, keystore=keystore, shown_instead=str))
+            settings = replace(self.settings, keystore=keystore, shown_instead=str)
+            self.others[keystore] = server_context(settings, self.tracer)
         return self.others[keystore].wrap_bio(incoming, outgoing, server_side, server_hostname, session)
 
 
@@ -81,6 +86,9 @@ class _Handshake(ssl.SSLObject):
             raise
         except ssl.SSLError as error:
             _log.warning("closing the connection of a client: %s", _cause(error))
+            tracer = cast(_Context, self.context).tracer
+            if tracer is not None and tracer.enabled:
+                tracer.emit(HandshakeFailed(_cause(error)))
             raise
 
 

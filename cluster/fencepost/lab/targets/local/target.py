@@ -45,6 +45,7 @@ from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
 from fencepost.lab.targets.trace_merge import TraceMerge
+from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.live.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
 from fencepost.runtime.live.order import LOG_FILE, NodeOrder
@@ -561,6 +562,10 @@ class LocalTarget:
     def _exited(self, end: NodeExit) -> None:
         if end.name not in self._expected and not self._closed:
             self.crashes[end.name] = end
+            for fault, rules in self._node_rules.items():  # a disk error ends a node before its hits can be read
+                kinds = {rule.kind for rule in rules if isinstance(rule, DiskRule) and rule.node == end.name}
+                if end.cause and kinds - {"slow", "lie"}:
+                    self.hits.add(fault, ())
             self._ended(end.name, "killed")
             self.on_crash(end)
 
