@@ -49,7 +49,7 @@ def test_a_supervisor_that_is_about_to_let_go_is_waited_for(tmp_path: Path) -> N
 
 def test_data_that_belongs_to_another_cluster_by_now_is_left_alone(tmp_path: Path) -> None:
     DataDirectory(tmp_path / "data", numbered_cluster(1, 1, combined=True), "second").close()
-    with pytest.raises(LabError, match="the data of another cluster by now, second") as refused:
+    with pytest.raises(LabError, match="now holds the data of another cluster, second") as refused:
         remove_data(tmp_path / "data", "first")
     assert "down --purge --name second" in refused.value.remedy
     remove_data(tmp_path / "data", "second")

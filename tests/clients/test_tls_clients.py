@@ -69,14 +69,14 @@ def test_a_client_without_a_certificate_is_refused(certified: SecureCluster) -> 
 
 def test_a_client_that_speaks_plain_text_is_told_in_the_log(both: SecureCluster) -> None:
     assert produce_with_librdkafka(both.bootstrap, {})
-    assert "it does not speak TLS, and this listener does" in node_log(both)
+    assert "it does not use TLS, but this listener does" in node_log(both)
 
 
 def test_a_client_that_speaks_tls_to_plain_text_is_told_in_the_log(tmp_path: Path, both: SecureCluster) -> None:
     plain = SecureCluster(tmp_path)
     try:
         assert produce_with_librdkafka(plain.bootstrap, both.properties("librdkafka"))
-        assert "it speaks TLS, and this listener does not" in node_log(plain)
+        assert "it uses TLS, but this listener does not" in node_log(plain)
     finally:
         plain.close()
 

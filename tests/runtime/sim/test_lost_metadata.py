@@ -16,7 +16,7 @@ from fencepost.runtime.sim import SimProcessFailed, Simulation
 from fencepost.server.node.metadata_checkpoint import METADATA_CHECKPOINT_FILE
 
 SPEC = replace(numbered_cluster(1, 1), topics=(TopicSpec("orders", 1, 1),))
-REFUSAL = "most controllers lost __cluster_metadata-0, or were given an old copy"
+REFUSAL = "most controllers lost __cluster_metadata-0, or restored an old copy"
 
 
 async def stop_all(target: SimTarget) -> None:
@@ -104,5 +104,5 @@ def test_controllers_that_have_written_more_since_they_lost_it_are_refused_all_t
         await target.start_node("b1")
         await asyncio.sleep(10)
 
-    with pytest.raises(SimProcessFailed, match="has another entry"):
+    with pytest.raises(SimProcessFailed, match="differs at entry"):
         with_cluster(main, SPEC)

@@ -1,4 +1,4 @@
-"""When a cluster ends by itself: with another process, however that ends, or so long after it was ready."""
+"""Stops a cluster automatically when another process exits or a time limit expires."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Lifetime:
         """Raise LabError (usage) when no process has the id."""
         if self.until_exit_of is not None and not _is_there(self.until_exit_of):
             cause = f"There is no process {self.until_exit_of}."
-            raise LabError(cause, "Give the id of one that runs, such as $$ in a shell.", USAGE)
+            raise LabError(cause, "Give the PID of a running process, such as $$ in a shell.", USAGE)
 
     async def process_is_over(self) -> None:
         """Return when the process has ended; never, when none was named."""

@@ -80,7 +80,7 @@ class FrameBuffer:
         (size_bytes,) = INT32.unpack_from(self._data, self._start)
         if not 0 <= size_bytes <= self._frame_bytes_max:
             if size_bytes >> 16 == _TLS_HANDSHAKE:
-                raise MalformedMessage("it speaks TLS, and this listener does not (security.protocol)")
+                raise MalformedMessage("it uses TLS, but this listener does not (security.protocol)")
             raise MalformedMessage(f"a request of {size_bytes} bytes; at most {self._frame_bytes_max} are accepted")
         begin = self._start + 4
         if self._end - begin < size_bytes:

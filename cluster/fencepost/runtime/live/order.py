@@ -17,7 +17,7 @@ ORDER = "FENCEPOST_ORDER"
 
 @dataclass(frozen=True, slots=True)
 class NodeOrder:
-    """One node's process. `rules` are in force before its first message; `names` are those of all nodes.
+    """One node's process. `rules` are in effect before its first message; `names` are those of all nodes.
 
     With `trace` it writes all that it does, with `is_watched` what the UI shows of it.
     `identity` is the file by which the nodes know each other; without one their links are not encrypted.

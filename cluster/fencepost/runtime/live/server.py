@@ -48,7 +48,7 @@ async def start_server(
 def cannot_listen(host: str, port: int, reason: OSError) -> OSError:
     """Return the error of a node that cannot listen, with its address and, where there is one, a remedy."""
     if reason.errno == errno.EADDRINUSE:
-        remedy = "stop the process that has it, or choose other ports with --port"
+        remedy = "stop the process that uses it, or choose other ports with --port"
         return OSError(reason.errno, f"cannot listen on {host}:{port}, the address is in use: {remedy}")
     return OSError(reason.errno, f"cannot listen on {host}:{port}: {reason.strerror}")
 

@@ -94,7 +94,7 @@ class _Handshake(ssl.SSLObject):
 
 def _cause(error: ssl.SSLError) -> str:
     if error.reason in _NO_TLS:
-        return "it does not speak TLS, and this listener does (security.protocol)"
+        return "it does not use TLS, but this listener does (security.protocol)"
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate was rejected: {error.verify_message}"
     if error.reason == "PEER_DID_NOT_RETURN_A_CERTIFICATE":

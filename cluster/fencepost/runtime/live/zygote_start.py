@@ -40,7 +40,7 @@ def start_zygote(factory: str = NODE) -> StartedZygote:
     """Start one. It dies with the calling thread, so call from a thread that lives as long as the cluster."""
     ours, theirs = socket.socketpair()
     os.set_inheritable(theirs.fileno(), True)
-    # -P: not what lies in the current directory. -S: where modules are is known, and finding out anew takes its time.
+    # -P: not what lies in the current directory. -S: where modules are is known, and finding out again takes its time.
     command = [sys.executable, "-P", "-S", "-m", "fencepost.runtime.live.zygote"]
     arguments = [str(theirs.fileno()), str(os.getpid()), factory]
     words = _nameless_file()

@@ -1,1 +1,1 @@
-"""Node: roles assembled and run. The shells that give the pure rooms their clocks, disks, tasks and calls."""
+"""Assembles and runs a node: asyncio code that connects the state machines to clocks, disks and RPCs."""

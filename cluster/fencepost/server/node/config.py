@@ -59,7 +59,7 @@ class NodeConfig:
         return tuple(role for role, has in (("broker", self.is_broker), ("controller", self.is_controller)) if has)
 
     def configs(self) -> Configs:
-        """Return the broker-level configs in force, and what this node was given. Raises KafkaError(INVALID_CONFIG)."""
+        """Return the effective broker configs, including this node's own. Raises KafkaError(INVALID_CONFIG)."""
         given = {
             "process.roles": ",".join(self.roles),
             "controller.listener.names": "CONTROLLER",

@@ -1,4 +1,4 @@
-"""The controller half of a node: one voter of the metadata quorum and the controller that stands on it."""
+"""Assembles a node's controller components: a Raft voter and the controller on top of it."""
 
 from __future__ import annotations
 

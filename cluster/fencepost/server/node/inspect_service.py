@@ -1,4 +1,4 @@
-"""What a node tells of itself to the command line and the lab. Reads only; faults are the live runtime's business."""
+"""The read-only gRPC service that reports a node's state to the command line and the lab."""
 
 from __future__ import annotations
 

@@ -85,7 +85,7 @@ class IsrUpdates:
         try:
             reply = await self._client.call("AlterPartition", self._request(sent), timeout_ms=self._timeout_ms)
         except KafkaError as error:
-            _logger.info("no controller took %d ISR changes: %s", len(sent), error)
+            _logger.info("could not send %d ISR changes to a controller: %s", len(sent), error)
             return False
         assert isinstance(reply, AlterPartitionReply), "a call is answered with its own reply"
         if reply.status.error_code != ErrorCode.NONE:

@@ -76,7 +76,7 @@ class LogFlusher:
                     await self._flush_or_log(partition)
 
     async def flush_all(self) -> None:
-        """Sync every log: the broker is about to stop in good order."""
+        """Sync every log: the broker is about to stop gracefully."""
         for partition in self._replicas:
             if partition.is_online:
                 await self._flush_or_log(partition)

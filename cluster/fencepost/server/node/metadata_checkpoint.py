@@ -1,6 +1,6 @@
-"""How far a broker has ever followed the metadata log, on its own disk.
+"""Persists the highest metadata log position that a broker has applied.
 
-Controllers that lost their metadata, or were given an old copy of them, know of fewer topics than the brokers hold. The
+Controllers that lost their metadata, or restored an old copy of them, know of fewer topics than the brokers hold. The
 checkpoint tells such a controller from the one that this broker followed before (`metadata_follower`).
 
 It is written before a log directory is made, every few seconds, and at a stop: no log on this disk is of newer metadata

@@ -123,7 +123,7 @@ class MetadataFollower:
                     reject_at_ms = None
         except asyncio.CancelledError as error:
             reason = watch.explain(error)  # which raises it again when this task is to end
-            _logger.debug("controller %d is no longer followed: %s", asked, reason)
+            _logger.debug("stopped fetching metadata from controller %d: %s", asked, reason)
             self._client.distrust(asked)
             return was_active
         except grpc.aio.AioRpcError:
@@ -137,13 +137,13 @@ class MetadataFollower:
         """Say that a controller has lost metadata. Raises KafkaError when this broker has nothing to go on with."""
         has = f"ends at entry {update.high_watermark}"
         if update.high_watermark >= known.offset:
-            has = f"has another entry {known.offset}"
+            has = f"differs at entry {known.offset}"
         text = (
             f"the metadata log of controller {controller} {has}, and this broker has followed it to entry "
-            f"{known.offset}: most controllers lost {METADATA_DIRECTORY}, or were given an old copy. This broker keeps "
-            f"its data and does not follow. Restore that directory on the controllers. Or remove "
-            f"{METADATA_CHECKPOINT_FILE} from the data directory of each broker and start it again: it takes what the "
-            "controllers have, and sets the logs of topics that they do not know aside (*-stray)"
+            f"{known.offset}: most controllers lost {METADATA_DIRECTORY}, or restored an old copy. This broker keeps "
+            f"its data and stops fetching metadata. Restore that directory on the controllers. Or remove "
+            f"{METADATA_CHECKPOINT_FILE} from the data directory of each broker and start it again: it then uses the "
+            "controllers' metadata, and renames the logs of unknown topics to *-stray"
         )
         if self.image.offset == 0:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, text)

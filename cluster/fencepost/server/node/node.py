@@ -43,7 +43,7 @@ class Node:
         self._is_in_a_hurry = False
 
     async def run(self) -> None:
-        """Serve until a stop is requested, then leave in good order.
+        """Serve until a stop is requested, then leave gracefully.
 
         Raises OSError when an address is taken, and whatever makes it impossible to go on (a failing disk of a voter).
         """
@@ -67,7 +67,7 @@ class Node:
         """Ask the node to stop; `run` returns when it has.
 
         Asked again, it no longer waits for others to take over what it leads, which they cannot when all of them are
-        being stopped. Its logs are closed in good order all the same.
+        being stopped. Its logs are still closed cleanly.
         """
         if self._stop_requested.is_set():
             self._is_in_a_hurry = True

@@ -31,8 +31,8 @@ from fencepost.server.raft import (
 )
 
 _NO_COPY = (
-    "this controller has no %s any more and waits for a leader to copy it from. If most controllers have lost theirs, "
-    "none can be elected: stop them, copy the directory without its quorum-state from one that has it to the others, "
+    "this controller lost %s and is waiting to copy it from a leader. If a majority of controllers lost it, no "
+    "leader can be elected: stop them, copy the directory without its quorum-state from one that has it to the others, "
     "and start them again"
 )
 
@@ -345,9 +345,7 @@ class Quorum:
             return
         data = self._listener.take_snapshot()
         if len(data) > RAFT_SNAPSHOT_BYTES_MAX:
-            reason = (
-                "the metadata has %d bytes, and a message carries %d: no snapshot is taken, and the log keeps growing"
-            )
+            reason = "the metadata has %d bytes, above the message limit of %d: no snapshot is taken, so the log grows"
             _logger.error(reason, len(data), RAFT_SNAPSHOT_BYTES_MAX)
             self._snapshot_due_bytes = 2 * self._storage.wal_bytes_since_snapshot
             return

@@ -119,7 +119,7 @@ class ReplicaFetcher:
         except grpc.aio.AioRpcError as error:
             raise FetchFailed(f"{error.code().name}: {error.details()}") from error
         except asyncio.InvalidStateError as error:
-            raise FetchFailed("the stream is over") from error
+            raise FetchFailed("the stream is closed") from error
         except asyncio.CancelledError as error:
             raise FetchFailed(watch.explain(error)) from error
         if response is grpc.aio.EOF:

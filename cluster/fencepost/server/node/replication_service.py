@@ -171,7 +171,7 @@ class _Gathering:
 
 
 class _Alarm:
-    """One timer, which may ring too early: nearly all fetches are answered before, and it is set anew when it rings."""
+    """One shared timer. Most fetches complete before it fires, so it may fire early and is then rearmed."""
 
     def __init__(self, ring: Callable[[], None]) -> None:
         self._loop = asyncio.get_running_loop()

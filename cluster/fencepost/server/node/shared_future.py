@@ -1,4 +1,4 @@
-"""Waiting for what others wait for as well: whoever gives up does not cancel it.
+"""Awaits a shared future without cancelling it when one waiter is cancelled.
 
 `asyncio.shield` does the same, and since Python 3.14 it reports a failure that comes when all have given up. That is
 no news here: a deposed controller fails what it has proposed, a broken disk the syncs under way.

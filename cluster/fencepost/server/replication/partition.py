@@ -457,7 +457,7 @@ class Partition:
         self._advance_high_watermark(leadership, now_ms)  # who was about to join may hold it back no more
 
     def brokers_changed(self, now_ms: int) -> None:
-        """A broker was fenced, unfenced or registered anew: it may join now, or hold nothing back any more."""
+        """A broker was fenced, unfenced or registered again: it may join now, or hold nothing back any more."""
         if self._leadership is not None:
             self._consider_joiners(self._leadership, now_ms)
             self._advance_high_watermark(self._leadership, now_ms)
@@ -531,7 +531,7 @@ class Partition:
             if error.code is ErrorCode.KAFKA_STORAGE_ERROR:
                 self.disk_failed(error)
                 return error.code
-            _logger.warning("%s: what the leader sent cannot be appended: %s", self.topic_partition, error)
+            _logger.warning("%s: cannot append the fetched records: %s", self.topic_partition, error)
             return error.code
         except DiskError as error:
             self.disk_failed(error)
@@ -560,7 +560,7 @@ class Partition:
         self._truncate(truncation_offset(leaders, own, self.log.log_end_offset))
 
     def start_from_leaders_range(self, leaders_start_offset: int, leaders_end_offset: int) -> None:
-        """The leader has nothing at this replica's end: cut down to its end, or begin anew at its start.
+        """The leader has nothing at this replica's end: cut down to its end, or begin again at its start.
 
         The first can follow only from an unclean election, the second from records deleted by retention
         (Kafka: `AbstractFetcherThread.fetchOffsetAndTruncate`).

@@ -21,7 +21,7 @@ from fencepost.server.storage import DELETED_SUFFIX, Log, read_topic_id
 
 _LOST = (
     "%s. %s takes no part in elections until it is copied from another replica. If none can lead, restore the file "
-    "while this broker is down, or ask for an unclean election"
+    "while this broker is down, or run an unclean election"
 )
 
 _LOGS_PER_TURN = 10
@@ -237,7 +237,7 @@ class Replicas:
             partition = self._open(topic_partition, state.topic_id, wall_ms)
         if partition is None or not partition.is_online:
             return
-        assert partition.topic_id == state.topic_id, "a topic that is created anew was deleted before"
+        assert partition.topic_id == state.topic_id, "a topic that is created again was deleted before"
         before = (partition.role, partition.leader_epoch)
         if state.has_leader or state.isr or state.eligible_leader_replicas:
             self._leaderless.pop(topic_partition, None)
@@ -459,7 +459,7 @@ class Replicas:
         self._checkpointed = high_watermarks
 
     def close(self) -> bool:
-        """Write the checkpoint and close all logs; return whether all of them were in good order."""
+        """Write the checkpoint and close all logs; return whether all of them closed cleanly."""
         self.checkpoint_high_watermarks()
         is_clean = True
         for partition in self:

@@ -29,7 +29,7 @@ def set_aside(disk: Disk, directory: str, reason: str, wall_ms: int, topic_id: T
     name = _stray_name(directory, wall_ms, topic_id)
     disk.rename(directory, name)
     days = STRAY_RETENTION_MS // (24 * 3600 * 1000)
-    _logger.warning("%s %s: it is set aside as %s, and removed after %d days", directory, reason, name, days)
+    _logger.warning("%s %s: renamed to %s, to be deleted after %d days", directory, reason, name, days)
 
 
 def remove_expired(disk: Disk, wall_ms: int) -> None:

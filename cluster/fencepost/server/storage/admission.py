@@ -52,7 +52,7 @@ def _check_each(batches: memoryview, checked: Checked, settings: LogSettings, no
     has_changed = False
     for position, sent in checked:
         if sent.base_offset != 0:
-            text = f"a producer's batch begins at offset 0, not at {sent.base_offset}: the leader gives offsets"
+            text = f"a produced batch must have base offset 0, not {sent.base_offset}"
             raise KafkaError(ErrorCode.INVALID_RECORD, text)
         header = sent
         latest_ms = yield from check_records(batches, position, header, settings.record_rules, now_ms)

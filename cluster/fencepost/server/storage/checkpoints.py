@@ -1,4 +1,4 @@
-"""Small text files that can tell when they are damaged: Kafka's checkpoints and property files, with a checksum.
+"""Kafka's checkpoint and property files, with a checksum to detect corruption.
 
 A checkpoint file is a version, a count, then one line an entry (class CheckpointFile). Ours have version 1, and behind
 it the CRC-32C of all that follows that line:

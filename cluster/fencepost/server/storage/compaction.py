@@ -155,7 +155,9 @@ def _read_sound(segment: Segment, position: int, header: BatchHeader) -> bytes:
     """
     batch = segment.read_batch(position, header)
     if check_copied_batches(memoryview(batch)) != [(0, header)]:
-        raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the batch at offset {header.base_offset} reads in two ways")
+        raise KafkaError(
+            ErrorCode.CORRUPT_MESSAGE, f"repeated reads of the batch at offset {header.base_offset} differ"
+        )
     return batch
 
 

@@ -1,4 +1,4 @@
-"""Whose data directory this is: Kafka's `meta.properties`, which keeps a node from serving another's data."""
+"""Kafka's `meta.properties`, which keeps a node from using another node's data directory."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ IDENTITY_PATH = "meta.properties"
 def check_identity(disk: Disk, cluster_id: str, node_id: NodeId) -> None:
     """Claim a data directory for this node, or make sure that it is this node's (class MetaProperties).
 
-    A file that says nothing or fails its checksum is made anew. Raises
+    A file that says nothing or fails its checksum is recreated. Raises
     KafkaError(INCONSISTENT_CLUSTER_ID), with cause and remedy, when it is another cluster's or another node's.
     """
     wanted = {"cluster.id": cluster_id, "node.id": str(node_id)}
@@ -27,6 +27,6 @@ def check_identity(disk: Disk, cluster_id: str, node_id: NodeId) -> None:
             raise KafkaError(
                 ErrorCode.INCONSISTENT_CLUSTER_ID,
                 f"{IDENTITY_PATH} in the data directory {owner}, but this node has {name} {value}. The directory is "
-                f"another node's: give this one its own data directory. If it is this node's all the same, delete "
+                f"another node's: give this one its own data directory. If it does belong to this node, delete "
                 f"{IDENTITY_PATH} in it: it is recreated, and no record is lost.",
             )

@@ -121,7 +121,7 @@ class Log:
 
     @property
     def settings(self) -> LogSettings:
-        """The configs in force."""
+        """The configs in effect."""
         return self._settings
 
     @property
@@ -306,7 +306,7 @@ class Log:
         except DiskError as error:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.directory}: {error}") from error
         if content is None:
-            raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"the disk reads {segment.path} in more than one way")
+            raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"repeated reads of {segment.path} return different data")
         return content
 
     def _read_sound(
@@ -345,7 +345,8 @@ class Log:
             self.found_less = FoundLess(segment.path, damaged_offset, self.log_end_offset, was_synced)
             write_loss(self._disk, self.directory, self.found_less)
         raise KafkaError(
-            ErrorCode.CORRUPT_MESSAGE, f"{segment.path} is damaged: the batch at offset {damaged_offset} is not whole"
+            ErrorCode.CORRUPT_MESSAGE,
+            f"{segment.path} is damaged: the batch at offset {damaged_offset} is incomplete or corrupt",
         )
 
     def aborted_transactions(self, records: bytes) -> list[tuple[int, int]]:
@@ -358,7 +359,7 @@ class Log:
     def find_timestamp(self, timestamp: int) -> LongWork[TimestampOffset | None]:
         """Return the first record of `timestamp` or later; None when there is none. Raises KafkaError.
 
-        Others may go on while a large batch is read, so segments are looked at anew for each.
+        Others may go on while a large batch is read, so segments are looked at again for each.
         """
         start_offset = self.log_start_offset
         while True:

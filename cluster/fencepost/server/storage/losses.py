@@ -28,7 +28,7 @@ class FoundLess(NamedTuple):
 
     def __str__(self) -> str:
         kind = "synced" if self.was_synced else "committed"
-        return f"{self.path} has lost records: {kind} up to offset {self.promised_offset}, there up to {self.offset}"
+        return f"{self.path} has lost records: {kind} up to offset {self.promised_offset}, found up to {self.offset}"
 
 
 def read_loss(disk: Disk, directory: str) -> FoundLess | None:

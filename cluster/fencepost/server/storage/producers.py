@@ -119,7 +119,7 @@ class ProducerStates:
             return None
         if epoch > state.epoch:
             if first_sequence != 0:
-                _refuse_sequence(header, f"a new epoch ({epoch} after {state.epoch}) starts with sequence 0")
+                _refuse_sequence(header, f"a new epoch ({epoch} after {state.epoch}) must start with sequence 0")
             return None
         expected = (state.last_sequence + 1) & SEQUENCE_MAX
         if first_sequence != expected:
@@ -217,7 +217,7 @@ class ProducerStates:
         if marker.coordinator_epoch < state.coordinator_epoch:
             raise KafkaError(
                 ErrorCode.TRANSACTION_COORDINATOR_FENCED,
-                f"a coordinator of epoch {marker.coordinator_epoch} writes after one of {state.coordinator_epoch}",
+                f"coordinator epoch {marker.coordinator_epoch} is older than the current {state.coordinator_epoch}",
             )
 
     def end(self, header: BatchHeader, marker: EndMarker) -> AbortedTransaction | None:
@@ -281,7 +281,7 @@ class ProducerStates:
         if header.base_sequence > question.first_sequence >= 0:
             _refuse_sequence(header, f"{question.first_sequence} was sent before and is still missing")
         if question.raises_epoch and header.base_sequence > 0:
-            _refuse_sequence(header, "every epoch starts with sequence 0, and this one has written nothing here")
+            _refuse_sequence(header, "the first batch of an epoch must have sequence 0")
 
     def _refuse_unknown(self, header: BatchHeader, state: ProducerState | None) -> None:
         if self.has_open(header.producer_id, header.producer_epoch):
@@ -289,7 +289,7 @@ class ProducerStates:
         if state is not None and header.producer_epoch < state.epoch:
             _refuse_epoch(header.producer_id, header.producer_epoch, state)
         raise KafkaError(
-            ErrorCode.INVALID_TXN_STATE, f"producer {header.producer_id} has no transaction that is known here"
+            ErrorCode.INVALID_TXN_STATE, f"producer {header.producer_id} has no ongoing transaction in this partition"
         )
 
 
@@ -304,7 +304,7 @@ def _original(header: BatchHeader, state: ProducerState) -> BatchSequence | None
 def _refuse_epoch(producer_id: int, epoch: int, state: ProducerState) -> None:
     raise KafkaError(
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        f"producer {producer_id} has epoch {epoch}, but epoch {state.epoch} has written already",
+        f"producer {producer_id} has epoch {epoch}, older than the current {state.epoch}",
     )
 
 

@@ -194,7 +194,7 @@ class _Loading:
 def load_producers(disk: Disk, directory: str, segments: Sequence[Segment]) -> ProducerStates:
     """Rebuild what the log remembers of producers: the newest sound snapshot, then the batches behind it.
 
-    Where indexes of aborted transactions were lost, the batches are read from there on, and the indexes made anew.
+    Where indexes of aborted transactions were lost, the batches are read from there on, and the indexes recreated.
     """
     log_end_offset = segments[-1].next_offset
     read_from = next((segment.base_offset for segment in segments if segment.aborted.is_lost), log_end_offset)

@@ -126,17 +126,17 @@ class Segment:
     def append(self, chunk: Buffer, headers: Sequence[BatchHeader]) -> None:
         """Write whole batches, whose headers these are, at the end. Raises DiskError; then nothing was appended."""
         if self._is_torn:
-            self._mend()
+            self._repair()
         try:
             self._disk.append(self.path, (chunk,))
         except DiskError:
             self._is_torn = True
-            self._mend()
+            self._repair()
             raise
         for header in headers:
             self._note(header)
 
-    def _mend(self) -> None:
+    def _repair(self) -> None:
         """Cut what a failed write left behind: the next batch must follow the last whole one."""
         if self._disk.size(self.path) > self.size_bytes:
             self._disk.truncate(self.path, self.size_bytes)
@@ -344,7 +344,7 @@ class Segment:
         return last is not None and last.leader_epoch == seal.last_epoch == epochs.epoch_at(last.last_offset)
 
     def recover(self, epochs: LeaderEpochs, synced_offset: int, end: SegmentEnd, *, has_gaps: bool) -> Recovered:
-        """Read every batch, cut the file where it stops making sense, and build the indexes anew.
+        """Read every batch, cut the file where it stops making sense, and build the indexes again.
 
         Offsets must follow one another, without gaps unless compaction leaves some, and leader epochs must not fall:
         after a loss of power, sound batches of an older history can reappear behind newer ones. A damaged batch below

@@ -23,7 +23,7 @@ def _level(configs: Configs, codec: str) -> int | None:
 
 @dataclass(frozen=True, slots=True)
 class LogSettings:
-    """Numbers in force for one log. Sizes in bytes, times in milliseconds."""
+    """Numbers in effect for one log. Sizes in bytes, times in milliseconds."""
 
     segment_bytes: int
     roll_ms: int

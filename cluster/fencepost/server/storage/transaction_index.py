@@ -69,7 +69,7 @@ class TransactionIndex:
             self.checksum = crc32c(b"".join(_ENTRY.pack(_VERSION, *entry) for entry in kept))
 
     def reset(self, has_markers: bool) -> None:
-        """Forget everything, because the segment was scanned anew."""
+        """Forget everything, because the segment was scanned again."""
         self._disk.delete(self.path)
         self.entries = []
         self.checksum = 0

@@ -117,7 +117,7 @@ def _known(path: Path) -> dict[str, Any] | None:
 
 
 def _write(file: Path, content: dict[str, Any]) -> None:
-    """Replace the file as a whole: half of one would have to be made anew."""
+    """Replace the file as a whole: half of one would have to be recreated."""
     fresh = file.with_suffix(".new")
     try:
         fresh.write_text(json.dumps(content, indent=2) + "\n")
@@ -158,7 +158,7 @@ def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
                 raise _in_use(path)
             time.sleep(_POLL_S)
         if (found_owner := _owner(path)) not in ("", owner):
-            cause = f"{path} holds the data of another cluster by now, {found_owner}."
+            cause = f"{path} now holds the data of another cluster, {found_owner}."
             raise LabError(cause, f"Remove it under that name: {_purge(found_owner)}.")
         _remove_own_files(path)
     except OSError as error:
@@ -191,7 +191,7 @@ def _owner(path: Path) -> str:
 def _in_use(path: Path) -> LabError:
     owner = _owner(path)
     cause = f"{path} is in use by another cluster{f', {owner}' if owner else ''}."
-    return LabError(cause, f"Stop that with `fencepost down --name {owner or 'NAME'}`, or leave the directory to it.")
+    return LabError(cause, f"Stop that with `fencepost down --name {owner or 'NAME'}`, or choose another directory.")
 
 
 def _purge(owner: str) -> str:

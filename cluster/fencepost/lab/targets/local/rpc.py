@@ -82,7 +82,7 @@ class NodeCalls:
     async def set_rules(
         self, name: str, links: Sequence[LinkRule], node: Sequence[NodeRule] = (), timeout_s: float = _RULES_S
     ) -> bool:
-        """Put rules in force in one node's process, in place of all that were. Returns whether it answered."""
+        """Activate rules in one node's process, in place of all that were. Returns whether it answered."""
         stub = lab_pb2_grpc.LabStub(self._channels[name])
         request = lab_pb2.SetLinkRulesRequest(rules=[rule_to_message(rule) for rule in links])
         try:

@@ -44,6 +44,6 @@ class StandaloneController:
         try:
             await calls.set_users(list(ids), self._users, keep_existing=True, timeout_s=math.inf)
         except LabError as error:
-            _log.error("the users cannot log in: %s", error.cause)
+            _log.error("could not create the SCRAM users: %s", error.cause)
         finally:
             await calls.close()

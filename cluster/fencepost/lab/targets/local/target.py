@@ -187,8 +187,8 @@ class LocalTarget:
             remedy = f"See the nodes' logs: {self._data.path}/*/{LOG_FILE}."
             raise LabError("\n".join([f"After {self.start_s:g} s {what}.", *_errors(logs)]), remedy) from None
         except ZygoteGone:
-            cause = f"The process that starts nodes died before it had started them all.\n{self._launcher.last_words()}"
-            raise LabError(cause.rstrip(), "Is Fencepost installed with all it depends on?") from None
+            cause = f"The node launcher exited during startup.\n{self._launcher.last_words()}"
+            raise LabError(cause.rstrip(), "Check Fencepost's dependencies with `pip check`.") from None
 
     async def stop_all(self) -> None:
         """Stop every node gracefully: brokers hand over their partitions while controllers still answer."""

@@ -217,7 +217,7 @@ class _PendingProduce:
             return
         if partition.topic_partition.topic in INTERNAL_TOPICS:
             result.error = ErrorCode.INVALID_TOPIC_EXCEPTION
-            result.error_message = "only its coordinators write to an internal topic"
+            result.error_message = "clients cannot produce to an internal topic"
             return
         if self._refusals and partition.topic_partition in self._refusals:
             result.error, result.error_message = self._refusals[partition.topic_partition]

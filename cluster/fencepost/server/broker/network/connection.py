@@ -282,7 +282,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 return
             try:
                 if verdict.holds:
-                    self._serve_one(kept)  # it is judged anew: what held it may be there no more
+                    self._serve_one(kept)  # it is checked again: what held it may be there no more
                 else:
                     self._carry_out(kept, verdict)
             except MalformedMessage as error:

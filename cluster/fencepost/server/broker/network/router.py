@@ -1,4 +1,4 @@
-"""The router: from a frame to the handler of its API, and Kafka's answer when there is none.
+"""Routes a request frame to its API handler, and rejects unsupported APIs and versions as Kafka does.
 
 As in Kafka:
 
@@ -58,14 +58,14 @@ def serve_frame(
     apis = API_BY_KEY if not context.as_release else served_apis(context.as_release)
     api = apis.get(header.api_key)
     if api is None:
-        raise MalformedMessage(f"{shown(header.client_id)} requested API {header.api_key}, which is not served")
+        raise MalformedMessage(f"{shown(header.client_id)} requested API {header.api_key}, which is not supported")
     if not api.oldest <= header.version <= api.newest:
         if header.api_key == API_VERSIONS_KEY:
             slot = Slot(connection, header.api_key, False, header.correlation_id)
             enqueue(slot)
             slot.answer([unsupported_version_response(api.oldest, api.newest)])
             return
-        served = f"{api.oldest} to {api.newest} are served"
+        served = f"{api.oldest} to {api.newest} are supported"
         raise MalformedMessage(f"{shown(header.client_id)} sent {api.name} version {header.version}; {served}")
     flexible = header.version >= api.flexible_from
     slot = Slot(connection, header.api_key, flexible, header.correlation_id)
