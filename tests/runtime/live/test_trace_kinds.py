@@ -30,7 +30,7 @@ for kind in sys.argv[1:]:
 def test_every_kind_of_event_can_be_read_back() -> None:
     folder = Path(fencepost.base.trace.events.__file__).parent
     texts = [path.read_text() for path in sorted(folder.glob("*.py"))]
-    kinds = [kind for text in texts for kind in re.findall(r"^class (\w+)\(TraceEvent\)", text, re.MULTILINE)]
+    kinds = [kind for text in texts for kind in re.findall(r"^class (\w+)\(TraceEvent\b", text, re.MULTILINE)]
     assert len(kinds) > 40
     found = subprocess.run([sys.executable, "-c", READ_BACK, *kinds], capture_output=True, text=True, check=True)
     assert found.stdout == ""

@@ -19,6 +19,7 @@ from fencepost.base.trace.events import (
     RecordConsumed,
     RecordSent,
 )
+from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionEnded, TransactionResolved
 
 Observations = Iterable[tuple[int, int]]
@@ -50,15 +51,14 @@ def each(
     """Return the subject whose items are the events of some kinds."""
 
     def observations(evidence: Evidence) -> Observations:
-        return ((one.time_us, 1) for one in evidence.trace if type(one.event) in kinds and where(one.event))
+        return ((one.time_us, 1) for one in select(evidence.trace, *kinds) if where(one.event))
 
     return Subject(noun, observations, persists)
 
 
 def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
-    for traced in evidence.trace:
-        if type(traced.event) is RecordAcknowledged:
-            yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
+    for traced in select(evidence.trace, RecordAcknowledged):
+        yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
     for batch in evidence.observed:
         if batch.acknowledged_us is not None and evidence.ledger.decision(batch) is not False:
             yield batch.acknowledged_us, 0 if only_acks_all and batch.event.acks != -1 else batch.event.count
@@ -66,7 +66,7 @@ def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[t
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
     sent_us: dict[str, int] = {}
-    for traced in evidence.trace:
+    for traced in select(evidence.trace, RecordSent, RecordConsumed):
         event = traced.event
         if type(event) is RecordSent and (event.key or not only_keyed):
             sent_us[event.value] = traced.time_us
@@ -79,8 +79,8 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
 
 
 def _delivered(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    for traced in evidence.trace:
-        if type(traced.event) is RecordConsumed and evidence.setting.client(traced.node).group:
+    for traced in select(evidence.trace, RecordConsumed):
+        if evidence.setting.client(traced.node).group:
             yield traced.time_us, 1
     for _, _, fetches in group_fetches(evidence):
         yield from ((at, fetch.count) for at, fetch in fetches)
@@ -88,7 +88,9 @@ def _delivered(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
     """Brokers report the fetches of all clients. Without their reports, those of the workloads count."""
-    fetches = [(one.time_us, one.event) for one in evidence.trace if type(one.event) is RecordsFetched]
+    fetches = [
+        (one.time_us, one.event) for one in select(evidence.trace, RecordsFetched) if type(one.event) is RecordsFetched
+    ]
     if fetches:
         return ((at, one.count) for at, one in fetches if one.committed_only or not only_committed)
     subject = each("", RecordConsumed, where=lambda one: one.committed_only or one.final or not only_committed)
@@ -97,18 +99,19 @@ def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
 
 def _fetched_by_consumers(evidence: Evidence) -> Observations:
     """The read-back does not count: it reads a cluster that is at rest."""
-    end_us = next((one.time_us for one in evidence.trace if one.event == PhaseBegan("read-back")), evidence.time_us)
+    phases = select(evidence.trace, PhaseBegan)
+    end_us = next((one.time_us for one in phases if one.event == PhaseBegan("read-back")), evidence.time_us)
     return ((at, count) for at, count in _fetched(evidence) if at <= end_us)
 
 
 def _committed_reads(evidence: Evidence) -> Observations:
-    has_transactions = any(type(one.event) in (TransactionEnded, TransactionResolved) for one in evidence.trace)
+    has_transactions = any(select(evidence.trace, TransactionEnded, TransactionResolved))
     return _fetched(evidence, only_committed=True) if has_transactions or TRANSACTIONAL.count(evidence) else ()
 
 
 def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    for traced in evidence.trace:
-        if type(traced.event) is RecordSent and evidence.setting.client(traced.node).transactional:
+    for traced in select(evidence.trace, RecordSent):
+        if evidence.setting.client(traced.node).transactional:
             yield traced.time_us, 1
     yield from ((one.appended_us, one.event.count) for one in evidence.observed if one.event.transactional_id)
 

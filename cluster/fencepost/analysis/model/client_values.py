@@ -10,7 +10,8 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Collection, Sequence
 
-from fencepost.analysis.model.cluster import Client, ClusterState
+from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.entities import Client
 from fencepost.analysis.model.meters import RATE_WINDOW_US, Timer, quantile_ms
 from fencepost.analysis.model.observed_clients import ObservedClient
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
 
-from fencepost.analysis.model.cluster import Partition, Replica
+from fencepost.analysis.model.entities import Partition, Replica
 from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH, EpochRuns
 
 

@@ -212,6 +212,7 @@ _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
         "reads", ROUTINE, "", _partition(event), event.offset, event.offset + 1
     ),
     clients.RequestFailed: _request_failed,
+    clients.HandshakeFailed: lambda event, _: Phrase(f"closes a client's connection: {event.reason}", NOTABLE, "bad"),
     clients.LoginFailed: lambda event, _: Phrase(f"rejects the login of {event.client}: {event.error}", NOTABLE, "bad"),
     groups.GroupStateChanged: _group,
     groups.OffsetCommitted: lambda event, _: Phrase(

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median
 
 from fencepost.base.trace.events import RecordFailed, RecordSent, RecordUnknown, Traced
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 
@@ -36,11 +37,13 @@ class GivenUp:
         )
 
 
-def given_up(trace: Iterable[Traced], start_us: int) -> tuple[GivenUp, ...]:
+def given_up(trace: Sequence[Traced], start_us: int) -> tuple[GivenUp, ...]:
     """Return what clients gave up, in the order of its beginning."""
+    if not any(select(trace, RecordFailed, RecordUnknown)):
+        return ()
     sent_us: dict[tuple[str, str], int] = {}
     ends: dict[tuple[str, str, str], list[tuple[int, int]]] = {}
-    for traced in trace:
+    for traced in select(trace, RecordSent, RecordFailed, RecordUnknown):
         event = traced.event
         if isinstance(event, RecordSent):
             sent_us[traced.node, event.value] = traced.time_us

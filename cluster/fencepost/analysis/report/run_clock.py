@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 
@@ -20,7 +21,7 @@ class RunClock:
     @classmethod
     def of(cls, trace: Sequence[Traced]) -> RunClock:
         """Read the phases of a run. A run that was cut short ends with its last event."""
-        phases = {event.phase: traced.time_us for traced in trace if isinstance(event := traced.event, PhaseBegan)}
+        phases = {one.event.phase: one.time_us for one in select(trace, PhaseBegan) if type(one.event) is PhaseBegan}
         last_us = trace[-1].time_us if trace else 0
         start_us = phases.get("faults", trace[0].time_us if trace else 0)
         return cls(start_us, phases.get("heal", last_us), phases.get("end", last_us))

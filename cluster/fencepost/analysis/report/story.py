@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from typing import get_args
 
 from fencepost.analysis.model.event_text import step_text
 from fencepost.analysis.model.faults import effect
@@ -27,6 +28,7 @@ from fencepost.base.trace.events import (
     TopicDeleted,
     Traced,
 )
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 _ENDS = {"killed": "is killed", "stopped": "is stopped", "powered-off": "loses power", "paused": "is paused"}
@@ -40,6 +42,9 @@ _CIRCUMSTANCES = ("fault", "healed")
 """Entries that matter only if something happens to the record afterwards."""
 
 _LogEvent = BatchAppended | LogTruncated | PartitionRoleChanged | LogStartMoved | ProduceCompleted
+_ProducerEvent = RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown
+_StepEvent = StepFired | StepEnded
+_KINDS = get_args(_LogEvent | _ProducerEvent | _StepEvent | RecordConsumed | NodeFaulted | TopicDeleted)
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +85,7 @@ def tell_story(
     """
     places = [_Place(offset, _acknowledged_epoch(trace, partition, offset, value)) for offset in offsets]
     builder = _HistoryBuilder(partition, places, value, start_us, observed)
-    for traced in trace:
+    for traced in select(trace, *_KINDS):
         builder.on_event(traced)
     return Story(RecordHistory(str(partition), tuple(offsets), value, builder.entries()))
 
@@ -91,7 +96,7 @@ def _acknowledged_epoch(trace: Iterable[Traced], partition: TopicPartition, offs
     A record may get the same offset twice: from a leader that is lost with it, and from the next when it is sent again.
     """
     epoch: int | None = None
-    for traced in trace:
+    for traced in select(trace, BatchAppended, RecordAcknowledged):
         event = traced.event
         if isinstance(event, BatchAppended | RecordAcknowledged) and (event.topic, event.partition) == partition:
             if isinstance(event, RecordAcknowledged):
@@ -140,7 +145,7 @@ class _HistoryBuilder:
 
     def on_event(self, traced: Traced) -> None:
         event = traced.event
-        if isinstance(event, RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown):
+        if isinstance(event, _ProducerEvent):
             if event.value == self._value and self._observed is None:
                 self._add(traced, *_CLIENT_ENTRIES[event.kind])
         elif isinstance(event, RecordConsumed):
@@ -149,7 +154,7 @@ class _HistoryBuilder:
                 self._add(traced, "consumed", "reads it")
         elif isinstance(event, NodeFaulted):
             self._on_fault(traced, event)
-        elif isinstance(event, StepFired | StepEnded):
+        elif isinstance(event, _StepEvent):
             self._on_step(traced, event)
         elif isinstance(event, TopicDeleted) and event.topic == self._partition.topic:
             if any(traced.node in place.holders for place in self._places):

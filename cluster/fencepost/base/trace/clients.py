@@ -6,14 +6,10 @@ Errors have Kafka's names, and NONE means success. Empty fetches and successful 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
-from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.trace.event import TraceEvent
 
 
-@dataclass(frozen=True, slots=True)
-class ClientConnected(TraceEvent):
+class ClientConnected(TraceEvent, frozen=True):
     """A client finished its handshake, or used an older connection for the first time since tracing began.
 
     `software` is the library's name and version, if it reports them (KIP-511).
@@ -27,16 +23,14 @@ class ClientConnected(TraceEvent):
     port: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class ClientIdentified(TraceEvent):
+class ClientIdentified(TraceEvent, frozen=True):
     """The lab found that one of its named clients, such as a program or an instance of one, uses this client ID."""
 
     name: str
     client: str
 
 
-@dataclass(frozen=True, slots=True)
-class ClientDisconnected(TraceEvent):
+class ClientDisconnected(TraceEvent, frozen=True):
     """A connection closed. `reason` is empty unless the broker closed it. A broker that is killed reports nothing."""
 
     client: str
@@ -44,8 +38,7 @@ class ClientDisconnected(TraceEvent):
     reason: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class LoginFailed(TraceEvent):
+class LoginFailed(TraceEvent, frozen=True):
     """A SASL exchange failed. `reason` is the message that the client received."""
 
     client: str
@@ -54,16 +47,13 @@ class LoginFailed(TraceEvent):
     reason: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class HandshakeFailed(TraceEvent):
+class HandshakeFailed(TraceEvent, frozen=True):
     """A TLS handshake failed. The client had sent no request yet, so its ID is unknown."""
 
     reason: str
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class ProduceAppended(TraceEvent):
+class ProduceAppended(TraceEvent, frozen=True):
     """The leader appended a client's batch. An idempotent retry is not appended again, and has no such event.
 
     `checksum` is the batch's CRC as the client sent it, so a batch that is resent unchanged has the same one.
@@ -93,9 +83,7 @@ class ProduceAppended(TraceEvent):
     first_timestamp: int = -1
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class ProduceCompleted(TraceEvent):
+class ProduceCompleted(TraceEvent, frozen=True):
     """The broker finished with one batch of a Produce request.
 
     `responded`: the response was written to the socket. It is false with acks=0, and if the connection closed first.
@@ -130,9 +118,7 @@ class ProduceCompleted(TraceEvent):
         return self.responded and self.error == "NONE"
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class RecordsFetched(TraceEvent):
+class RecordsFetched(TraceEvent, frozen=True):
     """A Fetch response with the offsets from `first_offset` to `last_offset` was written to a client's socket.
 
     `first_offset` is the offset that the client requested. `count` leaves out transaction markers, compacted records
@@ -153,8 +139,7 @@ class RecordsFetched(TraceEvent):
     connection: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class ShareRecordsFetched(TraceEvent):
+class ShareRecordsFetched(TraceEvent, frozen=True):
     """A ShareFetch response gave a member of a share group a range of offsets, for the `delivery_count`th time."""
 
     client: str
@@ -167,8 +152,7 @@ class ShareRecordsFetched(TraceEvent):
     delivery_count: int
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetListed(TraceEvent):
+class OffsetListed(TraceEvent, frozen=True):
     """A client looked up an offset, as it does to reset its position. `timestamp` is -1 for latest, -2 for earliest."""
 
     client: str
@@ -178,8 +162,7 @@ class OffsetListed(TraceEvent):
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class RequestFailed(TraceEvent):
+class RequestFailed(TraceEvent, frozen=True):
     """A response of any API was sent with an error, which occurs `count` times in it, for example once per partition.
 
     `injected`: a request fault caused the error.
@@ -192,8 +175,7 @@ class RequestFailed(TraceEvent):
     injected: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class RequestsServed(TraceEvent):
+class RequestsServed(TraceEvent, frozen=True):
     """The requests of one API that a broker finished in the last second. Times are flattened `Histogram`s."""
 
     api: str

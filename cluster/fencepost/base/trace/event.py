@@ -2,19 +2,36 @@
 
 from __future__ import annotations
 
-from dataclasses import MISSING, dataclass, fields
+from dataclasses import make_dataclass
 from functools import cache
 from typing import Any, ClassVar
 
-from fencepost.base.fast_dataclass import unguarded
+from msgspec import NODEFAULT, Struct
+from msgspec.structs import fields
 
 _REGISTRY: dict[str, type[TraceEvent]] = {}
 
 
-@dataclass(frozen=True, slots=True)
-class TraceEvent:
-    """The base of every event; `kind` is its name in JSON, derived from the class."""
+class _DataclassFields:
+    """Keeps `dataclasses.asdict`, `fields` and `replace` working on events, which are part of the Python API."""
 
+    def __get__(self, _: object, owner: Any) -> Any:
+        return _dataclass_fields(owner)
+
+
+@cache
+def _dataclass_fields(struct: Any) -> Any:
+    specs = [(one.name, one.type) if one.required else (one.name, one.type, one.default) for one in fields(struct)]
+    return vars(make_dataclass(struct.__name__, specs))["__dataclass_fields__"]
+
+
+class TraceEvent(Struct, frozen=True, gc=False):
+    """The base of every event; `kind` is its name in JSON. Fields hold scalars or tuples of them.
+
+    A run keeps hundreds of thousands of events. Structs are built in C, and the garbage collector ignores them.
+    """
+
+    __dataclass_fields__ = _DataclassFields()
     kind: ClassVar[str] = "TraceEvent"
 
     def __init_subclass__(cls) -> None:
@@ -22,11 +39,10 @@ class TraceEvent:
         _REGISTRY[cls.__name__] = cls
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class Traced:
+class Traced(Struct, frozen=True, gc=False):
     """One event with its stamp: when (microseconds on the run's clock) and on which node (`b1`, `c1`, `p1`, `lab`)."""
 
+    __dataclass_fields__ = _DataclassFields()
     time_us: int
     node: str
     event: TraceEvent
@@ -49,7 +65,7 @@ class Traced:
         values: list[Any] = []
         for name, default in _fields_of(kind):
             value = row.get(name, default)
-            if value is MISSING:
+            if value is NODEFAULT:
                 raise KeyError(name)
             values.append(tuple(value) if type(value) is list else value)
         return cls(row["t"], row["node"], _REGISTRY[kind](*values))

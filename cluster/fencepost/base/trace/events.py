@@ -5,9 +5,6 @@ A tracer stamps each event with a time in microseconds and the name of the node 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
-from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.trace.event import Traced, TraceEvent
 
 __all__ = ["TraceEvent", "Traced"]  # handed on; what is defined here needs no mention
@@ -15,8 +12,7 @@ __all__ = ["TraceEvent", "Traced"]  # handed on; what is defined here needs no m
 # --- nodes ---------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class NodeStarted(TraceEvent):
+class NodeStarted(TraceEvent, frozen=True):
     """A node's process began to run."""
 
     node_id: int
@@ -24,30 +20,26 @@ class NodeStarted(TraceEvent):
     rack: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class NodeConfigured(TraceEvent):
+class NodeConfigured(TraceEvent, frozen=True):
     """The static configs that are set on this node, each as `name=value`, without secrets."""
 
     configs: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class NodeReady(TraceEvent):
+class NodeReady(TraceEvent, frozen=True):
     """A broker was unfenced and accepts clients."""
 
     broker_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class NodeStopped(TraceEvent):
+class NodeStopped(TraceEvent, frozen=True):
     """A node ended in good order."""
 
 
 # --- Raft and the controller -----------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class RaftRoleChanged(TraceEvent):
+class RaftRoleChanged(TraceEvent, frozen=True):
     """A voter became follower, pre-candidate, candidate or leader; index and term of its last entry say what it has."""
 
     term: int
@@ -57,46 +49,40 @@ class RaftRoleChanged(TraceEvent):
     last_term: int = -1
 
 
-@dataclass(frozen=True, slots=True)
-class RaftVoted(TraceEvent):
+class RaftVoted(TraceEvent, frozen=True):
     """A voter granted its vote, after making it durable."""
 
     term: int
     candidate: int
 
 
-@dataclass(frozen=True, slots=True)
-class RaftCommitted(TraceEvent):
+class RaftCommitted(TraceEvent, frozen=True):
     """A voter learned that entries up to `index` are committed."""
 
     term: int
     index: int
 
 
-@dataclass(frozen=True, slots=True)
-class RaftSynced(TraceEvent):
+class RaftSynced(TraceEvent, frozen=True):
     """A voter's disk holds its log up to the entry (index, term): only now may it count as stored there."""
 
     index: int
     term: int
 
 
-@dataclass(frozen=True, slots=True)
-class ControllerActivated(TraceEvent):
+class ControllerActivated(TraceEvent, frozen=True):
     """A controller became the active one, with its Raft term as controller epoch."""
 
     epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class ControllerResigned(TraceEvent):
+class ControllerResigned(TraceEvent, frozen=True):
     """A controller stopped being the active one, by its own knowledge."""
 
     epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class BrokerStateChanged(TraceEvent):
+class BrokerStateChanged(TraceEvent, frozen=True):
     """This node applied a change of a broker: registered, fenced, unfenced, shutting-down or unregistered."""
 
     broker: int
@@ -105,8 +91,7 @@ class BrokerStateChanged(TraceEvent):
     metadata_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class PartitionMetadataApplied(TraceEvent):
+class PartitionMetadataApplied(TraceEvent, frozen=True):
     """This node learned a partition's state from the metadata log: its **view**, which may be old."""
 
     topic: str
@@ -128,8 +113,7 @@ class PartitionMetadataApplied(TraceEvent):
         return bool(self.adding_replicas or self.removing_replicas)
 
 
-@dataclass(frozen=True, slots=True)
-class TopicConfigApplied(TraceEvent):
+class TopicConfigApplied(TraceEvent, frozen=True):
     """This node learned what is set on a topic itself, each config as `name=value`."""
 
     topic: str
@@ -137,8 +121,7 @@ class TopicConfigApplied(TraceEvent):
     metadata_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class BrokerConfigApplied(TraceEvent):
+class BrokerConfigApplied(TraceEvent, frozen=True):
     """This node learned all dynamic configs of a broker (-1: the cluster default), each as `name=value`."""
 
     broker: int
@@ -146,8 +129,7 @@ class BrokerConfigApplied(TraceEvent):
     metadata_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class FeatureApplied(TraceEvent):
+class FeatureApplied(TraceEvent, frozen=True):
     """This node learned a new level of a feature (KIP-584)."""
 
     name: str
@@ -155,8 +137,7 @@ class FeatureApplied(TraceEvent):
     metadata_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class ElectionRequested(TraceEvent):
+class ElectionRequested(TraceEvent, frozen=True):
     """A broker is about to forward an ElectLeaders request. An empty topic and partition -1 mean all partitions."""
 
     topic: str
@@ -164,8 +145,7 @@ class ElectionRequested(TraceEvent):
     unclean: bool
 
 
-@dataclass(frozen=True, slots=True)
-class TopicDeleted(TraceEvent):
+class TopicDeleted(TraceEvent, frozen=True):
     """This node learned that a topic is gone."""
 
     topic: str
@@ -175,8 +155,7 @@ class TopicDeleted(TraceEvent):
 # --- replication -----------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class PartitionRoleChanged(TraceEvent):
+class PartitionRoleChanged(TraceEvent, frozen=True):
     """A replica on this node became leader, follower or offline under a leader epoch, with the log that it has."""
 
     topic: str
@@ -188,9 +167,7 @@ class PartitionRoleChanged(TraceEvent):
     log_start_offset: int = 0
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class BatchAppended(TraceEvent):
+class BatchAppended(TraceEvent, frozen=True):
     """Records entered this node's log; `role` says whether it led or copied. `leader_epoch` is the batch's."""
 
     topic: str
@@ -201,8 +178,7 @@ class BatchAppended(TraceEvent):
     leader_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class LogTruncated(TraceEvent):
+class LogTruncated(TraceEvent, frozen=True):
     """A replica cut its tail: `from_offset` was its log end offset, `to_offset` is now."""
 
     topic: str
@@ -212,8 +188,7 @@ class LogTruncated(TraceEvent):
     leader_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class LogFlushed(TraceEvent):
+class LogFlushed(TraceEvent, frozen=True):
     """A replica's disk holds its log up to `end_offset`: a loss of power spares what lies before."""
 
     topic: str
@@ -221,8 +196,7 @@ class LogFlushed(TraceEvent):
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class LogSizesChanged(TraceEvent):
+class LogSizesChanged(TraceEvent, frozen=True):
     """The sizes in bytes of this node's logs of a topic that changed in the last second."""
 
     topic: str
@@ -230,8 +204,7 @@ class LogSizesChanged(TraceEvent):
     sizes: tuple[int, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class LogStartMoved(TraceEvent):
+class LogStartMoved(TraceEvent, frozen=True):
     """A replica deleted the records below `log_start_offset`.
 
     `reason` is retention, delete-records, leader (a follower adopted its leader's start), or empty if unknown.
@@ -244,8 +217,7 @@ class LogStartMoved(TraceEvent):
     reason: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class CompactionBegan(TraceEvent):
+class CompactionBegan(TraceEvent, frozen=True):
     """A replica begins to compact its log, which is dirty in [first_dirty_offset, end_offset)."""
 
     topic: str
@@ -254,16 +226,14 @@ class CompactionBegan(TraceEvent):
     end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class CompactionAbandoned(TraceEvent):
+class CompactionAbandoned(TraceEvent, frozen=True):
     """A replica left its log as it was: the log was cut meanwhile, could not be read, or went away."""
 
     topic: str
     partition: int
 
 
-@dataclass(frozen=True, slots=True)
-class LogCompacted(TraceEvent):
+class LogCompacted(TraceEvent, frozen=True):
     """A replica compacted its log, which was dirty from `first_dirty_offset` on, up to `end_offset`.
 
     The segment that it writes to begins at `active_offset`. Sizes are of the whole log, before and after.
@@ -278,9 +248,7 @@ class LogCompacted(TraceEvent):
     after_bytes: int
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class HighWatermarkAdvanced(TraceEvent):
+class HighWatermarkAdvanced(TraceEvent, frozen=True):
     """A replica's high watermark moved; on the leader this is what makes records committed."""
 
     topic: str
@@ -290,9 +258,7 @@ class HighWatermarkAdvanced(TraceEvent):
     leader_epoch: int
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class FollowerProgressed(TraceEvent):
+class FollowerProgressed(TraceEvent, frozen=True):
     """A leader learned a follower's log end offset from its fetch."""
 
     topic: str
@@ -302,8 +268,7 @@ class FollowerProgressed(TraceEvent):
     leader_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class IsrChangeRequested(TraceEvent):
+class IsrChangeRequested(TraceEvent, frozen=True):
     """A leader asked the controller for another ISR (AlterPartition)."""
 
     topic: str
@@ -313,8 +278,7 @@ class IsrChangeRequested(TraceEvent):
     partition_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class IsrChangeAnswered(TraceEvent):
+class IsrChangeAnswered(TraceEvent, frozen=True):
     """The controller accepted or refused; `error` is Kafka's name, NONE when accepted."""
 
     topic: str
@@ -323,8 +287,7 @@ class IsrChangeAnswered(TraceEvent):
     partition_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class ReplicaFenced(TraceEvent):
+class ReplicaFenced(TraceEvent, frozen=True):
     """A request under an old or too new epoch was refused; `error` is Kafka's name."""
 
     topic: str
@@ -337,8 +300,7 @@ class ReplicaFenced(TraceEvent):
 # --- coordinators ----------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class CoordinatorLoaded(TraceEvent):
+class CoordinatorLoaded(TraceEvent, frozen=True):
     """A broker has read a partition of an internal topic that it leads, and coordinates what lies in it."""
 
     topic: str
@@ -347,8 +309,7 @@ class CoordinatorLoaded(TraceEvent):
     log_end_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class CoordinatorUnloaded(TraceEvent):
+class CoordinatorUnloaded(TraceEvent, frozen=True):
     """A broker coordinates what lies in this partition no more."""
 
     topic: str
@@ -359,9 +320,7 @@ class CoordinatorUnloaded(TraceEvent):
 # --- clients ---------------------------------------------------------------------------------------
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class RecordSent(TraceEvent):
+class RecordSent(TraceEvent, frozen=True):
     """A workload handed a record to its producer. `value` is unique in the run: it is what a record is called.
 
     `key` is the record's own, empty when it has none. A tombstone has no value in the log, but is called something.
@@ -379,9 +338,7 @@ class RecordSent(TraceEvent):
     decoded: str = ""
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class RecordAcknowledged(TraceEvent):
+class RecordAcknowledged(TraceEvent, frozen=True):
     """The producer was told that the record is stored at `offset` (-1 under acks=0)."""
 
     topic: str
@@ -390,8 +347,7 @@ class RecordAcknowledged(TraceEvent):
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class RecordFailed(TraceEvent):
+class RecordFailed(TraceEvent, frozen=True):
     """The producer was told that the record is not stored."""
 
     topic: str
@@ -400,8 +356,7 @@ class RecordFailed(TraceEvent):
     error: str
 
 
-@dataclass(frozen=True, slots=True)
-class RecordUnknown(TraceEvent):
+class RecordUnknown(TraceEvent, frozen=True):
     """The producer gave up waiting: the record may or may not be in the log."""
 
     topic: str
@@ -410,9 +365,7 @@ class RecordUnknown(TraceEvent):
     error: str
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class RecordConsumed(TraceEvent):
+class RecordConsumed(TraceEvent, frozen=True):
     """A consumer was given a record. `final` marks the reading back at the end of a run."""
 
     topic: str
@@ -425,8 +378,7 @@ class RecordConsumed(TraceEvent):
     tombstone: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerPlaced(TraceEvent):
+class ConsumerPlaced(TraceEvent, frozen=True):
     """A consumer was given other partitions: where it goes on says nothing about where it was.
 
     `by_group` says whether a group protocol chose them, or the client itself.
@@ -439,8 +391,7 @@ class ConsumerPlaced(TraceEvent):
 # --- the lab ---------------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class StepFired(TraceEvent):
+class StepFired(TraceEvent, frozen=True):
     """A step of the scenario fired; `targets` are the nodes that its selector meant just then."""
 
     step: str
@@ -451,24 +402,21 @@ class StepFired(TraceEvent):
     """The sides of a network fault, each as comma-separated names."""
 
 
-@dataclass(frozen=True, slots=True)
-class StepEnded(TraceEvent):
+class StepEnded(TraceEvent, frozen=True):
     """A fault was undone, or a `when` ran out of time; `outcome` is healed, met or timed-out."""
 
     step: str
     outcome: str
 
 
-@dataclass(frozen=True, slots=True)
-class NodeFaulted(TraceEvent):
+class NodeFaulted(TraceEvent, frozen=True):
     """The lab changed the state of a machine: killed, powered-off, paused, resumed, stopped, started."""
 
     target: str
     state: str
 
 
-@dataclass(frozen=True, slots=True)
-class PhaseBegan(TraceEvent):
+class PhaseBegan(TraceEvent, frozen=True):
     """The run entered a phase: start, faults, heal, recover, read-back, end."""
 
     phase: str

@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fencepost.base.trace.event import TraceEvent
 
 
-@dataclass(frozen=True, slots=True)
-class FaultHits(TraceEvent):
+class FaultHits(TraceEvent, frozen=True):
     """How many messages or requests a link or request fault has affected so far.
 
     Emitted at the first hit and, with `final`, when the fault ends. `clients_seen` sent traffic while the fault was
@@ -22,16 +19,14 @@ class FaultHits(TraceEvent):
     final: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class ClientFaulted(TraceEvent):
+class ClientFaulted(TraceEvent, frozen=True):
     """A fault changed a client's process: killed, stopped, started, paused or resumed."""
 
     client: str
     state: str
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetsReset(TraceEvent):
+class OffsetsReset(TraceEvent, frozen=True):
     """An operator step has set a group's committed offset."""
 
     group: str
@@ -40,8 +35,7 @@ class OffsetsReset(TraceEvent):
     offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class RecordsDeleted(TraceEvent):
+class RecordsDeleted(TraceEvent, frozen=True):
     """An operator step is about to delete a partition's records below the offset `before`."""
 
     topic: str

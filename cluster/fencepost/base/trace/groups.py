@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fencepost.base.trace.events import TraceEvent
 
 
-@dataclass(frozen=True, slots=True)
-class GroupStateChanged(TraceEvent):
+class GroupStateChanged(TraceEvent, frozen=True):
     """A group has another state or generation, by its coordinator's knowledge; that may not be committed yet."""
 
     group: str
@@ -18,8 +15,7 @@ class GroupStateChanged(TraceEvent):
     leader: str
 
 
-@dataclass(frozen=True, slots=True)
-class GroupAssigned(TraceEvent):
+class GroupAssigned(TraceEvent, frozen=True):
     """A coordinator told a member which partitions (`orders-0`) are its own in a generation.
 
     `member` is a static member's instance id, else the member id: a restarted static member is the same owner.
@@ -32,8 +28,7 @@ class GroupAssigned(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerAssigned(TraceEvent):
+class ConsumerAssigned(TraceEvent, frozen=True):
     """A coordinator told a member of the new protocol what it may use in its epoch; it may own other partitions still,
     until it reports that it gave them up."""
 
@@ -44,8 +39,7 @@ class ConsumerAssigned(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerReported(TraceEvent):
+class ConsumerReported(TraceEvent, frozen=True):
     """A member of the new protocol said what it owns, and its coordinator believed it. Epoch 0: it joins anew."""
 
     group: str
@@ -54,16 +48,14 @@ class ConsumerReported(TraceEvent):
     partitions: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerGone(TraceEvent):
+class ConsumerGone(TraceEvent, frozen=True):
     """A member left a group of the new protocol, or was fenced: what it commits from now on is refused."""
 
     group: str
     member: str
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetCommitAsked(TraceEvent):
+class OffsetCommitAsked(TraceEvent, frozen=True):
     """A coordinator was asked to commit an offset: from now on it may become the group's, acknowledged or not."""
 
     group: str
@@ -73,8 +65,7 @@ class OffsetCommitAsked(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetCommitted(TraceEvent):
+class OffsetCommitted(TraceEvent, frozen=True):
     """A coordinator acknowledged a committed offset: it must never be lost.
 
     `epoch` is the leader epoch under which it coordinates. Generation -1: committed by no member.
@@ -89,8 +80,7 @@ class OffsetCommitted(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetFetched(TraceEvent):
+class OffsetFetched(TraceEvent, frozen=True):
     """A coordinator told somebody the committed offset of a partition; -1 when there is none."""
 
     group: str
@@ -101,8 +91,7 @@ class OffsetFetched(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class TxnOffsetCommitted(TraceEvent):
+class TxnOffsetCommitted(TraceEvent, frozen=True):
     """A coordinator accepted an offset as part of a transaction. It is pending until `TxnOffsetResolved`."""
 
     group: str
@@ -115,8 +104,7 @@ class TxnOffsetCommitted(TraceEvent):
     client: str = ""
 
 
-@dataclass(frozen=True, slots=True)
-class TxnOffsetResolved(TraceEvent):
+class TxnOffsetResolved(TraceEvent, frozen=True):
     """A coordinator appended the marker for a pending offset, which is now the group's if `is_commit`.
 
     The event repeats if the next coordinator has to write the marker again.
@@ -130,8 +118,7 @@ class TxnOffsetResolved(TraceEvent):
     is_commit: bool
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetRemoved(TraceEvent):
+class OffsetRemoved(TraceEvent, frozen=True):
     """A coordinator appended the tombstone of a committed offset.
 
     `reason` is expired, deleted, group-deleted or topic-deleted.
@@ -143,8 +130,7 @@ class OffsetRemoved(TraceEvent):
     reason: str
 
 
-@dataclass(frozen=True, slots=True)
-class JoinRequested(TraceEvent):
+class JoinRequested(TraceEvent, frozen=True):
     """A client sent JoinGroup."""
 
     group: str
@@ -153,8 +139,7 @@ class JoinRequested(TraceEvent):
     rebalance_timeout_ms: int
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetLoaded(TraceEvent):
+class OffsetLoaded(TraceEvent, frozen=True):
     """A new coordinator read this committed offset from its log."""
 
     group: str

@@ -6,15 +6,10 @@ on processes tell only of messages that a fault took: what arrived can be seen f
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
-from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.trace.events import TraceEvent
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class MessageArrived(TraceEvent):
+class MessageArrived(TraceEvent, frozen=True):
     """A message reached this node. `api` names the RPC or Kafka's API that it asks, or answers when `is_reply`."""
 
     source: str
@@ -23,9 +18,7 @@ class MessageArrived(TraceEvent):
     sent_us: int
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class MessageLost(TraceEvent):
+class MessageLost(TraceEvent, frozen=True):
     """A message that this node sent did not arrive: a fault took it, or its receiver was gone.
 
     TCP sends it again when the fault allows, which is told as another message. Without `sent_us` it was sent just then.

@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fencepost.base.trace.event import TraceEvent
 
 
-@dataclass(frozen=True, slots=True)
-class ProgramStarted(TraceEvent):
+class ProgramStarted(TraceEvent, frozen=True):
     """An instance of a program was launched."""
 
     instance: str
 
 
-@dataclass(frozen=True, slots=True)
-class ProgramExited(TraceEvent):
+class ProgramExited(TraceEvent, frozen=True):
     """An instance ended. `status` is its exit code or negated signal; `requested` means that the run ended it."""
 
     instance: str

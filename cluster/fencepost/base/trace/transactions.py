@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 from fencepost.base.trace.events import TraceEvent
 
 
-@dataclass(frozen=True, slots=True)
-class TransactionEnded(TraceEvent):
+class TransactionEnded(TraceEvent, frozen=True):
     """A leader wrote a marker at `offset`: a producer's transaction in this partition is committed or aborted.
 
     `last_stable_offset` is where readers of committed records stop just then; the marker is not replicated yet.
@@ -23,8 +20,7 @@ class TransactionEnded(TraceEvent):
     last_stable_offset: int
 
 
-@dataclass(frozen=True, slots=True)
-class TransactionStateChanged(TraceEvent):
+class TransactionStateChanged(TraceEvent, frozen=True):
     """A transaction has another state or epoch, by its coordinator's knowledge; that may not be committed yet."""
 
     transactional_id: str
@@ -33,8 +29,7 @@ class TransactionStateChanged(TraceEvent):
     producer_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class TransactionDecided(TraceEvent):
+class TransactionDecided(TraceEvent, frozen=True):
     """A workload is about to ask that a transaction be committed or aborted; `attempt` counts its transactions."""
 
     transactional_id: str
@@ -42,8 +37,7 @@ class TransactionDecided(TraceEvent):
     is_commit: bool
 
 
-@dataclass(frozen=True, slots=True)
-class TransactionResolved(TraceEvent):
+class TransactionResolved(TraceEvent, frozen=True):
     """A workload knows what became of a transaction: committed, aborted, or unknown. `values` are its records'."""
 
     transactional_id: str
@@ -52,8 +46,7 @@ class TransactionResolved(TraceEvent):
     values: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class TransactionFound(TraceEvent):
+class TransactionFound(TraceEvent, frozen=True):
     """A leader's log had an open transaction when it began to lead, or when tracing began."""
 
     topic: str

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Mapping, Sequence
 
-from fencepost.analysis.model.cluster import request_label
+from fencepost.analysis.model.entities import request_label
 from fencepost.analysis.model.metrics.catalogue import METRICS
 from fencepost.analysis.model.metrics.definition import Latency, Metric
 from fencepost.base.errors import ErrorCode

@@ -12,6 +12,8 @@ from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, Traced
+from fencepost.base.trace.faults import FaultHits
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, ClusterSpec
 from fencepost.lab.selectors import did_you_mean
@@ -151,7 +153,7 @@ class Evaluation:
         if evidence.stalled and all(check.oracle != _CLIENTS_RECOVER for check in self._checks):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
         optional = self.optional_steps
-        misses = missed_faults(traced for traced in observer.trace if traced.time_us >= evidence.since_us)
+        misses = missed_faults(one for one in select(observer.trace, FaultHits) if one.time_us >= evidence.since_us)
         idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional]
         missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
         final = judged_without(missed, checks, idle)
@@ -220,7 +222,11 @@ class Evaluation:
 
     def _topics(self, evidence: Evidence, start_us: int, end_us: int) -> tuple[TopicResult, ...]:
         availability, durability = self._invariants.availability, self._invariants.by_name[_TOTALS["lost"]]
-        acked = Counter(one.event.topic for one in evidence.trace if type(one.event) is RecordAcknowledged)
+        acked = Counter(
+            one.event.topic
+            for one in select(evidence.trace, RecordAcknowledged)
+            if type(one.event) is RecordAcknowledged
+        )
         for batch in evidence.observed:
             acked[batch.event.topic] += 0 if batch.acknowledged_us is None else batch.event.count
         lost: Counter[str] = Counter()
@@ -254,7 +260,7 @@ def _slowest_start_s(trace: Sequence[Traced]) -> float:
     """Return the longest time from restarting a broker until it served clients."""
     started_us: dict[str, int] = {}
     longest_us = 0
-    for traced in trace:
+    for traced in select(trace, NodeFaulted, NodeReady):
         event = traced.event
         if isinstance(event, NodeFaulted):
             started_us.pop(event.target, None)

@@ -13,6 +13,7 @@ from functools import partial
 from fencepost.analysis.checks import Invariant, InvariantSet
 from fencepost.analysis.model import ClusterState
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
+from fencepost.base.trace.selection import Trace
 from fencepost.lab.operations.operator import REFUSED
 from fencepost.scenario.language.expressions import Expression, Scope
 from fencepost.scenario.language.plan import Moment
@@ -65,7 +66,7 @@ class Observer:
         self.scope = scope
         self.moments = Moments()
         self.leader_gaps = view.leader_gaps
-        self.trace: list[Traced] = []
+        self.trace = Trace()
         self.phase = ""
         self.phases: dict[str, int] = {}
         self._panel = panel

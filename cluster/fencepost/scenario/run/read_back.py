@@ -29,6 +29,7 @@ from fencepost.base.trace.events import (
     RecordSent,
     TopicDeleted,
 )
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import StoredReplica, Target
 from fencepost.scenario.language.keyed_records import consumed
@@ -79,7 +80,9 @@ class ReadBack:
     def _own(self) -> list[TopicPartition]:
         """Return the partitions of the topics that the scenario declares or its workloads wrote to."""
         topics = {topic.name for topic in self._target.spec.topics}
-        topics.update(one.event.topic for one in self._observer.trace if type(one.event) is RecordSent)
+        topics.update(
+            one.event.topic for one in select(self._observer.trace, RecordSent) if type(one.event) is RecordSent
+        )
         return [key for key in self._existing() if key.topic in topics]
 
     def _checked(self) -> list[TopicPartition]:

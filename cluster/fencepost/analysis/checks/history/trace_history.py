@@ -22,6 +22,7 @@ from fencepost.base.trace.events import (
     StepFired,
     Traced,
 )
+from fencepost.base.trace.selection import select
 
 _OUTCOMES = {RecordAcknowledged.kind: OK, RecordFailed.kind: FAIL, RecordUnknown.kind: UNKNOWN}
 
@@ -29,7 +30,9 @@ _OUTCOMES = {RecordAcknowledged.kind: OK, RecordFailed.kind: FAIL, RecordUnknown
 def history_of(trace: Iterable[Traced]) -> list[Operation]:
     """Return the operations of a trace's clients, in the order in which they ended; open ones last."""
     fold = _Fold()
-    for traced in trace:
+    for traced in select(
+        trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed, ConsumerPlaced
+    ):
         fold.on_event(traced)
     return fold.finish()
 
@@ -38,7 +41,7 @@ def check_trace(
     trace: Sequence[Traced], setting: Setting, read_us: int | None = None, compacted: Mapping[str, int] | None = None
 ) -> HistoryReport:
     """Judge what the clients of a run saw. Where clocks were made to lie, tombstones may go at any time."""
-    if any(isinstance(traced.event, StepFired) and traced.event.action == "clock" for traced in trace):
+    if any(isinstance(one.event, StepFired) and one.event.action == "clock" for one in select(trace, StepFired)):
         topics = {name: replace(topic, delete_retention_ms=0) for name, topic in setting.topics.items()}
         setting = replace(setting, topics=topics, default_topic=replace(setting.default_topic, delete_retention_ms=0))
     return check_history(history_of(trace), setting, read_us, compacted)

@@ -7,14 +7,15 @@ from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.subjects import Observations, Subject
 from fencepost.base.trace.events import RecordConsumed
+from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 
 
 def _reported_reads(evidence: Evidence) -> Observations:
     """Consumers drop aborted records themselves, so only built-in workloads can give evidence."""
-    if not any(type(one.event) is TransactionResolved for one in evidence.trace):
+    if not any(select(evidence.trace, TransactionResolved)):
         return ()
-    reads = (one for one in evidence.trace if type(one.event) is RecordConsumed)
+    reads = select(evidence.trace, RecordConsumed)
     return ((one.time_us, 1) for one in reads if evidence.setting.client(one.node).isolation == "read_committed")
 
 

@@ -20,7 +20,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any
 
-from fencepost.analysis.model.cluster import Group
+from fencepost.analysis.model.entities import Group
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.base.ids import TopicPartition

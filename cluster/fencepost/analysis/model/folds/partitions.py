@@ -20,8 +20,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fencepost.analysis.model.acked_ranges import AckedRanges
-from fencepost.analysis.model.cluster import ClusterState, Partition, Replica
+from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges, lost
+from fencepost.analysis.model.entities import Partition, Replica
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.headline import LossCause, PartitionStatus, headline
@@ -108,7 +109,6 @@ class PartitionFold:
         self._changed: dict[_Tracked, None] = {}  # their leader, ISR or nodes changed
         self._health: Counter[str] = Counter()
         self._can_elect = True
-        self._restarting: set[str] = set()
 
     def handlers(self) -> Handlers:
         """Return the handler for each type of event."""
@@ -306,10 +306,6 @@ class PartitionFold:
 
     def _on_node(self, traced: Traced, event: Any) -> None:
         name = event.target if isinstance(event, events.NodeFaulted) else traced.node
-        if not self._cluster.node(name).is_running:
-            self._restarting.add(name)
-        elif isinstance(event, events.NodeReady):
-            self._restarting.discard(name)
         voters = [node.is_up for node in self._cluster.nodes.values() if "controller" in node.roles]
         could_elect = self._can_elect
         self._can_elect = not voters or (
@@ -386,10 +382,7 @@ class PartitionFold:
         source = cluster.active_controller() or keys["elected"] or keys["replicas"][0]
         keys["min-isr"] = cluster.min_isr(source, key.topic, len(keys["replicas"]))
         serving = {name: replica for name, replica in replicas.items() if replica.is_open}
-        # A restarted broker stays the elected leader until its old session expires, but serves nothing.
-        down = [name for name in keys["replicas"] if name in self._restarting and name not in serving]
-        if keys["leader"] in down:
-            keys["leader"] = None
+        down = [name for name in keys["replicas"] if cluster.node(name).is_restarting and name not in serving]
         status = tracked.status = PartitionStatus(
             partition=tracked.name,
             leader=keys["elected"],

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 
 from fencepost.analysis.model import changes
-from fencepost.analysis.model.cluster import Node
+from fencepost.analysis.model.entities import Node
 from fencepost.analysis.model.metrics import gauges
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, Latency, Metric
 from fencepost.analysis.model.metrics.gauges import Hosted, per_broker, per_controller, per_replica

@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from fencepost.analysis.model.cluster import ClusterState, Node, Partition, Replica
+from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.entities import Node, Partition, Replica
 from fencepost.analysis.model.metrics.definition import Series
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.trace.events import PartitionMetadataApplied

@@ -14,6 +14,7 @@ from fencepost.base.trace.events import (
     RecordUnknown,
     Traced,
 )
+from fencepost.base.trace.selection import select
 
 
 @dataclass(slots=True)
@@ -38,7 +39,7 @@ class ClientPoints:
 def client_points(trace: Iterable[Traced], clock: RunClock) -> tuple[ClientPoints, ...]:
     """Return every client that did something, by name; what reads back at the end is no client."""
     fold = _Fold(clock)
-    for traced in trace:
+    for traced in select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed):
         fold.on_event(traced)
     return tuple(fold.clients[name] for name in sorted(fold.clients))
 

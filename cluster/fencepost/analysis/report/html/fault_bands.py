@@ -9,6 +9,7 @@ from fencepost.analysis.model.event_text import step_text
 from fencepost.analysis.model.faults import effect
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import StepEnded, StepFired, Traced
+from fencepost.base.trace.selection import select
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,7 @@ class FaultBand:
 def fault_bands(trace: Iterable[Traced], clock: RunClock, notes: Mapping[str, str]) -> tuple[FaultBand, ...]:
     """Return every step that fired, in that order. `notes` are the scenario's words about its steps."""
     bands: dict[str, FaultBand] = {}
-    for traced in trace:
+    for traced in select(trace, StepFired, StepEnded):
         event = traced.event
         if isinstance(event, StepFired):
             begin_s = clock.seconds(traced.time_us)

@@ -7,9 +7,10 @@ Ordering of Events in a Distributed System", 1978). Traffic for other records is
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain
 
 from fencepost.analysis.model.event_text import Phrase, phrase
 from fencepost.analysis.report.run_clock import RunClock
@@ -41,6 +42,7 @@ from fencepost.base.trace.events import (
     Traced,
     TraceEvent,
 )
+from fencepost.base.trace.selection import select
 
 ROWS_MAX = 56
 LATER_ROWS_MAX = 14
@@ -57,8 +59,18 @@ _Traffic = (
     | FollowerProgressed
     | HighWatermarkAdvanced
 )
-_KNOWLEDGE = (FollowerProgressed, HighWatermarkAdvanced)
-"""What nodes learn of each other; after the second it is about later records."""
+_LATER = (
+    BatchAppended,
+    RecordSent,
+    RecordAcknowledged,
+    RecordFailed,
+    RecordUnknown,
+    RecordConsumed,
+    NodeFaulted,
+    LogTruncated,
+    PartitionRoleChanged,
+)
+"""The events that can still concern the record after the second."""
 
 _HIDDEN = (RaftCommitted, NodeReady, PhaseBegan)
 _LAB = (StepFired, StepEnded)
@@ -109,7 +121,8 @@ def draw_second(
     """Return the diagram of the second around a moment, and of what became of its record later."""
     chosen = _Chooser(subject, names)
     first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
-    for traced in trace[first:]:
+    end = bisect_right(trace, subject.time_us + HALF_US, key=lambda traced: traced.time_us)
+    for traced in chain(trace[first:end], select(trace[end:], *_LATER)):
         if not chosen.take(traced, is_later=traced.time_us > subject.time_us + HALF_US):
             break
     events = chosen.events
@@ -140,7 +153,7 @@ class _Chooser:
         """Take an event or pass it over; False when the diagram is full."""
         event = traced.event
         if isinstance(event, _Traffic):
-            wanted = self._concerns(traced, event) and not (is_later and isinstance(event, _KNOWLEDGE))
+            wanted = self._concerns(traced, event)
             if not wanted and isinstance(event, RecordSent) and not is_later:
                 self._elided += 1
         elif is_later:
@@ -155,10 +168,9 @@ class _Chooser:
 
     def _concerns(self, traced: Traced, event: _Traffic) -> bool:
         subject = self._subject
-        partition = TopicPartition(event.topic, event.partition)
-        if subject.partition is None or partition != subject.partition or subject.offset < 0:
+        if (event.topic, event.partition) != subject.partition or subject.offset < 0:
             return False
-        if isinstance(event, RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown):
+        if isinstance(event, (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown)):
             return event.value == subject.value
         if isinstance(event, RecordConsumed):
             return event.offset == subject.offset

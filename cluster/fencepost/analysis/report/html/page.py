@@ -43,6 +43,7 @@ from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.terminal import summary, told_anomalies
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import NodeStarted, RecordAcknowledged, Traced
+from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 DIAGRAMS_MAX = 4
@@ -99,7 +100,7 @@ def boil_down(
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
     bands = fault_bands(trace, clock, notes)
-    names = {event.node_id: traced.node for traced in trace if isinstance(event := traced.event, NodeStarted)}
+    names = {one.event.node_id: one.node for one in select(trace, NodeStarted) if isinstance(one.event, NodeStarted)}
     partitions = _partitions(result, topics)
     frames, packed = Frames(workloads_of(scenario)), ""
     snapshots = Snapshots(frames.cluster, clock, partitions[:PARTITIONS_MAX])
@@ -244,7 +245,7 @@ def _subject(
         return Subject(at_us, TopicPartition.parse(sighting.partition), sighting.offset, sighting.value)
     wanted = [TopicPartition.parse(sighting.partition)] if sighting.partition else list(partitions[:1])
     last: RecordAcknowledged | None = None
-    for traced in trace:
+    for traced in select(trace, RecordAcknowledged):
         if traced.time_us > at_us:
             break
         event = traced.event

@@ -1,0 +1,372 @@
+"""The state of a cluster at one point of its trace, and queries on it."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import Any
+
+from fencepost.analysis.model.acked_ranges import AckedRange
+from fencepost.analysis.model.entities import (
+    Client,
+    Group,
+    Node,
+    Partition,
+    Replica,
+    parse_partitions,
+)
+from fencepost.analysis.model.leader_gaps import LeaderGaps
+from fencepost.analysis.model.meters import Meter, Timer
+from fencepost.analysis.model.observed_clients import ObservedClient
+from fencepost.analysis.model.setting import Setting
+from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
+from fencepost.base.trace.events import (
+    BrokerStateChanged,
+    PartitionMetadataApplied,
+    StepFired,
+    Traced,
+)
+from fencepost.base.trace.transactions import TransactionStateChanged
+
+
+class ClusterView:
+    """Nodes and clients may be declared; those that first appear in the trace are added."""
+
+    def __init__(
+        self,
+        node_ids: Mapping[str, int] | None = None,
+        brokers: Sequence[str] = (),
+        controllers: Sequence[str] = (),
+        clients: Sequence[str] = (),
+        racks: Mapping[str, str] | None = None,
+        *,
+        passing: Sequence[str] = (),
+        setting: Setting | None = None,
+    ) -> None:
+        self.setting = setting or Setting()
+        self.brokers = tuple(brokers)
+        self.controllers = tuple(controllers)
+        self.clients = tuple(clients)
+        self.racks: Mapping[str, str] = racks or {}
+        self.names: dict[int, str] = {number: name for name, number in (node_ids or {}).items()}
+        self.names |= self.setting.names
+        self.nodes: dict[str, Node] = {name: Node(name) for name in self.names.values()}
+        self.workloads: dict[str, Client] = {name: Client(name) for name in (*clients, *passing)}
+        """The clients that were announced. `passing` come for one errand: they count, but no condition names them."""
+
+        self.visitors: dict[str, Client] = {}
+        """All other clients, such as those of the reading back."""
+
+        self.declared = frozenset(self.workloads)
+        self.observed: dict[str, ObservedClient] = {}
+        """Every client by its client ID, as brokers saw it. This includes the built-in workloads."""
+
+        self.meters: dict[str, dict[tuple[str, ...], Meter]] = defaultdict(lambda: defaultdict(Meter))
+        self.timers: dict[str, dict[tuple[str, ...], Timer]] = defaultdict(lambda: defaultdict(Timer))
+        """Counters and latencies by metric name and label values. The first label is the node."""
+
+        self.partitions: dict[TopicPartition, Partition] = {}
+        self.groups: dict[str, Group] = {}
+        self.transactions: dict[str, TransactionStateChanged] = {}
+        self.broker_states: dict[int, BrokerStateChanged] = {}
+        self.in_force: dict[str, StepFired] = {}
+        """Steps of the scenario that broke something, which is not healed yet."""
+
+        self.leader_gaps = LeaderGaps()
+        self.now_us = 0
+        self.is_verifying = False
+        self.controller: str | None = None
+        self.highest_controller_epoch = NO_EPOCH
+        self.deleted_at: dict[str, list[int]] = {}
+        self.topic_offsets: dict[
+            tuple[str, str], int
+        ] = {}  # by node and topic: the metadata offset of its last version
+        self.stale: dict[tuple[str, str], None] = {}
+        self.lost_unsynced: dict[str, None] = {}
+        self.damaged: dict[str, None] = {}
+
+    # --- parts, made when they are first named ------------------------------------------------------
+
+    def node(self, name: str) -> Node:
+        """A node."""
+        known = self.nodes.get(name)
+        if known is None:
+            known = self.nodes[name] = Node(name)
+        return known
+
+    def partition(self, topic: str, number: int) -> Partition:
+        """A partition."""
+        # A plain tuple is an equal key, and much cheaper to build for every event.
+        known: Partition | None = self.partitions.get((topic, number))  # type: ignore[call-overload]
+        if known is None:
+            key = TopicPartition(topic, number)
+            known = self.partitions[key] = Partition(key)
+        return known
+
+    def replica_of(self, topic: str, number: int, node: str) -> Replica:
+        """A replica."""
+        replicas = self.partition(topic, number).replicas
+        known = replicas.get(node)
+        if known is None:
+            known = replicas[node] = Replica(node)
+        return known
+
+    def client(self, name: str) -> Client:
+        """A client, announced or not."""
+        known = self.workloads.get(name) or self.visitors.get(name)
+        if known is None:
+            known = self.visitors[name] = Client(name)
+        return known
+
+    def observed_client(self, client_id: str) -> ObservedClient:
+        """A client as brokers saw it."""
+        known = self.observed.get(client_id)
+        if known is None:
+            known = self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
+        known.is_current = True
+        return known
+
+    def group(self, name: str) -> Group:
+        """A group."""
+        known = self.groups.get(name)
+        if known is None:
+            known = self.groups[name] = Group(name)
+        return known
+
+    def mark(self, metric: str, *labels: str, amount: int = 1) -> None:
+        """Count an occurrence in a meter."""
+        self.meters[metric][labels].mark(self.now_us, amount)
+
+    def name(self, number: int) -> str:
+        """A node's name by its id."""
+        return self.names.get(number) or str(number)
+
+    def named(self, numbers: Iterable[int]) -> tuple[str, ...]:
+        """The names of nodes by their ids."""
+        return tuple([self.names.get(number) or str(number) for number in numbers])
+
+    # --- questions about the cluster ----------------------------------------------------------------
+
+    def active_controller(self) -> str | None:
+        """The controller of the highest epoch that has not resigned and whose process runs."""
+        return self.controller
+
+    def controller_epoch(self) -> int | None:
+        """The highest epoch in which a controller was active; None before the first."""
+        return None if self.highest_controller_epoch == NO_EPOCH else self.highest_controller_epoch
+
+    def behind(self) -> tuple[str, ...]:
+        """The running nodes that do not know the newest metadata of every partition."""
+        newest = [(key, known.metadata.metadata_offset) for key, known in self.partitions.items() if known.metadata]
+        return tuple(
+            name
+            for name, node in self.nodes.items()
+            if node.has_started
+            and node.is_running
+            and any(key not in node.beliefs or node.beliefs[key].metadata_offset < offset for key, offset in newest)
+        )
+
+    def all_partitions_led(self) -> bool:
+        """Whether every known partition has a running leader that has taken up its role."""
+        return all(self.acting_leader(key) is not None for key, known in self.partitions.items() if known.metadata)
+
+    def isr_full(self) -> bool:
+        """Whether every replica of every known partition is in sync."""
+        known = [partition.metadata for partition in self.partitions.values() if partition.metadata]
+        return all(len(metadata.isr) == len(metadata.replicas) for metadata in known)
+
+    def partition_count(self, topic: str) -> int:
+        """How many partitions of a topic are known."""
+        return sum(key.topic == topic and known.metadata is not None for key, known in self.partitions.items())
+
+    # --- questions about a partition ----------------------------------------------------------------
+
+    def metadata(self, partition: TopicPartition) -> PartitionMetadataApplied | None:
+        """The newest committed metadata of a partition; None when no node knows any."""
+        known = self.partitions.get(partition)
+        return None if known is None else known.metadata
+
+    def leader(self, partition: TopicPartition) -> str | None:
+        """The leader by the newest committed metadata, if it is running.
+
+        A restarted broker stays the elected leader until its old session expires, but serves nothing meanwhile.
+        """
+        known = self.metadata(partition)
+        if known is None or known.leader == NO_NODE:
+            return None
+        name = self.name(known.leader)
+        node = self.node(name)
+        if node.is_restarting and self.member(self.partitions[partition], known.leader) is None:
+            return None
+        return name if node.is_running else None
+
+    def acting_leader(self, partition: TopicPartition) -> Replica | None:
+        """The replica of the leader, once it has taken up its role."""
+        leader = self.leader(partition)
+        replica = None if leader is None else self.partitions[partition].replicas.get(leader)
+        return replica if replica is not None and replica.role == "leader" else None
+
+    def leader_epoch(self, partition: TopicPartition) -> int | None:
+        """The newest committed leader epoch."""
+        known = self.metadata(partition)
+        return None if known is None else known.leader_epoch
+
+    def replicas(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The assigned replicas, preferred leader first."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.replicas)
+
+    def isr(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The in-sync replicas by the newest committed metadata."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.isr)
+
+    def elr(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The eligible leader replicas (KIP-966) by the newest committed metadata."""
+        known = self.metadata(partition)
+        return () if known is None else self.named(known.elr)
+
+    def replica(self, node: str, partition: TopicPartition) -> Replica | None:
+        """One replica as its own node reports it; None when that node never said anything about it."""
+        known = self.partitions.get(partition)
+        return None if known is None else known.replicas.get(node)
+
+    def _replicas_of(self, partition: TopicPartition) -> Iterable[Replica]:
+        known = self.partitions.get(partition)
+        return () if known is None else known.replicas.values()
+
+    def compacting(self, partition: TopicPartition) -> tuple[str, ...]:
+        """The running nodes that are compacting their replica just now."""
+        compacting = [one.node for one in self._replicas_of(partition) if one.is_compacting]
+        return tuple(name for name, node in self.nodes.items() if name in compacting and node.is_running)
+
+    def compactions(self, partition: TopicPartition) -> int:
+        """How often replicas have been compacted, of all nodes together."""
+        return sum(replica.compactions for replica in self._replicas_of(partition))
+
+    def last_stable_offset(self, partition: TopicPartition) -> int | None:
+        """Where read_committed consumers stop; None without a leader."""
+        leader = self.acting_leader(partition)
+        return None if leader is None else self.partitions[partition].stable_offset(leader)
+
+    def believed_leader(self, node: str, partition: TopicPartition) -> str | None:
+        """The leader that one node believes in, from the metadata it has applied."""
+        known = self.nodes[node].beliefs.get(partition)
+        return None if known is None or known.leader == NO_NODE else self.name(known.leader)
+
+    def zombie_leader(self, partition: TopicPartition) -> str | None:
+        """A running node that acts as leader under an epoch that the cluster has left; the first by name."""
+        known = self.metadata(partition)
+        if known is None:
+            return None
+        acting = {one.node: one.leader_epoch for one in self._replicas_of(partition) if one.role == "leader"}
+        zombies = [name for name in self.nodes if acting.get(name, known.leader_epoch) < known.leader_epoch]
+        return next((name for name in zombies if self.nodes[name].is_running), None)
+
+    def replica_lag(self, partition: TopicPartition) -> int | None:
+        """How far the log of the replica that is furthest behind is from its leader's; None without a leader."""
+        leader = self.leader(partition)
+        own = None if leader is None else self.replica(leader, partition)
+        if own is None:
+            return None
+        others = [self.replica(name, partition) for name in self.replicas(partition)]
+        return own.log.end - min(one.log.end if one else 0 for one in others)
+
+    def member(self, partition: Partition, number: int) -> Replica | None:
+        """The replica on a broker, when its process runs and its log is known."""
+        replica = partition.replicas.get(self.names.get(number, ""))
+        return replica if replica is not None and replica.is_open else None
+
+    def min_isr(self, node: str, topic: str, replica_count: int) -> int:
+        """How many copies a commit needs as a node knows it, never more than there are replicas."""
+        known = self.nodes.get(node)
+        configured = None if known is None else known.min_isr.get(topic)
+        if configured is None and known is not None and known.static_configs is not None:
+            configured = int(known.config("min.insync.replicas") or 1)
+        if configured is None:
+            configured = self.setting.topic(topic).min_insync_replicas
+        return min(configured, replica_count)
+
+    def is_ignored(self, node: str, topic: str) -> bool:
+        """Whether a node still speaks of a topic that has been deleted."""
+        return bool(self.stale) and (node, topic) in self.stale
+
+    def life(self, topic: str, metadata_offset: int) -> int:
+        """How many deletions of topics of this name lie below a metadata offset."""
+        return sum(offset < metadata_offset for offset in self.deleted_at.get(topic, ()))
+
+    def last_life(self, topic: str) -> int:
+        """How many topics of this name have been deleted."""
+        return len(self.deleted_at.get(topic, ()))
+
+    # --- questions about clients --------------------------------------------------------------------
+
+    def reports_itself(self, client_id: str) -> bool:
+        """Whether this is a built-in workload, whose records appear in its own events as well as in the brokers'."""
+        own = self.workloads.get(client_id) or self.visitors.get(client_id)
+        return own is not None and bool(own.sent or own.acked or own.failed or own.consumed or own.owned is not None)
+
+    def lost_batches(self) -> dict[TopicPartition, list[AckedRange]] | None:
+        """Acknowledged records that leaders lack. None if nothing was acknowledged, or while a leader is missing."""
+        lost = {}
+        for key, partition in self.partitions.items():
+            if partition.acked_ranges:
+                leader = self.acting_leader(key)
+                if leader is None:
+                    return None
+                lost[key] = partition.acked_ranges.missing_from(leader.log)
+        return lost or None
+
+    def consumer_lag(self, client: str) -> int | None:
+        """Committed records of a consumer's partitions that it has not been given yet; None before its first record."""
+        consumer = self.client(client)
+        if not consumer.consumed:
+            return None
+        topics = {partition.topic for partition in consumer.positions}
+        owned = consumer.owned
+        if owned is None:  # it never said what it was given
+            owned = tuple(partition for partition in self.partitions if partition.topic in topics)
+        return sum(self._left(partition, consumer.positions.get(partition, 0)) for partition in owned)
+
+    def fetch_lag(self, client: ObservedClient) -> int:
+        """Committed records beyond what a client has fetched, in its assigned partitions or else in those it read."""
+        positions: dict[TopicPartition, int] = {}
+        for group in map(self.group, client.groups):
+            for member, partitions in group.owned.items():
+                for key in parse_partitions(partitions) if group.clients.get(member) == client.name else ():
+                    positions[key] = max(client.positions.get(key, 0), group.committed.get(key, 0))
+        return sum(self._left(*position) for position in (positions or client.positions).items())
+
+    def group_lags(self, group: str) -> dict[TopicPartition, int]:
+        """The committed records beyond a group's offset in each partition; empty before its first commit."""
+        known = self.groups.get(group)
+        if known is None or not known.committed:
+            return {}
+        return {key: self._left(key, known.committed.get(key, 0)) for key in known.ever_assigned | known.committed}
+
+    def group_lag(self, group: str) -> int | None:
+        """A group's lag over all partitions; None before its first commit."""
+        lags = self.group_lags(group)
+        return sum(lags.values()) if lags else None
+
+    def _left(self, key: TopicPartition, position: int) -> int:
+        """The committed records from a position on. Losing the leader does not make them go away."""
+        partition = self.partitions.get(key)
+        if partition is None:
+            return 0
+        end = max((replica.high_watermark for replica in partition.replicas.values()), default=0)
+        if (leader := self.acting_leader(key)) is not None:  # a new leader's high watermark lags at first
+            end = max(leader.high_watermark, partition.inherited_end)
+            position = max(position, leader.log_start_offset)
+        markers = partition.markers
+        return max(0, end - position - (bisect_left(markers, end) - bisect_left(markers, position)))
+
+    def transaction_state(self, transactional_id: str) -> str | None:
+        """The state of a transactional id, as its coordinator last told it."""
+        known = self.transactions.get(transactional_id)
+        return None if known is None else known.state
+
+
+Updates = dict[str, Callable[[ClusterView, Traced, Any], None]]
+"""The function that applies each kind of event."""

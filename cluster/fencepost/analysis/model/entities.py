@@ -1,0 +1,209 @@
+"""The parts of a cluster's state: nodes, replicas, partitions, clients and groups."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+
+from fencepost.analysis.model.acked_ranges import AckedRanges
+from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.meters import Timer
+from fencepost.analysis.model.open_transactions import OpenTransactions
+from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
+from fencepost.base.trace.events import (
+    PartitionMetadataApplied,
+)
+
+RUNNING_STATES = ("started", "resumed", "paused", "running")
+"""States of a machine in which its process exists; a paused leader still leads, as far as the others know."""
+
+
+@dataclass(slots=True)
+class Voter:
+    """A controller's part in Raft. `log` has the terms of its entries as far as its disk holds them."""
+
+    role: str = "follower"
+    term: int = 0
+    leader: int = NO_NODE
+    vote: int = NO_NODE
+    log: EpochRuns = field(default_factory=EpochRuns)
+    commit_index: int = -1
+
+
+@dataclass(slots=True)
+class Node:
+    """One node: the state of its process, and what it has learned from the metadata log."""
+
+    name: str
+    roles: tuple[str, ...] = ()
+    state: str = "running"
+    has_started: bool = False
+    ready: bool = False
+    is_restarting: bool = False
+    """From the end of its process until the next one is ready."""
+    beliefs: dict[TopicPartition, PartitionMetadataApplied] = field(default_factory=dict)
+    min_isr: dict[str, int] = field(default_factory=dict)
+    """`min.insync.replicas` of topics that set it, as this node has heard."""
+
+    voter: Voter = field(default_factory=Voter)
+    node_id: int = NO_NODE
+    is_active_controller: bool = False
+    """By its own knowledge: a controller that is cut off may have been replaced."""
+    fenced: dict[int, bool] = field(default_factory=dict)
+    """For each registered broker, whether this node believes that it is fenced."""
+    static_configs: dict[str, str] | None = None
+    """None in traces of Apache Kafka and of earlier releases."""
+    dynamic_configs: dict[int, dict[str, str]] = field(default_factory=dict)
+
+    def config(self, name: str) -> str | None:
+        """The value of a broker config on this node; None if it has the default."""
+        for configs in (self.dynamic_configs.get(self.node_id), self.dynamic_configs.get(NO_NODE), self.static_configs):
+            if configs and name in configs:
+                return configs[name]
+        return None
+
+    @property
+    def is_up(self) -> bool:
+        """Whether its process has started, runs, and is not paused."""
+        return self.has_started and self.is_running and self.state != "paused"
+
+    @property
+    def is_running(self) -> bool:
+        """Whether its process exists, paused or not."""
+        return self.state in RUNNING_STATES
+
+
+@dataclass(slots=True)
+class Replica:
+    """One replica on one node, as its own node reports it.
+
+    `flushed_end`: a loss of power spares what lies before it. `is_open`: its process runs and has said how long its log
+    is. `isr` and `pending_isr` are what a leader goes by, `followers` the log ends that it has learned from their
+    fetches. `lost` has the log as it was each time before the node's disk came back with less, where it may.
+    """
+
+    node: str
+    log: EpochRuns = field(default_factory=EpochRuns)
+    lost: list[EpochRuns] = field(default_factory=list)
+    role: str = "offline"
+    leader_epoch: int = NO_EPOCH
+    high_watermark: int = 0
+    flushed_end: int = 0
+    is_open: bool = False
+    isr: tuple[int, ...] = ()
+    pending_isr: tuple[int, ...] | None = None
+    partition_epoch: int = -1
+    followers: dict[int, int] = field(default_factory=dict)
+    is_compacting: bool = False
+    compactions: int = 0
+    log_start_offset: int = 0
+    size_bytes: int = 0
+
+    @property
+    def log_end_offset(self) -> int:
+        """The offset that its next record gets."""
+        return self.log.end
+
+    @property
+    def maximal_isr(self) -> tuple[int, ...]:
+        """The replicas that this leader must wait for: the ISR that it knows and those it has asked for (KIP-497)."""
+        return self.isr if self.pending_isr is None else (*self.isr, *self.pending_isr)
+
+
+@dataclass(slots=True)
+class Partition:
+    """One partition: its replicas by node, its newest metadata, and what became of its records."""
+
+    key: TopicPartition
+    replicas: dict[str, Replica] = field(default_factory=dict)
+    metadata: PartitionMetadataApplied | None = None
+
+    committed: EpochRuns = field(default_factory=EpochRuns)
+    """The records below the **true high watermark**, the highest that any leader has announced."""
+
+    diverged_at: int | None = None
+    """Set while an event is handled whose leader commits something else than was committed before."""
+
+    led: EpochRuns = field(default_factory=EpochRuns)
+    """The epochs under which leaders appended last: by it, an acknowledged offset is a record."""
+
+    acknowledged: dict[int, list[int]] = field(default_factory=dict)
+    """Offsets of acknowledged records by the leader epoch that they were appended under, in order."""
+
+    acked_ranges: AckedRanges = field(default_factory=AckedRanges)
+    """What brokers acknowledged to any client; `acknowledged` has only what built-in workloads reported."""
+
+    transactions: OpenTransactions = field(default_factory=OpenTransactions)
+    acting_epoch: int = NO_EPOCH
+    """The highest epoch in which a replica has begun to lead."""
+    inherited_end: int = 0
+    """The end of the committed records with which that leader began."""
+
+    markers: list[int] = field(default_factory=list)
+    """Offsets that no consumer is given, in order: they hold the ends of transactions."""
+
+    def stable_offset(self, replica: Replica) -> int:
+        """A replica's last stable offset, where read_committed consumers stop."""
+        unstable = self.transactions.unstable
+        if not unstable:
+            return replica.high_watermark
+        return min(replica.high_watermark, max(unstable[0].first_offset, replica.log_start_offset))
+
+
+@dataclass(slots=True)
+class Client:
+    """What a built-in workload reported about itself."""
+
+    name: str
+    sent: int = 0
+    acked: int = 0
+    failed: int = 0
+    unknown: int = 0
+    consumed: int = 0
+    positions: dict[TopicPartition, int] = field(default_factory=dict)
+    """Of a consumer: the offset that it will be given next."""
+
+    owned: tuple[TopicPartition, ...] | None = None
+    """Of a consumer: its partitions; None when it never said."""
+
+    ack_times_us: list[int] = field(default_factory=list)
+    consume_times_us: list[int] = field(default_factory=list)
+    size_bytes: int = 0
+    sent_at_us: dict[str, int] = field(default_factory=dict)
+    """Records that await their outcome, by value."""
+    latency: Timer = field(default_factory=Timer)
+
+
+@dataclass(slots=True)
+class Group:
+    """A consumer group: its state by its coordinator's word (empty before the first), its owners, its offsets."""
+
+    name: str
+    state: str = ""
+    generation: int = -1
+    members: tuple[str, ...] = ()
+    leader: str = ""
+    owned: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    assigned_in: int = -1
+    committed: dict[TopicPartition, int] = field(default_factory=dict)
+    clients: dict[str, str] = field(default_factory=dict)
+    """The client ID of each member in `owned`."""
+    ever_assigned: dict[TopicPartition, None] = field(default_factory=dict)
+    """These partitions have lag even without a committed offset, and while no member owns them."""
+
+
+def request_label(metric: str, api: str) -> str:
+    """Return an API's `request` label. Kafka separates consumers' fetches from followers', except for errors."""
+    if api not in ("Fetch", "FetchConsumer"):
+        return api
+    return "Fetch" if metric == "ErrorsPerSec" else "FetchConsumer"
+
+
+def parse_partitions(partitions: Iterable[str]) -> list[TopicPartition]:
+    """A group's leader may assign any name and number, so nothing is validated."""
+    return [TopicPartition(topic, int(number)) for topic, _, number in (name.rpartition("-") for name in partitions)]
+
+
+def configs_by_name(configs: Iterable[str]) -> dict[str, str]:
+    """Parse `name=value` pairs."""
+    return dict(pair.split("=", 1) for pair in configs)

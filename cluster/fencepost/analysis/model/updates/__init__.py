@@ -1,0 +1,1 @@
+"""How each kind of trace event changes the cluster's state."""

@@ -1,0 +1,110 @@
+"""Applies events about groups and transactions to the cluster's state."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+
+from fencepost.analysis.model.cluster_view import ClusterView, Updates
+from fencepost.analysis.model.entities import (
+    parse_partitions,
+)
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import (
+    Traced,
+)
+from fencepost.base.trace.groups import (
+    ConsumerAssigned,
+    ConsumerGone,
+    ConsumerReported,
+    GroupAssigned,
+    GroupStateChanged,
+    OffsetCommitted,
+    OffsetLoaded,
+    OffsetRemoved,
+    TxnOffsetResolved,
+)
+from fencepost.base.trace.transactions import TransactionEnded, TransactionFound, TransactionStateChanged
+
+
+def _on_group(cluster: ClusterView, traced: Traced, event: GroupStateChanged) -> None:
+    group = cluster.group(event.group)
+    if event.state == "Stable" and (group.state, group.generation) != (event.state, event.generation):
+        cluster.mark("group-completed-rebalance-count", traced.node)
+    group.state, group.generation = event.state, event.generation
+    group.members, group.leader = event.members, event.leader
+    if not event.members:
+        group.owned.clear()
+
+
+def _on_assigned(
+    cluster: ClusterView, traced: Traced, event: GroupAssigned | ConsumerAssigned | ConsumerReported
+) -> None:
+    group = cluster.group(event.group)
+    if isinstance(event, GroupAssigned) and event.generation > group.assigned_in:
+        group.assigned_in = event.generation  # the leader of the group has assigned everything anew
+        group.owned.clear()
+        group.clients.clear()
+    group.owned[event.member] = event.partitions
+    if not isinstance(event, ConsumerReported):
+        group.ever_assigned |= dict.fromkeys(parse_partitions(event.partitions))
+        if event.client in cluster.observed:
+            group.clients[event.member] = event.client
+            cluster.observed[event.client].groups[event.group] = None
+
+
+def _on_member_gone(cluster: ClusterView, traced: Traced, event: ConsumerGone) -> None:
+    cluster.group(event.group).owned.pop(event.member, None)
+
+
+def _on_offset_committed(cluster: ClusterView, traced: Traced, event: OffsetCommitted | OffsetLoaded) -> None:
+    cluster.group(event.group).committed[TopicPartition(event.topic, event.partition)] = event.offset
+
+
+def _on_txn_offset(cluster: ClusterView, traced: Traced, event: TxnOffsetResolved) -> None:
+    if event.is_commit:
+        cluster.group(event.group).committed[TopicPartition(event.topic, event.partition)] = event.offset
+
+
+def _on_offset_removed(cluster: ClusterView, traced: Traced, event: OffsetRemoved) -> None:
+    group, key = cluster.group(event.group), TopicPartition(event.topic, event.partition)
+    group.committed.pop(key, None)
+    group.ever_assigned.pop(key, None)
+
+
+def _on_transaction_found(cluster: ClusterView, traced: Traced, event: TransactionFound) -> None:
+    key = TopicPartition(event.topic, event.partition)
+    replica = cluster.replica(traced.node, key)
+    if replica is not None and replica.leader_epoch >= cluster.partitions[key].acting_epoch:
+        cluster.partitions[key].transactions.appended(event.producer_id, event.first_offset, traced.time_us)
+
+
+def _on_transaction_ended(cluster: ClusterView, traced: Traced, event: TransactionEnded) -> None:
+    partition = cluster.partition(event.topic, event.partition)
+    replica = partition.replicas.get(traced.node)
+    if replica is not None and replica.leader_epoch < partition.acting_epoch:
+        return  # a deposed leader's marker will be truncated
+    partition.transactions.ended(event.producer_id, event.offset)
+    if replica is not None:
+        partition.transactions.committed(replica.high_watermark)
+    del partition.markers[bisect_left(partition.markers, event.offset) :]  # of a log that was cut meanwhile
+    partition.markers.append(event.offset)
+
+
+def _on_transaction_state(cluster: ClusterView, traced: Traced, event: TransactionStateChanged) -> None:
+    cluster.transactions[event.transactional_id] = event
+
+
+UPDATES: Updates = {
+    GroupStateChanged.kind: _on_group,
+    GroupAssigned.kind: _on_assigned,
+    ConsumerAssigned.kind: _on_assigned,
+    ConsumerReported.kind: _on_assigned,
+    ConsumerGone.kind: _on_member_gone,
+    OffsetCommitted.kind: _on_offset_committed,
+    TransactionEnded.kind: _on_transaction_ended,
+    TransactionStateChanged.kind: _on_transaction_state,
+    TxnOffsetResolved.kind: _on_txn_offset,
+    OffsetLoaded.kind: _on_offset_committed,
+    TransactionFound.kind: _on_transaction_found,
+    OffsetRemoved.kind: _on_offset_removed,
+}

@@ -1,0 +1,95 @@
+"""Applies events about partition metadata, topic configs and deletions to the cluster's state."""
+
+from __future__ import annotations
+
+from fencepost.analysis.model.cluster_view import ClusterView, Updates
+from fencepost.analysis.model.entities import (
+    Replica,
+    configs_by_name,
+)
+from fencepost.base.ids import NO_NODE, TopicPartition
+from fencepost.base.trace.events import (
+    PartitionMetadataApplied,
+    TopicConfigApplied,
+    TopicDeleted,
+    Traced,
+)
+
+
+def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataApplied) -> None:
+    node, topic = traced.node, event.topic
+    key = TopicPartition(topic, event.partition)
+    cluster.node(node).beliefs[key] = event
+    cluster.topic_offsets[(node, topic)] = event.metadata_offset
+    deletions = cluster.deleted_at.get(topic)
+    if deletions is not None:
+        if event.metadata_offset <= deletions[-1]:
+            return  # it has not learned yet that the topic is gone
+        cluster.stale.pop((node, topic), None)  # it was told by a snapshot, which says nothing of deletions
+    partition = cluster.partition(topic, event.partition)
+    known = partition.metadata
+    if known is None or event.metadata_offset > known.metadata_offset:
+        if known is not None:
+            _count_election(cluster, traced, known, event)
+        partition.metadata = event
+        cluster.leader_gaps.look(key, traced.time_us, is_led=cluster.leader(key) is not None)
+    replica = partition.replicas.get(node)
+    if replica is None and cluster.names.get(event.leader) == node:
+        replica = cluster.replica_of(topic, event.partition, node)
+    if replica is not None and event.partition_epoch > replica.partition_epoch:
+        if replica.pending_isr is not None and set(replica.pending_isr) == set(event.isr):
+            count_isr_change(cluster, replica, event.isr)  # the metadata overtook the controller's response
+        replica.isr, replica.pending_isr, replica.partition_epoch = event.isr, None, event.partition_epoch
+
+
+def _count_election(
+    cluster: ClusterView, traced: Traced, before: PartitionMetadataApplied, after: PartitionMetadataApplied
+) -> None:
+    # A reassignment can end by adding its new leader to the ISR in the same record.
+    has_caught_up = before.leader != NO_NODE and before.leader in before.removing_replicas and not after.is_reassigning
+    if after.leader not in (NO_NODE, *before.isr) and not has_caught_up:
+        is_eligible = after.leader in before.elr
+        name = "ElectionFromEligibleLeaderReplicasPerSec" if is_eligible else "UncleanLeaderElectionsPerSec"
+        cluster.mark(name, traced.node)
+
+
+def count_isr_change(cluster: ClusterView, replica: Replica, isr: tuple[int, ...]) -> None:
+    """Count a shrink or an expansion of a leader's ISR."""
+    cluster.mark("IsrShrinksPerSec" if len(isr) < len(replica.isr) else "IsrExpandsPerSec", replica.node)
+
+
+def _on_config(cluster: ClusterView, traced: Traced, event: TopicConfigApplied) -> None:
+    known = cluster.node(traced.node).min_isr
+    values = configs_by_name(event.configs)
+    if "min.insync.replicas" in values:
+        known[event.topic] = int(values["min.insync.replicas"])
+    else:
+        known.pop(event.topic, None)
+
+
+def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted) -> None:
+    beliefs = cluster.node(traced.node).beliefs
+    for key in [known for known in beliefs if known.topic == event.topic]:
+        del beliefs[key]
+    cluster.node(traced.node).min_isr.pop(event.topic, None)
+    cluster.stale.pop((traced.node, event.topic), None)
+    heard_at = cluster.topic_offsets.pop((traced.node, event.topic), -1)
+    deletions = cluster.deleted_at.setdefault(event.topic, [])
+    if any(heard_at < offset <= event.metadata_offset for offset in deletions):
+        return  # others have told; a node that learns it from a snapshot names that one's offset
+    deletions.append(event.metadata_offset)
+    for key in [key for key in cluster.partitions if key.topic == event.topic]:
+        for node in cluster.partitions[key].replicas:
+            if node != traced.node:
+                cluster.stale[(node, event.topic)] = None
+        cluster.leader_gaps.look(key, traced.time_us, is_led=True)
+        del cluster.partitions[key]
+        for group in cluster.groups.values():
+            group.ever_assigned.pop(key, None)
+
+
+UPDATES: Updates = {
+    PartitionMetadataApplied.kind: _on_metadata,
+    TopicConfigApplied.kind: _on_config,
+    TopicDeleted.kind: _on_topic_deleted,
+}

@@ -1,0 +1,169 @@
+"""Applies events about node processes and the controller quorum to the cluster's state."""
+
+from __future__ import annotations
+
+from fencepost.analysis.model.cluster_view import ClusterView, Updates
+from fencepost.analysis.model.entities import (
+    Node,
+    Voter,
+    configs_by_name,
+)
+from fencepost.base.ids import NO_EPOCH, NO_NODE
+from fencepost.base.trace.events import (
+    BrokerConfigApplied,
+    BrokerStateChanged,
+    ControllerActivated,
+    ControllerResigned,
+    NodeConfigured,
+    NodeFaulted,
+    NodeReady,
+    NodeStarted,
+    NodeStopped,
+    RaftCommitted,
+    RaftRoleChanged,
+    RaftSynced,
+    RaftVoted,
+    Traced,
+)
+
+_BROKER_STATES = ("unregistered", "registered", "fenced", "unfenced", "shutting-down")
+
+
+def _age(event: BrokerStateChanged) -> tuple[int, int]:
+    """Order the states of a broker. A snapshot tells several at once, with its own offset."""
+    return event.metadata_offset, _BROKER_STATES.index(event.state)
+
+
+def _on_node_started(cluster: ClusterView, traced: Traced, event: NodeStarted) -> None:
+    _close(cluster, traced.node)
+    # A new process believes nothing yet; its logs are as long as they were, until it says otherwise.
+    before = cluster.node(traced.node)
+    voter = Voter(log=before.voter.log, term=before.voter.term, vote=before.voter.vote)
+    node = Node(traced.node, event.roles, has_started=True, voter=voter, node_id=event.node_id)
+    node.static_configs, node.is_restarting = before.static_configs, before.is_restarting
+    cluster.nodes[traced.node] = node
+    for meters in cluster.meters.values():
+        for labels, meter in meters.items():
+            if labels[0] == traced.node:
+                meter.before_restart = meter.count
+    if cluster.brokers and "broker" in event.roles and traced.node not in cluster.brokers:
+        cluster.brokers += (traced.node,)
+    cluster.names.setdefault(event.node_id, traced.node)
+    _update_leader_gaps(cluster)
+
+
+def _on_node_configured(cluster: ClusterView, traced: Traced, event: NodeConfigured) -> None:
+    cluster.node(traced.node).static_configs = configs_by_name(event.configs)
+
+
+def _on_broker_config(cluster: ClusterView, traced: Traced, event: BrokerConfigApplied) -> None:
+    cluster.node(traced.node).dynamic_configs[event.broker] = configs_by_name(event.configs)
+
+
+def _on_node_ready(cluster: ClusterView, traced: Traced, event: NodeReady) -> None:
+    node = cluster.node(traced.node)
+    node.ready, node.is_restarting = True, False
+    _update_leader_gaps(cluster)
+
+
+def _on_node_stopped(cluster: ClusterView, traced: Traced, event: NodeStopped) -> None:
+    _set_state(cluster, traced.node, "stopped")
+
+
+def _on_node_faulted(cluster: ClusterView, traced: Traced, event: NodeFaulted) -> None:
+    if event.state == "powered-off":
+        cluster.lost_unsynced[event.target] = None
+    _set_state(cluster, event.target, event.state)
+
+
+def _set_state(cluster: ClusterView, name: str, state: str) -> None:
+    node = cluster.node(name)
+    node.state = state
+    if not node.is_running:
+        node.ready, node.is_restarting = False, True
+        _close(cluster, name)
+    _update_leader_gaps(cluster)
+
+
+def _close(cluster: ClusterView, node: str) -> None:
+    """A process is gone, and with it all that it had in memory."""
+    if cluster.controller == node:
+        cluster.controller = None
+    cluster.node(node).is_active_controller = False
+    for client in cluster.observed.values():
+        client.connections = {key: None for key in client.connections if key[0] != node}
+        client.outcomes.broker_stopped(node)
+    for partition in cluster.partitions.values():
+        replica = partition.replicas.get(node)
+        if replica is not None:
+            replica.is_open, replica.role, replica.leader_epoch = False, "offline", NO_EPOCH
+            replica.isr, replica.pending_isr, replica.partition_epoch = (), None, -1
+            replica.followers, replica.is_compacting = {}, False
+
+
+def _update_leader_gaps(cluster: ClusterView) -> None:
+    for key, partition in cluster.partitions.items():
+        if partition.metadata is not None:
+            cluster.leader_gaps.look(key, cluster.now_us, is_led=cluster.leader(key) is not None)
+
+
+def _on_broker_state(cluster: ClusterView, traced: Traced, event: BrokerStateChanged) -> None:
+    fenced = cluster.node(traced.node).fenced
+    if event.state == "unregistered":
+        fenced.pop(event.broker, None)
+    elif event.state != "shutting-down":
+        fenced[event.broker] = event.state != "unfenced"
+    known = cluster.broker_states.get(event.broker)
+    if known is None or _age(event) > _age(known):
+        cluster.broker_states[event.broker] = event
+
+
+def _on_controller_activated(cluster: ClusterView, traced: Traced, event: ControllerActivated) -> None:
+    cluster.node(traced.node).is_active_controller = True
+    if event.epoch >= cluster.highest_controller_epoch:
+        cluster.controller, cluster.highest_controller_epoch = traced.node, event.epoch
+
+
+def _on_controller_resigned(cluster: ClusterView, traced: Traced, event: ControllerResigned) -> None:
+    cluster.node(traced.node).is_active_controller = False
+    if (cluster.controller, cluster.highest_controller_epoch) == (traced.node, event.epoch):
+        cluster.controller = None
+
+
+def _on_raft_role(cluster: ClusterView, traced: Traced, event: RaftRoleChanged) -> None:
+    voter = cluster.node(traced.node).voter
+    if event.term > voter.term:
+        voter.vote = NO_NODE
+    voter.role, voter.term, voter.leader = event.role, event.term, event.leader
+
+
+def _on_raft_voted(cluster: ClusterView, traced: Traced, event: RaftVoted) -> None:
+    voter = cluster.node(traced.node).voter
+    voter.term, voter.vote = event.term, event.candidate
+
+
+def _on_raft_synced(cluster: ClusterView, traced: Traced, event: RaftSynced) -> None:
+    log = cluster.node(traced.node).voter.log
+    log.truncate(event.index)  # what a new leader replaces
+    log.append(log.end, event.index, event.term)
+
+
+def _on_raft_committed(cluster: ClusterView, traced: Traced, event: RaftCommitted) -> None:
+    cluster.node(traced.node).voter.commit_index = event.index
+
+
+UPDATES: Updates = {
+    NodeStarted.kind: _on_node_started,
+    NodeReady.kind: _on_node_ready,
+    NodeStopped.kind: _on_node_stopped,
+    NodeFaulted.kind: _on_node_faulted,
+    BrokerStateChanged.kind: _on_broker_state,
+    ControllerActivated.kind: _on_controller_activated,
+    ControllerResigned.kind: _on_controller_resigned,
+    RaftRoleChanged.kind: _on_raft_role,
+    RaftVoted.kind: _on_raft_voted,
+    RaftSynced.kind: _on_raft_synced,
+    RaftCommitted.kind: _on_raft_committed,
+    NodeConfigured.kind: _on_node_configured,
+    BrokerConfigApplied.kind: _on_broker_config,
+}

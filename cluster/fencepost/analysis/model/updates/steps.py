@@ -1,0 +1,48 @@
+"""Applies events about phases and scenario steps to the cluster's state."""
+
+from __future__ import annotations
+
+from fencepost.analysis.model.acked_ranges import AckedRanges
+from fencepost.analysis.model.cluster_view import ClusterView, Updates
+from fencepost.analysis.model.faults import effect
+from fencepost.base.trace.events import (
+    PhaseBegan,
+    StepEnded,
+    StepFired,
+    Traced,
+)
+
+
+def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
+    cluster.is_verifying = event.phase in ("start", "recover", "read-back", "end")
+    if event.phase == "faults":
+        cluster.leader_gaps.count_from(traced.time_us)
+    elif event.phase == "test":  # tests share a cluster, and one must not pass on the records of another
+        for client in cluster.observed.values():
+            client.reset_counts()
+        for partition in cluster.partitions.values():
+            partition.acked_ranges = AckedRanges()
+        for meters in cluster.meters.values():
+            for meter in meters.values():
+                meter.before_test = meter.count
+
+
+def _on_step_fired(cluster: ClusterView, traced: Traced, event: StepFired) -> None:
+    if effect(event.action).lasts:
+        cluster.in_force[event.step] = event
+    done = effect(event.action)
+    if done.damages_disk:
+        cluster.damaged.update(dict.fromkeys(event.targets))
+    elif done.loses_unsynced:
+        cluster.lost_unsynced.update(dict.fromkeys(event.targets))
+
+
+def _on_step_ended(cluster: ClusterView, traced: Traced, event: StepEnded) -> None:
+    cluster.in_force.pop(event.step, None)
+
+
+UPDATES: Updates = {
+    StepFired.kind: _on_step_fired,
+    StepEnded.kind: _on_step_ended,
+    PhaseBegan.kind: _on_phase,
+}
