@@ -47,7 +47,7 @@ def test_a_share_is_a_percentage_or_a_fraction() -> None:
 
     assert [share("20%"), share("0.2"), share("100%")] == [0.2, 0.2, 1.0]
     for text in ("120%", "-1%", "some"):
-        with pytest.raises(LabError, match="not a share"):
+        with pytest.raises(LabError, match="not a fraction"):
             share(text)
 
 
@@ -132,7 +132,7 @@ def test_in_combined_mode_the_first_brokers_vote() -> None:
     [
         (["ps"], 4, "No cluster called default is running.\nStart one: fencepost up."),
         (["down", "--name", "x"], 4, "No cluster called x is running."),
-        (["ps", "--name", "../x"], 2, "is not a name for a cluster"),
+        (["ps", "--name", "../x"], 2, "is not a valid cluster name"),
         (["up", "--topic", "orders:a"], 2, "name:partitions:replication-factor"),
         (["up", "-n", "1", "--topic", "orders:1:3"], 2, "needs 3 replicas, but there are 1 brokers"),
         (["up", "-n", "1", "--topic", "a:1:1", "--topic", "a:2:1"], 2, "The topic a is listed twice"),

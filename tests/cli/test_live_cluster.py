@@ -62,7 +62,7 @@ def test_a_broker_that_is_cut_off_leaves_the_isr_and_returns_when_it_is_healed(s
 def test_a_node_that_somebody_else_killed_is_not_passed_over(shell: Shell) -> None:
     victim = shell.partition("orders")["leader"]
     os.kill(next(node["pid"] for node in shell.ask("ps")["nodes"] if node["name"] == victim), signal.SIGKILL)
-    eventually(lambda: f"{victim} ended without one" in shell.run("heal").stderr)
+    eventually(lambda: f"{victim} exited unexpectedly" in shell.run("heal").stderr)
     assert shell.run("break", "start", victim).returncode == 0
     assert shell.run("faults").stderr == "Nothing is broken.\n"
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)

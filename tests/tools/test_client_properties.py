@@ -105,9 +105,9 @@ def test_what_the_client_refuses_has_a_cause_and_a_remedy(given: dict[str, str],
         (
             {"request.timeout.ms": str(2**31 - 1), "max.partition.fetch.bytes": "0", "max.request.size": "7"},
             [
-                "max.request.size=7 counts as 1000",
-                "max.partition.fetch.bytes=0 counts as 1",
-                "request.timeout.ms=2147483647 counts as 300000",
+                "max.request.size=7 is clamped to 1000",
+                "max.partition.fetch.bytes=0 is clamped to 1",
+                "request.timeout.ms=2147483647 is clamped to 300000",
             ],
         ),
     ],
@@ -117,7 +117,7 @@ def test_what_java_takes_and_the_library_does_not_is_the_nearest_that_it_takes(
 ) -> None:
     notes: list[str] = []
     make_consumer({**SERVER, "group.id": "g", **given}, notes.append).close()
-    assert sorted(note.partition(":")[0] for note in notes if " counts as " in note) == sorted(said)
+    assert sorted(note.partition(":")[0] for note in notes if " is clamped to " in note) == sorted(said)
 
 
 def test_every_translated_name_is_one_that_librdkafka_knows() -> None:

@@ -1,1 +1,1 @@
-"""Base: the words that everyone shares. Ids, errors, ports, limits, configs, trace events; no behaviour."""
+"""Shared definitions: IDs, errors, ports, limits, configs and trace events."""

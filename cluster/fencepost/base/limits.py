@@ -1,4 +1,4 @@
-"""A limit on everything, in one file, with the relations between the limits asserted.
+"""All resource limits, with assertions on the relations between them.
 
 These are bounds of the implementation. What a user may tune is a config (`fencepost.base.config.configs`).
 """

@@ -1,4 +1,4 @@
-"""Work that may take long: a generator that stops where others may go on, and returns its result at the end."""
+"""Long-running work as a generator that yields to the event loop between steps and returns its result."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""When something is decided: what every coordinator is told of the time."""
+"""The clock readings that are passed to coordinator handlers."""
 
 from __future__ import annotations
 

@@ -56,7 +56,7 @@ def _begin(arguments: list[str]) -> int:
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # or it chats about peers that went away
     # kio registers strategies with Hypothesis wherever that is installed, which takes long and leaves a folder behind.
     sys.modules.setdefault("hypothesis", cast(ModuleType, None))
-    if sys.dont_write_bytecode:  # as some shells have it: compiling anew takes longer than all the rest
+    if sys.dont_write_bytecode:  # as some shells have it: compiling again takes longer than all the rest
         start = importlib.import_module("fencepost.runtime.live.zygote_start")
         sys.pycache_prefix = sys.pycache_prefix or str(start.compiled_code_directory())
         sys.dont_write_bytecode = False

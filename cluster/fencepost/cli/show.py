@@ -1,4 +1,4 @@
-"""How commands show things: JSON when asked, otherwise lines and columns that a person and `awk` can both read."""
+"""Command output as JSON, or as columns that `awk` can parse."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ def home() -> Path:
 def cluster_home(name: str) -> Path:
     """Return the directory of one cluster. Raises LabError (usage) for a name that is no directory's."""
     if not _NAME.fullmatch(name):
-        raise LabError(f"{name!r} is not a name for a cluster.", "Use letters, digits, dots, dashes.", USAGE)
+        raise LabError(f"{name!r} is not a valid cluster name.", "Use letters, digits, dots, dashes.", USAGE)
     return home() / name
 
 

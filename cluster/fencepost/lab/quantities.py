@@ -1,4 +1,4 @@
-"""Durations, rates and shares: numbers that mean nothing without their unit.
+"""Parses quantities with units: durations, rates, percentages and sizes.
 
 YAML 1.1 reads `1:30` as 90 and `010` as 8, and a bare `10` could be seconds or milliseconds, so every duration
 carries a unit. Durations are held in whole microseconds, the unit of the trace.
@@ -32,7 +32,7 @@ def parse_rate_per_second(text: object) -> float:
     """Read `50/s` as 50.0. Raises ValueError when there is no unit of time."""
     match = _RATE.fullmatch(str(text).strip())
     if match is None or float(match[1]) == 0:
-        raise ValueError(f"{text!r} is not a rate: write how many in what time, such as 50/s")
+        raise ValueError(f"{text!r} is not a rate: write a count per unit of time, such as 50/s")
     return float(match[1]) * US_PER_SECOND / _UNITS_US[match[2]]
 
 
@@ -40,7 +40,7 @@ def parse_share(text: object) -> float:
     """Read `20%` as 0.2. Raises ValueError when it is not a percentage up to 100."""
     match = _SHARE.fullmatch(str(text).strip())
     if match is None or float(match[1]) > 100:
-        raise ValueError(f"{text!r} is not a share: write a percentage, such as 20%")
+        raise ValueError(f"{text!r} is not a fraction: write a percentage, such as 20%")
     return float(match[1]) / 100
 
 

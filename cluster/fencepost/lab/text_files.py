@@ -35,7 +35,7 @@ def read_text(path: Path, *, or_latin_1: bool = False, bytes_max: int = FILE_BYT
     except OSError as error:
         raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
     if len(content) > bytes_max:
-        raise LabError(f"{path} is larger than {bytes_max >> 20} MiB.", "Is it the file that you meant?", USAGE)
+        raise LabError(f"{path} is larger than {bytes_max >> 20} MiB.", "Check the file name.", USAGE)
     try:
         return "".join(_decoded(iter([content]), str(path)))
     except LabError:
@@ -57,7 +57,7 @@ def text_lines(stream: BinaryIO, name: str) -> Iterator[str]:
             pending = ""
         pending += rest
         if len(pending) > LINE_CHARACTERS_MAX:
-            raise LabError(f"{name} has a line of more than {LINE_CHARACTERS_MAX >> 20} MiB.", "Break it up.", USAGE)
+            raise LabError(f"{name} has a line of more than {LINE_CHARACTERS_MAX >> 20} MiB.", "Split the line.", USAGE)
     if pending:
         yield pending
 

@@ -1,4 +1,4 @@
-"""What is wrong with a scenario, said so that its author can mend it."""
+"""The validation error of a scenario."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 
 class ScenarioError(ValueError):
-    """A scenario cannot be run as it is written; `problems` has one line for each thing to mend."""
+    """A scenario cannot be run as it is written; `problems` has one line for each error."""
 
     def __init__(self, problems: Sequence[str]) -> None:
         super().__init__(tuple(problems))  # as it was given: an exception crosses between processes by its arguments

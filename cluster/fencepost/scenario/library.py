@@ -69,7 +69,7 @@ def scenario_file(given: Path) -> Path:
     """Return the file that is meant by what a user typed: a path, or the name of a scenario that comes with Fencepost.
 
     A file that is there is meant before a name. A lesson is also found by a file name that it had before lessons were
-    numbered anew. Raises ScenarioError for a name that nothing has.
+    numbered again. Raises ScenarioError for a name that nothing has.
     """
     former = _FILE.fullmatch(given.name)
     if former is not None and former["number"] and not given.exists():

@@ -1,4 +1,4 @@
-"""Ctrl-C, and being asked to end, while the client library works.
+"""Handles Ctrl-C and termination signals during calls into the client library.
 
 The library calls back into Python while it waits. It loses a KeyboardInterrupt that is raised in there, so that a
 SystemError comes out; and one that is raised when a record arrives takes the record with it, whose offset is stored.

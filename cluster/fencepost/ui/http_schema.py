@@ -115,7 +115,7 @@ class ChecksResult(BaseModel):
 
     verdict: Literal["as-expected", "different", "inconclusive"]
     checks: list[CheckOutcome]
-    text: str = Field(description="The result for people, with the history of a lost or duplicated record.")
+    text: str = Field(description="The human-readable result, with the history of a lost or duplicated record.")
 
 
 class Error(BaseModel):

@@ -100,7 +100,7 @@ def test_bytes_that_are_not_compressed_are_corrupt(codec: Compression) -> None:
 
 
 def test_an_unknown_codec_is_named() -> None:
-    with pytest.raises(KafkaError, match="no compression codec 6") as raised:
+    with pytest.raises(KafkaError, match="unknown compression codec 6") as raised:
         compress(6, b"")
     assert raised.value.code is ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
 

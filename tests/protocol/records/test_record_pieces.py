@@ -51,7 +51,7 @@ def test_pieces_end_where_a_record_does_and_lack_nothing(codec: Compression, kin
 def test_no_more_is_unpacked_than_a_limit(codec: Compression) -> None:
     batch = build_batch(KINDS["one large record"] * 3, timestamp_ms=NOW_MS, compression=codec)
     unpacked = 0
-    with pytest.raises(KafkaError, match="unpack to more than") as raised:
+    with pytest.raises(KafkaError, match="decompress to more than") as raised:
         for piece in record_pieces(batch, 0, read_header(batch), LARGE):
             unpacked += len(piece.plain)
     assert raised.value.code is ErrorCode.MESSAGE_TOO_LARGE and unpacked <= LARGE

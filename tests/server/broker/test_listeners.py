@@ -80,7 +80,7 @@ def test_clients_are_told_where_a_listener_listens_unless_something_else_is_adve
         (("A://:65536",), "'A://:65536' is not written as NAME://host:port"),
         (("A://:1,A://:2",), "A appears twice"),
         (("A://:1,B://:1",), "two listeners have the same port"),
-        (("A://:1", "B://there:1"), "there is no listener called B: there are A"),
+        (("A://:1", "B://there:1"), "unknown listener B; the listeners are A"),
         (("A://:1", "", "A:TLS"), "protocols are PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"),
     ],
     ids=str,

@@ -57,15 +57,15 @@ def alter(
 @pytest.mark.parametrize(
     ("broker", "name", "error", "reason"),
     [
-        ("", "num.partitions", "INVALID_REQUEST", "num.partitions cannot be changed while brokers run"),
+        ("", "num.partitions", "INVALID_REQUEST", "num.partitions cannot be updated dynamically"),
         ("1", "min.insync.replicas", "INVALID_CONFIG", "Broker-level min.insync.replicas cannot be altered while ELR"),
-        ("", "num.io.threads", "INVALID_REQUEST", "num.io.threads is 8 now, and may be halved or doubled at most"),
-        ("1", "ssl.keystore.type", "INVALID_REQUEST", "ssl.keystore.type cannot be changed while brokers run"),
+        ("", "num.io.threads", "INVALID_REQUEST", "num.io.threads cannot change from 8 to"),
+        ("1", "ssl.keystore.type", "INVALID_REQUEST", "ssl.keystore.type cannot be updated dynamically"),
         (
             "",
             "sasl.login.refresh.buffer.seconds",
             "INVALID_REQUEST",
-            "sasl.login.refresh.buffer.seconds is a config of s",
+            "sasl.login.refresh.buffer.seconds is a per-broker config",
         ),
         (
             "1",

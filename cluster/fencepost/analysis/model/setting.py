@@ -172,7 +172,7 @@ def setting_from_json(row: Mapping[str, Any]) -> Setting:
     """Read a line of type `setting`. Raises SettingError."""
     for name in row:
         if name not in _PARTS:
-            raise SettingError(f"unknown setting {name!r}: there are {', '.join(_PARTS[2:])}")
+            raise SettingError(f"unknown setting {name!r}; choose from {', '.join(_PARTS[2:])}")
     clients, topics = _mapping(row, "clients"), _mapping(row, "topics")
     return Setting(
         clients={name: _client(f"clients/{name}", given) for name, given in clients.items()},
@@ -214,7 +214,7 @@ def _client(where: str, given: object) -> ClientSetting:
         raise SettingError(f"{where}/isolation.level must be {' or '.join(ISOLATIONS)}, not {isolation!r}")
     group, commit = values.get("group", ""), values.get("commit", "after")
     if not isinstance(group, str):
-        raise SettingError(f"{where}/group.id must be a text, not {group!r}")
+        raise SettingError(f"{where}/group.id must be a string, not {group!r}")
     if commit not in COMMITS:
         raise SettingError(f"{where}/commit must be before or after, not {commit!r}")
     # A producer that asks for fewer acknowledgements is not idempotent: Kafka's clients refuse or disable it.
@@ -245,7 +245,7 @@ def _legacy(given: object) -> tuple[str, ...]:
         raise SettingError("legacy must be a list of names")
     for name in given:
         if name not in LEGACY:
-            raise SettingError(f"legacy: unknown mistake {name!r}; there are {', '.join(LEGACY)}")
+            raise SettingError(f"legacy: unknown switch {name!r}; choose from {', '.join(LEGACY)}")
     return tuple(given)
 
 
@@ -254,7 +254,7 @@ def _values(where: str, given: object, names: Mapping[str, str]) -> dict[str, An
         raise SettingError(f"{where} must be an object of configs")
     for name in given:
         if name not in names:
-            raise SettingError(f"{where}: unknown config {name!r}; there are {', '.join(names)}")
+            raise SettingError(f"{where}: unknown config {name!r}; choose from {', '.join(names)}")
     return {names[name]: value for name, value in given.items()}
 
 

@@ -1,4 +1,4 @@
-"""What happened: the cluster as the trace tells it, the result of a run, and how both read."""
+"""Run results and their formats: terminal, JSON, JUnit XML and HTML."""
 
 from fencepost.analysis.report.comparison import Difference, comparison_text, differences
 from fencepost.analysis.report.given_up import GivenUp, given_up

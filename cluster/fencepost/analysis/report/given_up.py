@@ -28,12 +28,12 @@ class GivenUp:
 
     @property
     def sentence(self) -> str:
-        """`p1: 501 unknown, KafkaTimeoutError: given up 10.0 s after they were sent, from 18.2s to 30.1s`."""
+        """`p1: 501 unknown, KafkaTimeoutError: gave up 10.0 s after they were sent, from 18.2s to 30.1s`."""
         when = f"at {self.first_s:.1f}s" if self.count == 1 else f"from {self.first_s:.1f}s to {self.last_s:.1f}s"
         sent = "it was" if self.count == 1 else "they were"
         return (
             f"{self.client}: {self.count} {self.outcome}, {self.error}: "
-            f"given up {self.waited_s:.1f} s after {sent} sent, {when}"
+            f"gave up {self.waited_s:.1f} s after {sent} sent, {when}"
         )
 
 

@@ -112,7 +112,7 @@ def title(result: RunResult) -> str:
 
 def _heading(result: RunResult) -> str:
     unseen = sum(check.unseen for check in result.checks)
-    verdict = title(result) + (f" ({unseen} of {len(result.checks)} checks cannot be seen)" if unseen else "")
+    verdict = title(result) + (f" ({unseen} of {len(result.checks)} checks not observable)" if unseen else "")
     name = result.scenario if result.variant is None else f"{result.scenario} [{result.variant}]"
     if not result.replay and result.target != "sim":  # a running cluster has no seed
         return f"{verdict}  {name}  {result.target} {result.virtual_s:.1f}s"

@@ -80,7 +80,7 @@ PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": _KAFKA_PROFILE, "fast": {*
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Configs:
-    """Values in force: what was set, over the defaults. Topic configs fall back to their broker synonym.
+    """Values in effect: what was set, over the defaults. Topic configs fall back to their broker synonym.
 
     Two objects are never equal, so that what is read out of one can be remembered for it.
     """

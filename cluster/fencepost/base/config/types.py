@@ -155,7 +155,7 @@ class ConfigDefinition:
         if "" in parts:
             raise _refused(f"{name} must have a value between its commas, not {value!r}")
         if self.words and any(part not in self.words for part in parts):
-            raise _refused(f"{name} must be made of {', '.join(self.words)}, not {value!r}")
+            raise _refused(f"{name} may contain only {', '.join(self.words)}, not {value!r}")
 
 
 def _refused(text: str) -> KafkaError:
@@ -236,7 +236,7 @@ def _client_match(value: str) -> str:
         except re.error:
             expected = ""
         if fact.strip() not in _CLIENT_FACTS or not expected or "=" in expected:
-            return f"a list of fact=regular expression, with the facts {', '.join(_CLIENT_FACTS)}"
+            return f"a list of attribute=regex, where the attributes are {', '.join(_CLIENT_FACTS)}"
     return ""
 
 

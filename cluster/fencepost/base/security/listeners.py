@@ -69,7 +69,7 @@ def parse_listeners(
     by_name = dict(_protocols(protocols))
     for name in (*told, *by_name):
         if name not in named and name not in PROTOCOLS:
-            raise ValueError(f"there is no listener called {name}: there are {', '.join(named) or 'none'}")
+            raise ValueError(f"unknown listener {name}; the listeners are {', '.join(named) or 'none'}")
     if len({port for _, port in named.values()}) < len(named):
         raise ValueError("two listeners have the same port")
     found = []

@@ -1,4 +1,4 @@
-"""How a listener is encrypted: the part of Kafka's `ssl.` configs that has an effect here."""
+"""A listener's TLS settings: the supported subset of Kafka's `ssl.` configs."""
 
 from __future__ import annotations
 
@@ -47,7 +47,9 @@ class TlsSettings:
         )
         for name, location in (("keystore", settings.keystore), ("truststore", settings.truststore)):
             if location and configs.text(f"ssl.{name}.type") != "PEM":
-                raise KafkaError(ErrorCode.INVALID_CONFIG, f"ssl.{name}.type must be PEM: other files are not read")
+                raise KafkaError(
+                    ErrorCode.INVALID_CONFIG, f"ssl.{name}.type must be PEM: other formats are not supported"
+                )
         if not settings.keystore:
             raise KafkaError(ErrorCode.INVALID_CONFIG, "a listener with TLS needs ssl.keystore.location")
         if settings.client_auth != "none" and not settings.truststore:

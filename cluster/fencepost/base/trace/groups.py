@@ -1,4 +1,4 @@
-"""Trace events of groups: their states, who was told to own what, and the offsets that they commit (see `events`)."""
+"""Trace events of groups: state changes, assignments and offset commits."""
 
 from __future__ import annotations
 

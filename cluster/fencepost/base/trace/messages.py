@@ -1,4 +1,4 @@
-"""Trace events of single messages between nodes and clients. Nothing is judged by them: they are for drawing.
+"""Trace events of individual network messages. The web UI draws them; no check uses them.
 
 In the simulation they are a stream of their own beside the trace, and a run without a reader does not make them. Nodes
 on processes tell only of messages that a fault took: what arrived can be seen from what came of it.

@@ -1,4 +1,4 @@
-"""Trace events of transactions: what coordinators decide, leaders write, and workloads are told (see `events`)."""
+"""Trace events of transactions: coordinator decisions, markers and client outcomes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`fencepost attach`: break a cluster that Docker Compose runs, with the commands that break one's own."""
+"""`fencepost attach`: make a Docker Compose cluster available to the fault commands."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def attach(
     def announce(ready: dict[str, Any]) -> None:
         say(f"Attached to {project}: {', '.join(node['name'] for node in ready['nodes'])}")
         if "client_properties" in ready:
-            say(f"What clients need to log in: {ready['data_directory']}/security")
+            say(f"Client credentials: {ready['data_directory']}/security")
         say(f"Break it: fencepost break kill b1 --name {project}")
         say(f"Heal and detach: fencepost down --name {project}" if detach else "Ctrl-C heals and detaches.")
 

@@ -1,4 +1,4 @@
-"""What `fencepost up` does before anything else is loaded: detach, and start the process that loads the nodes' code.
+"""The first steps of `fencepost up`, before the slow imports: detach, and start the zygote.
 
 Detached, a child of this process goes on and becomes the supervisor; this process waits until the cluster is ready,
 and never loads anything. Standard library only, and little of it: each module costs a part of the start.

@@ -1,4 +1,4 @@
-"""`fencepost logs`: what the nodes of a cluster have logged, one node or all, to the end or as it comes."""
+"""`fencepost logs`: print or follow the logs of a cluster's nodes."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def register(app: typer.Typer) -> None:
 
 
 def logs(
-    node: Annotated[str | None, typer.Argument(help="Which node; all when none is named.")] = None,
+    node: Annotated[str | None, typer.Argument(help="Node name. Default: all nodes.")] = None,
     follow: Annotated[bool, typer.Option("-f", "--follow", help="Keep printing new lines.")] = False,
     name: NameOption = DEFAULT,
 ) -> None:

@@ -1,4 +1,4 @@
-"""`fencepost ps`: the nodes of a cluster, and where clients find it."""
+"""`fencepost ps`: list a cluster's nodes and addresses."""
 
 from __future__ import annotations
 

@@ -68,7 +68,7 @@ def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
 
 
 def describe(
-    topic: Annotated[str | None, typer.Argument(help="Which topic; all when none is named.")] = None,
+    topic: Annotated[str | None, typer.Argument(help="Topic name. Default: all topics.")] = None,
     name: NameOption = DEFAULT,
     as_json: JsonOption = False,
 ) -> None:

@@ -59,7 +59,7 @@ def up(
     ] = None,
     variant: Annotated[str | None, typer.Option(help="With --from: the scenario's variant.")] = None,
     port: Annotated[
-        int, typer.Option("--port", help="The first broker's port, the others follow; 0: any free.")
+        int, typer.Option("--port", help="Port of the first broker; the others follow it. 0 picks free ports.")
     ] = 9092,
     listeners: Annotated[
         str, typer.Option(help="The first broker's listeners as in Kafka, NAME://host:port,..., in place of --port.")
@@ -70,7 +70,7 @@ def up(
     ] = "",
     name: NameOption = DEFAULT,
     on: Annotated[
-        Literal["local", "docker"], typer.Option(help="Processes of this machine, or containers of a Docker engine.")
+        Literal["local", "docker"], typer.Option(help="Run nodes as local processes or Docker containers.")
     ] = "local",
     image: Annotated[str, typer.Option(help="With --on docker: the image of every node.")] = IMAGE,
     data_dir: Annotated[Path | None, typer.Option("--data-dir", help="Where the nodes keep their data.")] = None,
@@ -85,15 +85,19 @@ def up(
     users: Annotated[
         Path | None, typer.Option("--users", help="With --security: a file with a line name=password for each user.")
     ] = None,
-    rack: Annotated[list[str] | None, typer.Option("--rack", help="The brokers' racks in turn; repeatable.")] = None,
+    rack: Annotated[
+        list[str] | None, typer.Option("--rack", help="Racks, assigned to brokers round-robin; repeatable.")
+    ] = None,
     as_version: Annotated[
         str, typer.Option("--as-version", help="Advertise the API versions of an older Kafka, such as 2.8.")
     ] = "",
-    trace: Annotated[bool, typer.Option("--trace", help="Each node writes what it does to trace.jsonl.")] = False,
+    trace: Annotated[bool, typer.Option("--trace", help="Record each node's events in trace.jsonl.")] = False,
     ui: Annotated[bool, typer.Option("--ui", help="Serve the web UI and print its URL.")] = False,
     http: Annotated[
         int | None,
-        typer.Option(metavar="PORT", min=0, max=PORT_MAX, help="Serve the HTTP API, metrics and web UI; 0: any free."),
+        typer.Option(
+            metavar="PORT", min=0, max=PORT_MAX, help="Port for the HTTP API, metrics and web UI; 0 picks one."
+        ),
     ] = None,
     http_host: Annotated[str, typer.Option(help="The address that --http listens on.")] = "127.0.0.1",
     detach: Annotated[bool, typer.Option("-d", "--detach", help="Return when the cluster is ready.")] = False,

@@ -52,7 +52,7 @@ def say_that_nothing_is_broken(name: str) -> None:
     """Say so, and which nodes are down all the same: whoever kills one without `fencepost break` looks here, too."""
     crashed = [node["name"] for node in ask(name, "ps")["nodes"] if node["state"] == "crashed"]
     if crashed:
-        say(f"No fault is active, but {', '.join(crashed)} ended without one.")
+        say(f"No fault is active, but {', '.join(crashed)} exited unexpectedly.")
         say(f"Start again: fencepost break start {','.join(crashed)}")
     else:
         say("Nothing is broken.")

@@ -67,7 +67,7 @@ def explore(
     if go_on and first is not None:
         raise typer.BadParameter("--first and --continue are mutually exclusive.")
     if scheduler and jobs is not None:
-        raise typer.BadParameter("--jobs is for this machine's processes: the workers of a scheduler have their own.")
+        raise typer.BadParameter("--jobs cannot be combined with --scheduler: Dask workers set their own concurrency.")
     try:
         document = load(file)
         for assignment in override or ():

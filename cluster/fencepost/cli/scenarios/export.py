@@ -26,7 +26,7 @@ def register(app: typer.Typer) -> None:
 
 
 def export(
-    directory: Annotated[Path, typer.Argument(metavar="DIR", help="Where to write it; index.html is its first page.")],
+    directory: Annotated[Path, typer.Argument(metavar="DIR", help="Output directory; the start page is index.html.")],
     files: Annotated[
         list[Path] | None, typer.Argument(metavar="FILE...", help="Scenarios of your own, after the lessons.")
     ] = None,
@@ -38,7 +38,7 @@ def export(
     solutions: Annotated[
         bool, typer.Option("--solutions", help="Put the solutions of exercises into notes.html, for teachers.")
     ] = False,
-    jobs: Annotated[int, typer.Option(help="How many runs at once.", min=1)] = os.cpu_count() or 1,
+    jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
 ) -> None:
     """Write the course as a site that works from any web host, or from a folder."""
     from fencepost.scenario import ScenarioError, make_all_plans

@@ -72,7 +72,7 @@ def learn(
         serve_page(at if seed is None else at | {"seed": str(seed)})
         return
     if which is not None or _is_at_terminal():
-        prepare("sim")  # before anything is asked: it may begin the process anew
+        prepare("sim")  # before anything is asked: it may begin the process again
     if which is None:
         _print_list(lessons)
         if not _is_at_terminal():

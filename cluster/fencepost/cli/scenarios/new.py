@@ -55,7 +55,7 @@ def register(app: typer.Typer) -> None:
 
 
 def new(
-    file: Annotated[Path, typer.Argument(metavar="FILE", help="Where to write it, such as my-outage.yaml.")],
+    file: Annotated[Path, typer.Argument(metavar="FILE", help="File to create, such as my-outage.yaml.")],
     source: Annotated[
         str | None, typer.Option("--from", metavar="NAME", help="Copy a scenario that `fencepost scenarios` lists.")
     ] = None,

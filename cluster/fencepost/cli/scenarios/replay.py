@@ -1,4 +1,4 @@
-"""`fencepost replay`: run again what a file or a folder recorded, and say whether the same came out.
+"""`fencepost replay`: repeat a saved run or reproducer, and compare the result.
 
 Exit codes: 0 the same failure, or the same trace; 1 another outcome; 2 nothing that could be replayed.
 """
@@ -79,7 +79,7 @@ def _of_folder(path: Path) -> _Recorded:
     except (OSError, ValueError) as error:
         inner = sorted(str(found.parent) for found in path.glob("*/result.json"))
         hint = f"; it holds the runs {', '.join(inner)}" if inner else ""
-        raise ScenarioError([f"this folder has no result.json of one run ({error}){hint}"]) from None
+        raise ScenarioError([f"this folder is not a saved run: cannot read result.json ({error}){hint}"]) from None
     if not isinstance(result, dict) or not result.keys() >= _NEEDED:
         raise ScenarioError([f"its result.json is not a run result: it lacks {', '.join(sorted(_NEEDED))}"])
     if result["target"] != "sim":

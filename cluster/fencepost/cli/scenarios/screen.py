@@ -1,4 +1,4 @@
-"""What a run looks like at a terminal: where it is while it runs, then its lines, coloured and broken between words.
+"""Terminal display of a run: a progress line, then colored and wrapped results.
 
 A pipe gets the plain lines, and no progress.
 """
@@ -66,7 +66,7 @@ class Progress:
             sys.stderr.flush()
 
     def line(self, now_us: int) -> str:
-        """Return the line: the time line, faults in force, and what was acknowledged so far."""
+        """Return the line: the time line, faults in effect, and what was acknowledged so far."""
         passed_s = (now_us - self._phase_us) / US_PER_SECOND
         where = f"{passed_s:.0f} of {self._duration_s:.0f} s" if self._phase == "faults" else self._phase
         faults = "; ".join(self._in_force.values()) or "nothing broken"

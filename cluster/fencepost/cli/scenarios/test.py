@@ -40,7 +40,9 @@ def _option(flag: str, metavar: str | None, text: str, **more: Any) -> Any:
 
 def test(
     context: typer.Context,
-    command: Annotated[list[str] | None, typer.Argument(metavar="-- COMMAND...", help="Starts the service.")] = None,
+    command: Annotated[
+        list[str] | None, typer.Argument(metavar="-- COMMAND...", help="The command that starts the service.")
+    ] = None,
     *,
     input_: Annotated[list[str] | None, _option("--input", "TOPIC", "The topic that the service reads.")] = None,
     output: Annotated[list[str] | None, _option("--output", "TOPIC", "A topic that it writes. Repeatable.")] = None,
@@ -50,8 +52,12 @@ def test(
     ] = None,
     ordered: Annotated[bool, _option("--ordered", None, "Also check the order of records per key.")] = False,
     strict: Annotated[bool, _option("--strict", None, "Treat warnings as failures.")] = False,
-    id_: Annotated[str | None, _option("--id", "WHERE", "key, value, header:NAME or field:PATH. Default: any.")] = None,
-    output_id: Annotated[str | None, _option("--output-id", "WHERE", "Where the output has it, if elsewhere.")] = None,
+    id_: Annotated[
+        str | None, _option("--id", "WHERE", "ID location: key, value, header:NAME or field:PATH. Default: any.")
+    ] = None,
+    output_id: Annotated[
+        str | None, _option("--output-id", "WHERE", "Location of the ID in the output, if different.")
+    ] = None,
     template: Annotated[
         list[str] | None, _option("--template", "TEXT", "Input value with {id}, {uuid} or {n}. Repeatable.")
     ] = None,
@@ -63,7 +69,9 @@ def test(
     schema: Annotated[Path | None, _option("--schema", "FILE", "The input's schema.")] = None,
     message: Annotated[str | None, _option("--message", "NAME", "The input's Protobuf message.")] = None,
     output_format: Annotated[str | None, _option("--output-format", "NAME", "Default: as --format.")] = None,
-    output_schema: Annotated[Path | None, _option("--output-schema", "FILE", "Needed without a registry.")] = None,
+    output_schema: Annotated[
+        Path | None, _option("--output-schema", "FILE", "The output's schema, if there is no registry.")
+    ] = None,
     output_message: Annotated[str | None, _option("--output-message", "NAME", "The output's Protobuf message.")] = None,
     registry: Annotated[
         bool | None, _option("--registry/--no-registry", None, "Run a schema registry. Default: with --schema.")
@@ -73,14 +81,16 @@ def test(
     port: Annotated[int | None, _option("--port", "PORT", "The first broker's port.", min=0, max=65_533)] = None,
     rate: Annotated[str | None, _option("--rate", "N/s", "Input rate. Default: 10/s.")] = None,
     outage: Annotated[str | None, _option("--outage", "TIME", "How long outages last. Default: 8s.")] = None,
-    grace: Annotated[str | None, _option("--grace", "TIME", "From SIGTERM to SIGKILL. Default: 10s.")] = None,
-    start_timeout: Annotated[str | None, _option("--start-timeout", "TIME", "Default: 45s of idle time.")] = None,
+    grace: Annotated[str | None, _option("--grace", "TIME", "Time from SIGTERM to SIGKILL. Default: 10s.")] = None,
+    start_timeout: Annotated[
+        str | None, _option("--start-timeout", "TIME", "Startup timeout. Default: 45s of idle time.")
+    ] = None,
     stall_timeout: Annotated[str | None, _option("--stall-timeout", "TIME", "How long to wait for output.")] = None,
     only: Annotated[list[str] | None, _option("--only", "NAMES", "Run only these, after the baseline.")] = None,
     include: Annotated[list[str] | None, _option("--include", "NAMES", "Add schedules that run on request.")] = None,
     skip: Annotated[list[str] | None, _option("--skip", "NAMES", "Leave these schedules out.")] = None,
     suite: Annotated[Path | None, _option("--suite", "DIR", "Use your own schedules.")] = None,
-    jobs: Annotated[int | None, _option("--jobs", "N", "Clusters at once. Default: three per core.", min=1)] = None,
+    jobs: Annotated[int | None, _option("--jobs", "N", "Parallel clusters. Default: three per core.", min=1)] = None,
     report: Annotated[Path | None, _option("--report", "DIR", "Default: runs/SERVICE/TIME.", file_okay=False)] = None,
     as_json: JsonOption = False,
     list_: Annotated[bool, _option("--list", None, "List the schedules and exit.")] = False,

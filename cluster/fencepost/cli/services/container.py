@@ -1,4 +1,4 @@
-"""`fencepost container`: what the image runs. A whole cluster, unless it is told to be one node or another command.
+"""`fencepost container`: the image's entry point. Runs a cluster by default, or one node or another command.
 
     docker run -p 127.0.0.1:9092-9094:9092-9094 fencepost -n 3          options of `fencepost up`
     docker run fencepost run leader-crash-acks-all                      any other command
@@ -48,13 +48,15 @@ def container(
     context: typer.Context,
     *,
     port: Annotated[
-        int | None, typer.Option(envvar="FENCEPOST_PORT", help="For clients on the host.", min=1, max=PORT_MAX)
+        int | None,
+        typer.Option(envvar="FENCEPOST_PORT", help="First port for clients on the host.", min=1, max=PORT_MAX),
     ] = None,
     advertised_host: Annotated[
-        str | None, typer.Option(envvar="FENCEPOST_ADVERTISED_HOST", help="The host that they connect to.")
+        str | None,
+        typer.Option(envvar="FENCEPOST_ADVERTISED_HOST", help="Host name advertised to clients on the host."),
     ] = None,
     network_port: Annotated[
-        int, typer.Option(help="For clients in the container's network.", min=1, max=PORT_MAX)
+        int, typer.Option(help="First port for clients in the container's network.", min=1, max=PORT_MAX)
     ] = NETWORK_PORT,
     random_ports: Annotated[bool, typer.Option("--random-ports", help="Wait for `container publish`.")] = False,
 ) -> None:

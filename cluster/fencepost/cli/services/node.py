@@ -1,4 +1,4 @@
-"""`fencepost node`: be one node, in this process. For containers and for those who start nodes their own way.
+"""`fencepost node`: run one node in this process, for containers and custom launchers.
 
 Everything can be said by an environment variable as well, which is how `docker-compose.yml` says it. Voters are
 written `id@host:port`, separated by commas, as in Kafka's `controller.quorum.voters`.
@@ -35,25 +35,36 @@ def node(
     node_id: Annotated[int, typer.Option("--node-id", envvar="FENCEPOST_NODE_ID", help="Kafka's node.id.", min=0)],
     cluster_id: Annotated[str, typer.Option("--cluster-id", envvar="FENCEPOST_CLUSTER_ID")],
     voters: Annotated[str, typer.Option("--voters", envvar="FENCEPOST_VOTERS", help="id@host:port,id@host:port,...")],
-    host: Annotated[str, typer.Option("--host", envvar="FENCEPOST_HOST", help="Its host name for other nodes.")],
+    host: Annotated[
+        str, typer.Option("--host", envvar="FENCEPOST_HOST", help="Host name that other nodes connect to.")
+    ],
     name: Annotated[
-        str | None, typer.Option("--name", envvar="FENCEPOST_NAME", help="Its name in faults and traces; n<id>.")
+        str | None,
+        typer.Option("--name", envvar="FENCEPOST_NAME", help="Node name in faults and traces. Default: n<id>."),
     ] = None,
     roles: Annotated[
         str, typer.Option("--roles", envvar="FENCEPOST_ROLES", help="broker, controller, or broker,controller.")
     ] = "broker",
     bind_host: Annotated[
-        str | None, typer.Option("--bind-host", envvar="FENCEPOST_BIND_HOST", help="Listen here; --host by default.")
+        str | None,
+        typer.Option("--bind-host", envvar="FENCEPOST_BIND_HOST", help="Address to listen on. Default: --host."),
     ] = None,
     advertised_host: Annotated[
         str,
-        typer.Option("--advertised-host", envvar="FENCEPOST_ADVERTISED_HOST", help="For clients. Default: --host."),
+        typer.Option(
+            "--advertised-host",
+            envvar="FENCEPOST_ADVERTISED_HOST",
+            help="Host name advertised to clients. Default: --host.",
+        ),
     ] = "",
     port: Annotated[
-        int, typer.Option("--port", envvar="FENCEPOST_PORT", help="For Kafka clients.", min=1, max=PORT_MAX)
+        int, typer.Option("--port", envvar="FENCEPOST_PORT", help="Port for Kafka clients.", min=1, max=PORT_MAX)
     ] = 9092,
     rpc_port: Annotated[
-        int, typer.Option("--rpc-port", envvar="FENCEPOST_RPC_PORT", help="For other nodes.", min=1, max=PORT_MAX)
+        int,
+        typer.Option(
+            "--rpc-port", envvar="FENCEPOST_RPC_PORT", help="Port for inter-node traffic.", min=1, max=PORT_MAX
+        ),
     ] = 19092,
     listeners: Annotated[
         str, typer.Option(envvar="FENCEPOST_LISTENERS", help="Kafka's listeners, NAME://:port,..., in place of --port.")
@@ -159,7 +170,7 @@ def _quorum(text: str, node_id: int, is_controller: bool) -> list[tuple[int, str
         cause = "--voters names a controller twice." if numbers else "--voters names no controller."
         raise LabError(cause, "Name each controller once: id@host:port,id@host:port.", USAGE)
     if is_controller != (node_id in numbers):
-        role = "a controller, but not" if is_controller else "no controller, but"
+        role = "a controller, but not" if is_controller else "not a controller, but"
         cause = f"Node {node_id} is {role} among the voters."
         raise LabError(cause, "List exactly the controllers in --voters, or change --roles.", USAGE)
     return sorted(voters)

@@ -1,4 +1,4 @@
-"""`fencepost acls`: who may do what, with kafka-acls' flags and lines."""
+"""`fencepost acls`: list, add and remove ACLs, with kafka-acls' flags and output."""
 
 from __future__ import annotations
 

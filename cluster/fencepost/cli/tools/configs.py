@@ -1,4 +1,4 @@
-"""`fencepost configs`: show and change configs and client quotas, with kafka-configs' flags and lines."""
+"""`fencepost configs`: show and change configs and client quotas, with kafka-configs' flags and output."""
 
 from __future__ import annotations
 

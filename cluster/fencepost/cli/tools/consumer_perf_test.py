@@ -1,4 +1,4 @@
-"""`fencepost consumer-perf-test`: how fast records are consumed, with Kafka's flags and lines."""
+"""`fencepost consumer-perf-test`: how fast records are consumed, with Kafka's flags and output."""
 
 from __future__ import annotations
 

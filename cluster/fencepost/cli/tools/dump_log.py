@@ -1,4 +1,4 @@
-"""`fencepost dump-log`: what is in a partition's files, with kafka-dump-log's flags and lines."""
+"""`fencepost dump-log`: what is in a partition's files, with kafka-dump-log's flags and output."""
 
 from __future__ import annotations
 

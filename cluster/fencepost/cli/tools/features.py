@@ -1,4 +1,4 @@
-"""`fencepost features`: levels of cluster-wide features, with kafka-features' flags and lines."""
+"""`fencepost features`: levels of cluster-wide features, with kafka-features' flags and output."""
 
 from __future__ import annotations
 

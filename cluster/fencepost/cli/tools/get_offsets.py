@@ -1,4 +1,4 @@
-"""`fencepost get-offsets`: where partitions begin and end, with kafka-get-offsets' flags and lines."""
+"""`fencepost get-offsets`: where partitions begin and end, with kafka-get-offsets' flags and output."""
 
 from __future__ import annotations
 

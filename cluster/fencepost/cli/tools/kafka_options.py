@@ -1,4 +1,4 @@
-"""What the tools with Kafka's flags share: the options that each of them has, and two habits of Kafka's parsers.
+"""Options and argument parsing shared by the equivalents of Kafka's tools.
 
 Typer knows neither an option whose value may be left out (`--compression-codec`, joptsimple) nor one that takes all
 values up to the next option (`--producer-props a=b c=d`, argparse4j): `kafka_command` rewrites both into what it knows.

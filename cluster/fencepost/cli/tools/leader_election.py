@@ -1,4 +1,4 @@
-"""`fencepost leader-election`: elect preferred or unclean leaders, with kafka-leader-election's flags and lines."""
+"""`fencepost leader-election`: elect preferred or unclean leaders, with kafka-leader-election's flags and output."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ def _partitions(
         assert topic is not None and partition is not None, "checked above"
         return [TopicPartition(topic, partition)]
     file = ListFile(
-        "list of partitions", "partitions", 'Its form is {"partitions":[{"topic":"orders","partition":0}]}.'
+        "list of partitions", "partitions", 'Expected format: {"partitions":[{"topic":"orders","partition":0}]}.'
     )
     found = [TopicPartition(*file.partition(row)) for row in file.rows(path)]
     if len({*found}) < len(found):

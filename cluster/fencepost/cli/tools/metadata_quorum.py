@@ -1,4 +1,4 @@
-"""`fencepost metadata-quorum`: how the controllers are, with kafka-metadata-quorum's flags and columns."""
+"""`fencepost metadata-quorum`: describe the controller quorum, with kafka-metadata-quorum's flags and output."""
 
 from __future__ import annotations
 

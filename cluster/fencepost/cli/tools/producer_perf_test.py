@@ -1,4 +1,4 @@
-"""`fencepost producer-perf-test`: how fast records are acknowledged, with Kafka's flags and lines."""
+"""`fencepost producer-perf-test`: how fast records are acknowledged, with Kafka's flags and output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`fencepost reassign-partitions`: move replicas to other brokers, with kafka-reassign-partitions' flags and lines."""
+"""`fencepost reassign-partitions`: move replicas to other brokers, with kafka-reassign-partitions' flags and output."""
 
 from __future__ import annotations
 

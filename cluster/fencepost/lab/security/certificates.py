@@ -78,7 +78,7 @@ def _new_key() -> ec.EllipticCurvePrivateKey:
     try:
         from cryptography.hazmat.primitives.asymmetric import ec
     except ImportError as error:
-        cause = "Certificates are made with the library `cryptography`, which is not installed."
+        cause = "Generating certificates requires the `cryptography` package, which is not installed."
         remedy = "pip install cryptography, or name your own: --config ssl.keystore.location=FILE."
         raise LabError(cause, remedy, COULD_NOT_START) from error
     return ec.generate_private_key(ec.SECP256R1())

@@ -187,7 +187,7 @@ class SimTarget:
         except TimeoutError:
             waiting = self._unready()
             what = f"{', '.join(waiting)} did not become ready" if waiting else "the topics' replicas are not in sync"
-            raise LabError(f"After {_START_S:g} virtual s {what}.", "The run's trace shows what they did.") from None
+            raise LabError(f"After {_START_S:g} virtual s {what}.", "See the run's trace.") from None
 
     async def close(self) -> None:
         """Heal every link and end every process; nothing outlives the run anyway."""

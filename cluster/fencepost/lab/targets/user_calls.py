@@ -1,4 +1,4 @@
-"""What the lab asks a controller so that users may log in: the same for processes and in the simulation."""
+"""Builds the controller request that creates SCRAM users, for the local and simulated backends."""
 
 from __future__ import annotations
 

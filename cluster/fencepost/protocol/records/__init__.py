@@ -1,4 +1,4 @@
-"""Records: Kafka's v2 record batches as bytes. Headers, checks, stamps; the records inside when someone must look."""
+"""Kafka's v2 record batch format: headers, validation, compression and record decoding."""
 
 from fencepost.protocol.records.checking import check_batches, check_copied_batches, measure_sound, only_batch
 from fencepost.protocol.records.compression import Compression, compress, decompress

@@ -63,17 +63,17 @@ def check_copied_batches(view: memoryview) -> list[tuple[int, BatchHeader]]:
     end = len(view)
     while position < end:
         if end - position < HEADER.size:
-            _corrupt(position, f"{end - position} bytes are left, a header has {HEADER.size}")
+            _corrupt(position, f"{end - position} bytes remain, but a header needs {HEADER.size}")
         fields = _unpack_from(view, position)
         size_bytes = fields[1] + LENGTH_OFFSET
         if fields[3] != MAGIC:
             code = ErrorCode.INVALID_RECORD if 0 <= fields[3] < MAGIC else ErrorCode.CORRUPT_MESSAGE
             raise KafkaError(code, f"the batch at byte {position} has magic {fields[3]}, not 2")
         if size_bytes < HEADER.size or position + size_bytes > end:
-            _corrupt(position, f"it claims {size_bytes} bytes, {end - position} are left")
+            _corrupt(position, f"it declares {size_bytes} bytes, but {end - position} remain")
         crc = crc32c(view[position + CHECKED_OFFSET : position + size_bytes])
         if crc != fields[4]:
-            _corrupt(position, f"its checksum is {fields[4]:#010x}, its bytes have {crc:#010x}")
+            _corrupt(position, f"its stored checksum is {fields[4]:#010x}, but the computed one is {crc:#010x}")
         if fields[6] < 0:
             _corrupt(position, f"its last offset delta is {fields[6]}")
         # Not BatchHeader(...): the generated constructor costs more than the checksum of a small batch.
@@ -107,7 +107,7 @@ def _size_of_next(view: memoryview) -> int:
         return 0
     size_bytes = int.from_bytes(view[8:12], "big", signed=True) + LENGTH_OFFSET
     if size_bytes < _RECORD_BYTES_MIN + LENGTH_OFFSET:
-        _corrupt(0, f"it claims {size_bytes} bytes")
+        _corrupt(0, f"it declares {size_bytes} bytes")
     if view[_MAGIC_OFFSET] > MAGIC:
         _corrupt(0, f"its magic is {view[_MAGIC_OFFSET]}")
     return size_bytes if size_bytes <= len(view) else 0
@@ -152,10 +152,10 @@ def _refuse(position: int, header: BatchHeader) -> NoReturn:
     if header.is_control:
         reason = "clients may not write control batches"
     elif header.record_count <= 0 or header.last_offset_delta != header.record_count - 1:
-        reason = f"it counts {header.record_count} records over {header.last_offset_delta + 1} offsets"
+        reason = f"it declares {header.record_count} records for {header.last_offset_delta + 1} offsets"
     elif header.compression > _COMPRESSION_MAX:
-        text = f"the batch at byte {position} has the compression codec {header.compression}, which does not exist"
+        text = f"the batch at byte {position} has the unknown compression codec {header.compression}"
         raise KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, text)  # as Kafka answers
     else:
-        reason = f"producer {header.producer_id} gave sequence {header.base_sequence} in epoch {header.producer_epoch}"
+        reason = f"producer {header.producer_id} sent sequence {header.base_sequence} in epoch {header.producer_epoch}"
     raise KafkaError(ErrorCode.INVALID_RECORD, f"the batch at byte {position} is not valid: {reason}")

@@ -60,7 +60,7 @@ def decompress(codec: int, packed: Buffer, bytes_max: int | None = None) -> byte
     try:
         return _DECOMPRESSORS[codec](packed, bytes_max)
     except cramjam.OutputLimitExceededError as error:
-        text = f"the records unpack to more than {bytes_max} bytes"
+        text = f"the records decompress to more than {bytes_max} bytes"
         raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, text) from error
     except cramjam.DecompressionError as error:
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the records are not valid {name}: {error}") from error
@@ -68,7 +68,7 @@ def decompress(codec: int, packed: Buffer, bytes_max: int | None = None) -> byte
 
 def _check_codec(codec: int) -> None:
     if codec not in _COMPRESSORS:
-        raise KafkaError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, f"there is no compression codec {codec}")
+        raise KafkaError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, f"unknown compression codec {codec}")
 
 
 class Packer:
@@ -155,7 +155,7 @@ def _decompress_snappy(packed: Buffer, bytes_max: int | None) -> bytes:
         size_bytes = int.from_bytes(packed[position : position + 4], "big")
         position += 4
         if position + size_bytes > len(packed):
-            raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"a snappy block of {size_bytes} bytes is cut short")
+            raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"a snappy block of {size_bytes} bytes is truncated")
         left = None if bytes_max is None else bytes_max - len(plain)
         plain += bytes(cramjam.snappy.decompress_raw(packed[position : position + size_bytes], max_output_size=left))
         position += size_bytes

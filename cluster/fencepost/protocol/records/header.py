@@ -156,7 +156,7 @@ def stamp_batch(view: Buffer, position: int, base_offset: int, leader_epoch: int
 def stamp_append_time(view: memoryview, position: int, header: BatchHeader, now_ms: int) -> BatchHeader:
     """Let the broker's clock stamp all records of a batch (message.timestamp.type=LogAppendTime).
 
-    Unlike the offset stamp this changes bytes under the CRC, so the checksum is computed anew.
+    Unlike the offset stamp this changes bytes under the CRC, so the checksum is computed again.
     Returns the header as it is now.
     """
     return _stamp_times(view, position, header, header.attributes | LOG_APPEND_TIME_FLAG, now_ms)

@@ -53,7 +53,7 @@ def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: i
     for plain in _unpack_large(header.compression, packed) if whole is None else (whole,):
         total_bytes += len(plain)
         if is_packed and bytes_max is not None and total_bytes > bytes_max:
-            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"the records unpack to more than {bytes_max} bytes")
+            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"the records decompress to more than {bytes_max} bytes")
         rest += plain
         start = 0
         while len(rest) - start >= wanted:
@@ -68,7 +68,7 @@ def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: i
         else:
             yield _NOTHING_YET
         if is_packed and wanted > RECORDS_UNPACKED_BYTES_MAX:
-            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"a record of {wanted} bytes; none may be so large")
+            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"a record of {wanted} bytes exceeds the size limit")
     if rest:
         yield Piece(bytes(rest), 1)
 
@@ -94,7 +94,7 @@ def _measure(plain: bytearray, start: int) -> tuple[int, int, int]:
         else:
             return position, count, end - position + 1
         if raw & 1 or shift > 28:
-            raise KafkaError(ErrorCode.CORRUPT_MESSAGE, "a record has a length that cannot be")
+            raise KafkaError(ErrorCode.CORRUPT_MESSAGE, "a record has an invalid length")
         cursor += raw >> 1
         if cursor > end:
             return position, count, cursor - position
@@ -178,7 +178,7 @@ def _unpack_snappy(packed: Buffer) -> Iterator[bytes]:
     while position < len(packed):
         end = position + 4 + int.from_bytes(packed[position : position + 4], "big")
         if end > len(packed):
-            raise ValueError("a block is cut short")
+            raise ValueError("a block is truncated")
         block = packed[position + 4 : end]
         yield from _cut(bytes(cramjam.snappy.decompress_raw(block, max_output_size=RECORDS_UNPACKED_BYTES_MAX)))
         position = end

@@ -87,7 +87,7 @@ def _read_some(plain: bytes, count: int, header: BatchHeader) -> Iterator[Record
             record_end = cursor + size_bytes
             record, cursor = _read_record(plain, cursor, header)
             if cursor != record_end:
-                raise ValueError(f"a record of {size_bytes} bytes ends {cursor - record_end} bytes off")
+                raise ValueError(f"a record declares {size_bytes} bytes, but its size differs by {cursor - record_end}")
             yield record
     except (IndexError, ValueError) as error:
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"batch at offset {header.base_offset}: {error}") from error
@@ -231,7 +231,7 @@ def _read_bytes(plain: bytes, cursor: int) -> tuple[bytes | None, int]:
     if size_bytes < 0:
         return None, cursor
     if cursor + size_bytes > len(plain):
-        raise ValueError(f"a field of {size_bytes} bytes is cut short")
+        raise ValueError(f"a field of {size_bytes} bytes is truncated")
     return plain[cursor : cursor + size_bytes], cursor + size_bytes
 
 

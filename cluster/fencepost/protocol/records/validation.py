@@ -56,7 +56,7 @@ def check_records(view: Buffer, position: int, header: BatchHeader, rules: Recor
 
 
 def _miscounted(header: BatchHeader) -> KafkaError:
-    text = f"the batch does not hold the {header.record_count} records that its header counts"
+    text = f"the batch does not hold the {header.record_count} records that its header declares"
     return KafkaError(ErrorCode.INVALID_RECORD, text)
 
 
@@ -74,11 +74,11 @@ def _check_some(piece: Piece, first: int, header: BatchHeader, rules: RecordRule
     keyless, untimely = [], []
     for index, (timestamp, has_key) in enumerate(_times_and_keys(piece, header), first):
         if rules.needs_keys and not has_key:
-            keyless.append((index, "a compacted topic takes no record without a key"))
+            keyless.append((index, "a compacted topic cannot accept a record without a key"))
         elif has_foreign_stamp:
-            untimely.append((index, "only brokers stamp records with LogAppendTime"))
+            untimely.append((index, "a producer must not set the timestamp type to LogAppendTime"))
         elif timestamp != NO_TIMESTAMP and not lower_ms <= timestamp <= upper_ms:
-            text = f"its timestamp {timestamp} is not between {lower_ms} and {upper_ms}, as the topic wants"
+            text = f"its timestamp {timestamp} is outside the topic's allowed range, {lower_ms} to {upper_ms}"
             untimely.append((index, text))
     found = sorted(keyless + untimely)
     if found:

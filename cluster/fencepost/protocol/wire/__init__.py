@@ -1,4 +1,4 @@
-"""Wire: the Kafka protocol's bytes. Frames, headers, messages through kio, and a copy-free Produce and Fetch."""
+"""The Kafka wire protocol: framing, headers, kio-based messages, and zero-copy Produce and Fetch codecs."""
 
 from fencepost.protocol.wire.api_keys import ApiKey
 from fencepost.protocol.wire.fetch import (

@@ -38,11 +38,11 @@ def read_request_header(frame: memoryview) -> RequestHeader:
         raise MalformedMessage(f"a request of {len(frame)} bytes is too short for its header") from error
     if length <= 0:
         if length < -1:
-            raise MalformedMessage(f"a client id of {length} bytes")
+            raise MalformedMessage(f"invalid client id length {length}")
         return RequestHeader(api_key, version, correlation_id, None if length < 0 else "", _REQUEST.size)
     end = _REQUEST.size + length
     if end > len(frame):
-        raise MalformedMessage("the client id reaches past the end of the request")
+        raise MalformedMessage("the client id extends past the end of the request")
     try:
         client_id = str(frame[_REQUEST.size : end], "utf-8")
     except UnicodeDecodeError as error:

@@ -50,7 +50,7 @@ class Cursor:
         try:
             value: int = form.unpack_from(self.buffer, self.position)[0]
         except struct_error as error:
-            raise MalformedMessage(f"ends within a number at byte {self.position}") from error
+            raise MalformedMessage(f"truncated number at byte {self.position}") from error
         self.position += form.size
         return value
 
@@ -59,7 +59,7 @@ class Cursor:
         try:
             values: tuple[int, ...] = form.unpack_from(self.buffer, self.position)
         except struct_error as error:
-            raise MalformedMessage(f"ends within the numbers at byte {self.position}") from error
+            raise MalformedMessage(f"truncated numbers at byte {self.position}") from error
         self.position += form.size
         return values
 
@@ -68,7 +68,7 @@ class Cursor:
         try:
             value: float = FLOAT64.unpack_from(self.buffer, self.position)[0]
         except struct_error as error:
-            raise MalformedMessage(f"ends within a number at byte {self.position}") from error
+            raise MalformedMessage(f"truncated number at byte {self.position}") from error
         self.position += 8
         return value
 
@@ -77,7 +77,7 @@ class Cursor:
         try:
             value = self.buffer[self.position]
         except IndexError as error:
-            raise MalformedMessage(f"ends within a varint at byte {self.position}") from error
+            raise MalformedMessage(f"truncated varint at byte {self.position}") from error
         if value < 0x80:  # nearly all of them
             self.position += 1
             return value
@@ -87,20 +87,20 @@ class Cursor:
         value = shift = 0
         while shift < _VARINT_BITS_MAX:
             if self.position >= len(self.buffer):
-                raise MalformedMessage(f"ends within a varint at byte {self.position}")
+                raise MalformedMessage(f"truncated varint at byte {self.position}")
             byte = self.buffer[self.position]
             self.position += 1
             value |= (byte & 0x7F) << shift
             if byte < 0x80:
                 return value
             shift += 7
-        raise MalformedMessage(f"a varint at byte {self.position} does not end")
+        raise MalformedMessage(f"a varint at byte {self.position} is too long")
 
     def take(self, size_bytes: int) -> memoryview:
         """Return the next bytes without copying them."""
         end = self.position + size_bytes
         if size_bytes < 0 or end > len(self.buffer):
-            raise MalformedMessage(f"{size_bytes} bytes at byte {self.position} reach past the end")
+            raise MalformedMessage(f"{size_bytes} bytes at byte {self.position} extend past the end of the message")
         view = self.buffer[self.position : end]
         self.position = end
         return view
@@ -111,7 +111,7 @@ class Cursor:
             return self.unsigned_varint() - 1
         size_bytes = self.number(INT32)
         if size_bytes < -1:
-            raise MalformedMessage(f"a length of {size_bytes} at byte {self.position}")
+            raise MalformedMessage(f"invalid length {size_bytes} at byte {self.position}")
         return size_bytes
 
     def string(self, flexible: bool) -> str | None:
@@ -119,10 +119,10 @@ class Cursor:
         size_bytes = self.unsigned_varint() - 1 if flexible else self.number(INT16)
         if size_bytes < 0:
             if size_bytes < -1:
-                raise MalformedMessage(f"a length of {size_bytes} at byte {self.position}")
+                raise MalformedMessage(f"invalid length {size_bytes} at byte {self.position}")
             return None
         if size_bytes > STRING_BYTES_MAX:  # only a flexible version can say so; Kafka refuses it, too
-            raise MalformedMessage(f"a string of {size_bytes} bytes at byte {self.position}")
+            raise MalformedMessage(f"invalid string length {size_bytes} at byte {self.position}")
         try:
             return str(self.take(size_bytes), "utf-8")
         except UnicodeDecodeError as error:
@@ -132,7 +132,7 @@ class Cursor:
         """Read a string that must not be null."""
         value = self.string(flexible)
         if value is None:
-            raise MalformedMessage(f"null before byte {self.position}, where a string must be")
+            raise MalformedMessage(f"null before byte {self.position}, where a string is required")
         return value
 
     def data(self, flexible: bool) -> memoryview | None:
@@ -155,7 +155,7 @@ class Cursor:
             self._count(number)
             return range(number)
         if number == -1:
-            raise MalformedMessage(f"null before byte {self.position}, where an array must be")
+            raise MalformedMessage(f"null before byte {self.position}, where an array is required")
         raise MalformedMessage(f"an array of {number} at byte {self.position} is longer than the message")
 
     def _count(self, elements: int) -> None:

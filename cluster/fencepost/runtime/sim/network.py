@@ -293,7 +293,7 @@ class Listener:
 
 
 class Network:
-    """All machines by name, all links between them, and the rules in force."""
+    """All machines by name, all links between them, and the rules in effect."""
 
     def __init__(self, loop: SimLoop, recorder: StepRecorder, seed: str, latency: Latency) -> None:
         self.loop = loop
@@ -326,7 +326,7 @@ class Network:
     # --- rules ---
 
     def set_rules(self, rule_id: str, rules: Iterable[LinkRule]) -> None:
-        """Put rules in force under one name; messages that were held by the ones before may go on."""
+        """Activate rules under one name; messages that were held by the ones before may go on."""
         self._rules[rule_id] = tuple(rules)
         self._apply_rules()
         for process in self._ends:
@@ -397,7 +397,7 @@ class Network:
         Raises OSError when no machine has that name.
         """
         if host not in self.machines:
-            raise OSError(-2, f"no machine is called {host!r}")
+            raise OSError(-2, f"unknown host {host!r}")
         self.hits.see(process.name)
         near = End(self, process.name, process)
         far = End(self, host, None)

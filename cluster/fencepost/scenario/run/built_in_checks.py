@@ -41,7 +41,7 @@ def check_contract(judgements: Sequence[Judgement], is_read: bool) -> CheckResul
 
 
 def check_invariants(invariants: InvariantSet, start_us: int) -> CheckResult:
-    """Check the invariants of the brokers' design, apart from violations that follow from a permitted loss."""
+    """Check the broker invariants, apart from violations that follow from a permitted loss."""
     losses = LossCauses(invariants.timeline, invariants.setting, start_us)
     seen = [invariants.by_name[name] for name in WHITE_BOX if name in invariants.by_name]
     violations = [
@@ -59,7 +59,7 @@ def check_invariants(invariants: InvariantSet, start_us: int) -> CheckResult:
     return CheckResult(
         id="invariants",
         kind="always",
-        statement=f"all {len(WHITE_BOX)} invariants of the brokers' design",
+        statement=f"all {len(WHITE_BOX)} broker invariants",
         outcome="violated" if bugs else "holds" if is_complete else "unknown",
         expected="holds",
         detail=f"{len(bugs)}: first {bugs[0]}" if bugs else detail,
@@ -72,7 +72,7 @@ def check_invariants(invariants: InvariantSet, start_us: int) -> CheckResult:
 def check_recovery(failure: str, is_read: bool) -> CheckResult:
     """Check that the healed cluster recovered, accepted writes and returned all records."""
     failure = failure or ("" if is_read else NOT_READ_BACK)
-    statement = "the healed cluster is whole and can be read to its end"
+    statement = "the cluster recovers after healing, and every partition can be read"
     return CheckResult("recovered", "finally", statement, "violated" if failure else "holds", "holds", failure)
 
 

@@ -51,7 +51,7 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
 
 
 def _has_topic(image: MetadataImage, name: str, topic_id: TopicId) -> bool:
-    """Whether it is still the same one: a broker that was away for long may hear at once that it was made anew."""
+    """Whether it is still the same one: a broker that was away for long may hear at once that it was recreated."""
     topic = image.topics.get(name)
     return topic is not None and topic.topic_id == topic_id
 

@@ -38,7 +38,7 @@ def check_own_name(context: BrokerContext, name: str, what: str) -> None:
 
 
 def logger_levels() -> Mapping[str, str]:
-    """Return the level in force of each logger."""
+    """Return the level in effect of each logger."""
     names = [name for name in logging.root.manager.loggerDict if name.partition(".")[0] == _PACKAGE]
     return {name: _level_name(logging.getLogger(name)) for name in (ROOT, *sorted(names))}
 

@@ -1,4 +1,4 @@
-"""A producer id that nobody has: from this broker's block, or from a new one of the controller (KIP-730)."""
+"""Allocates a producer ID from this broker's block, requesting a new block when needed (KIP-730)."""
 
 from __future__ import annotations
 

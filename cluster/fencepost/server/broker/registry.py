@@ -1,4 +1,4 @@
-"""The registry: which Kafka APIs are served, in which versions, and by whom.
+"""The supported Kafka APIs, with their versions and handlers.
 
 This is data. ApiVersions answers from it, the router looks handlers up in it, the table in README.md is made
 from it (`api_table`). The versions are those of Kafka 4.2.

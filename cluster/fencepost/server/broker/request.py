@@ -1,4 +1,4 @@
-"""One request on its way through the broker, and the slot that keeps its place in the order of replies.
+"""An in-flight request, and the slot that keeps its response in order.
 
 Handlers come in three kinds. Some return their reply at once (`answer_now`, `answer_again`); those that wait, for the
 controller or a coordinator, are coroutines (`answer_later`, `answer_member`); Produce, Fetch and Metadata take the

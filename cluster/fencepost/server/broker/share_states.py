@@ -98,7 +98,7 @@ async def _ask(context: ShareHost, key: SharePartitionKey, method: str, request:
                 raise
             if context.clock.monotonic_ms() >= deadline_ms:
                 raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, error.message) from error
-        is_another = partial(_is_led_anew, key, asked)
+        is_another = partial(_has_new_leader, key, asked)
         pause_ms = RETRY_MS if await context.when_image(is_another, pause_ms) else min(2 * pause_ms, RETRY_MS_MAX)
 
 
@@ -121,7 +121,7 @@ def _coordinator_of(key: SharePartitionKey, image: MetadataImage) -> Leadership 
     return (NodeId(state.leader), state.leader_epoch) if state.has_leader else None
 
 
-def _is_led_anew(key: SharePartitionKey, asked: Leadership | None, image: MetadataImage) -> bool:
+def _has_new_leader(key: SharePartitionKey, asked: Leadership | None, image: MetadataImage) -> bool:
     return _coordinator_of(key, image) not in (None, asked)
 
 

@@ -1,4 +1,4 @@
-"""Requests that take long are served in turns: a part now, the rest while all other clients have their turns, too.
+"""Serves long-running requests in time slices, so that they do not block other clients.
 
 The connection of such a request serves nothing else meanwhile, so that its requests are carried out in their order.
 """

@@ -1,4 +1,4 @@
-"""Having a topic created by the first request that needs it (Kafka: `AutoTopicCreationManager`)."""
+"""Automatic topic creation (Kafka: `AutoTopicCreationManager`)."""
 
 from __future__ import annotations
 

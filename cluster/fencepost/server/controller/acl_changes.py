@@ -49,5 +49,5 @@ def _problem_of(entry: pb.AccessControlEntry) -> str:
     if entry.resource_type == Resource.CLUSTER and entry.resource_name != CLUSTER_NAME:
         return f"The only valid name for the CLUSTER resource is {CLUSTER_NAME}"
     if ":" not in entry.principal:
-        return f"Could not parse principal from `{entry.principal}`: it is written as User:name"
+        return f"Could not parse principal from `{entry.principal}`: expected User:name"
     return ""

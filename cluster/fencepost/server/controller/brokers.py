@@ -47,7 +47,7 @@ CONTROL_STATES: Mapping[BrokerControlState, tuple[BrokerControlState, ...]] = {
     BrokerControlState.CONTROLLED_SHUTDOWN: (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
     BrokerControlState.SHUTDOWN_NOW: (),
 }
-"""Which state may follow which. A broker that shut down comes back by registering anew."""
+"""Which state may follow which. A broker that shut down comes back by registering again."""
 
 
 def register_broker(
@@ -68,7 +68,7 @@ def register_broker(
     incarnation_id = UUID(bytes=request.incarnation_id)
     existing = image.brokers.get(broker_id)
     if existing is None and len(image.brokers) >= BROKERS_MAX:
-        raise KafkaError(ErrorCode.INVALID_REGISTRATION, f"there are {BROKERS_MAX} brokers already")
+        raise KafkaError(ErrorCode.INVALID_REGISTRATION, f"the limit of {BROKERS_MAX} brokers is reached")
     is_same_process = existing is not None and existing.incarnation_id == incarnation_id
     records: Records = ()
     if existing is not None and not is_same_process:

@@ -86,7 +86,7 @@ def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterC
         else:
             after[change.name] = value
     changed = [key for key in {**current, **after} if after.get(key) != current.get(key)]
-    # What was set before is not judged anew: releases differ in what they accept.
+    # What was set before is not checked again: releases differ in what they accept.
     wanted = {key: after[key] for key in changed if key in after}
     for key, value in wanted.items():
         try:
@@ -94,7 +94,7 @@ def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterC
             if kind == GROUP_RESOURCE:
                 _check_bounds(configs, key, value)
             elif kind == BROKER_RESOURCE and key in table and not name and table[key].change is Change.EACH:
-                text = f"{key} is a config of single brokers: name one"
+                text = f"{key} is a per-broker config: specify a broker"
                 raise KafkaError(ErrorCode.INVALID_REQUEST, text)
         except KafkaError as error:
             if kind == BROKER_RESOURCE or (kind == CLIENT_METRICS_RESOURCE and _is_of_request(table, key, value)):
@@ -194,13 +194,13 @@ def _check_value(table: Table, kind: int, name: str, value: str) -> None:
         text = f"The value of {name} has more than {STRING_BYTES_MAX} bytes."
         raise KafkaError(ErrorCode.INVALID_CONFIG, text)
     if kind == BROKER_RESOURCE and name.startswith(_OF_LISTENERS):
-        text = f"{name} cannot be changed while brokers run: they read keys and certificates when they start"
+        text = f"{name} cannot be updated dynamically: keys and certificates are loaded at startup"
         raise KafkaError(ErrorCode.INVALID_CONFIG, text)
     if kind == BROKER_RESOURCE and (name not in table or table[name].is_unchecked):
         return  # Kafka's brokers take any name, for the sake of classes that are added to them
     check_config(table, name, value, in_lab=False)
     if kind == BROKER_RESOURCE and not table[name].is_dynamic:
-        raise KafkaError(ErrorCode.INVALID_CONFIG, f"{name} cannot be changed while brokers run")
+        raise KafkaError(ErrorCode.INVALID_CONFIG, f"{name} cannot be updated dynamically")
 
 
 def _check_threads(changed: Iterable[str], now: Configs, then: Configs) -> None:
@@ -213,7 +213,7 @@ def _check_threads(changed: Iterable[str], now: Configs, then: Configs) -> None:
         if name in DEFINITIONS and DEFINITIONS[name].special == "thread-count":
             old, new = now.integer(name), then.integer(name)
             if not max(old // 2, 1) <= new <= 2 * old:
-                text = f"{name} is {old} now, and may be halved or doubled at most, not become {new}"
+                text = f"{name} cannot change from {old} to {new}: it can at most be halved or doubled"
     if not {*changed}.isdisjoint(_CLEANER):
         threads, memory = map(then.integer, _CLEANER)
         if memory <= threads * _CLEANER_BYTES_MIN:

@@ -78,7 +78,7 @@ def _check(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, me
     else:
         level = feature_level(image, configs, update.name)
         if update.level < level and update.upgrade_type == UPGRADE:
-            problem = "Can't downgrade the level of this feature without saying that a downgrade is meant."
+            problem = "Can't downgrade the level of this feature unless the upgrade type is a downgrade."
         elif update.level > level and update.upgrade_type != UPGRADE:
             problem = f"Can't downgrade to a higher level; it is {level} now."
         elif update.level < level and update.name == "kraft.version":

@@ -4,7 +4,7 @@ The idea is Kafka's (`StripedReplicaPlacer`), the walk is simpler. Racks stand i
 rack in a ring of their own. A partition starts one rack after the one before it, and takes one broker from each
 rack in turn, so that no rack gets a second replica before every other rack has its first. After a round of all
 racks, every inner ring turns by one, so that leaders and followers are spread evenly. Where the rings start is
-drawn by the caller's dice, so that many small topics do not all begin on the same broker.
+drawn by the caller's RNG, so that many small topics do not all begin on the same broker.
 
 Fenced brokers come last in their rack and never lead.
 """

@@ -54,7 +54,7 @@ def _checked_entity(parts: Sequence[pb.ClientQuotaEntity]) -> QuotaEntity:
     if not parts:
         problem = "Invalid empty client quota entity."
     elif types == ["ip"]:
-        problem = "Quotas of addresses (connection_creation_rate) have no effect here and are not kept."
+        problem = "IP quotas (connection_creation_rate) are not supported."
     elif any(type_ not in QUOTA_ENTITY_TYPES for type_ in types):
         problem = f"Unhandled client quota entity type in {', '.join(types)}."
     elif len({*types}) < len(types):
@@ -90,7 +90,7 @@ def _alter_entity(
 def _problem_of(key: str, value: float) -> str:
     """Return why a quota cannot be set, or nothing."""
     if key in _WITHOUT_EFFECT:
-        return f"{key} has no effect here and is not kept."
+        return f"{key} is not supported."
     if key not in QUOTA_KEYS:
         return f"Invalid configuration key {key}."
     if value <= 0:

@@ -136,12 +136,13 @@ def _placed_assignments(
 def _check_room(partitions: int, partitions_left: int) -> None:
     if partitions > PARTITIONS_PER_TOPIC_MAX:
         raise KafkaError(
-            ErrorCode.POLICY_VIOLATION, f"A topic may have {PARTITIONS_PER_TOPIC_MAX} partitions, not {partitions}."
+            ErrorCode.POLICY_VIOLATION,
+            f"A topic may have at most {PARTITIONS_PER_TOPIC_MAX} partitions, not {partitions}.",
         )
     if partitions > partitions_left:
         raise KafkaError(
             ErrorCode.POLICY_VIOLATION,
-            f"The cluster may have {PARTITIONS_PER_CLUSTER_MAX} partitions; there is room for {partitions_left}.",
+            f"The cluster limit is {PARTITIONS_PER_CLUSTER_MAX} partitions; only {partitions_left} more fit.",
         )
 
 

@@ -1,4 +1,4 @@
-"""Groups and their committed offsets, as decisions over records.
+"""The group coordinator's state machines: membership and committed offsets.
 
 `classic`, `consumer` and `share` hold one protocol each, `migration` what lies between the first two. The rest is what
 they have in common.

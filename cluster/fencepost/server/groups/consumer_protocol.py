@@ -46,7 +46,7 @@ def read_subscription(metadata: bytes) -> Subscription:
     cursor = Cursor(metadata)
     version = cursor.number(INT16)
     if version < 0:
-        raise MalformedMessage(f"a subscription of version {version}")
+        raise MalformedMessage(f"unsupported subscription version {version}")
     topics = tuple(cursor.text(False) for _ in cursor.elements(False))
     cursor.data(False)
     owned = _partitions(cursor) if version >= 1 else ()

@@ -317,7 +317,7 @@ def leave(turn: Turn[Any], token: int, identities: Sequence[MemberIdentity]) -> 
 
 
 def hash_of_topics(names: Sequence[str], image: MetadataImage) -> int:
-    """Return a number that changes when topics come, go, are made anew or grow; 0 when none of them exists."""
+    """Return a number that changes when topics come, go, are recreated or grow; 0 when none of them exists."""
     digest = blake2b(digest_size=8)
     is_empty = True
     for name in names:

@@ -202,7 +202,7 @@ def open_value(data: bytes) -> Cursor:
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version != _VALUE_VERSION:
-        raise MalformedMessage(f"a value of version {version}; {_VALUE_VERSION} is known")
+        raise MalformedMessage(f"unsupported value version {version}; expected {_VALUE_VERSION}")
     return cursor
 
 

@@ -123,5 +123,5 @@ def read_version(cursor: Cursor) -> int:
     """Return the version with which a value begins. Raises MalformedMessage for one that is not known."""
     version = cursor.number(INT16)
     if not 0 <= version <= _VALUE_VERSION_MAX:
-        raise MalformedMessage(f"a value of version {version}; 0 to {_VALUE_VERSION_MAX} are known")
+        raise MalformedMessage(f"unsupported value version {version}; expected 0 to {_VALUE_VERSION_MAX}")
     return version

@@ -431,7 +431,7 @@ class GroupShard(Shard):
 def _changes(before: AnyGroup | None, after: AnyGroup | None) -> Iterator[TraceEvent]:
     """Tell of another state or epoch, and of members of the new protocol that are gone.
 
-    A group that changes its kind begins anew.
+    A group that changes its kind begins again.
     """
     known = before if type(before) is type(after) else None
     if isinstance(before, ModernGroup):

@@ -1,4 +1,4 @@
-"""The decision about one group while it is being made, and what it is made from."""
+"""Accumulates the changes, records and responses of one operation on a group."""
 
 from __future__ import annotations
 

@@ -43,7 +43,7 @@ FEATURES: Mapping[str, Feature] = {
 
 
 def feature_level(image: MetadataImage, configs: Configs, name: str) -> int:
-    """Return the level of a feature that is in force; 0 means off."""
+    """Return the level of a feature that is in effect; 0 means off."""
     level = image.features.get(name)
     if level is not None:
         return level

@@ -23,7 +23,7 @@ class Follower:
         return self.leader_id != NO_NODE and now_ms - self._contact_ms < self._state.settings.fetch_timeout_ms
 
     def postpone(self, now_ms: int) -> None:
-        """Be patient anew: a leader spoke, or a candidate got this voter's vote."""
+        """Reset the election timer: a leader sent a message, or a candidate got this voter's vote."""
         self.deadline_ms = now_ms + self._state.jitter_ms(self._state.settings.fetch_timeout_ms)
 
     def on_append(self, source: NodeId, append: AppendEntries, now_ms: int) -> None:

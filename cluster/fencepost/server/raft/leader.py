@@ -163,7 +163,7 @@ class Leader:
                 self._state.send(peer, AppendEntries(0, 0, 0, (), self._round))
 
     def doubt_ms(self, now_ms: int) -> int:
-        """Return for how long a majority has been silent beyond a follower's patience: it may have another leader."""
+        """Return for how long a majority has been silent beyond a follower's timeout: it may have another leader."""
         return max(now_ms - self._quorum_contact_ms(now_ms) - self._state.settings.fetch_timeout_ms, 0)
 
     def _quorum_contact_ms(self, now_ms: int) -> int:

@@ -77,7 +77,7 @@ class RaftNode:
 
     @property
     def is_replaced(self) -> bool:
-        """Whether this voter lost its disk and has not copied the log anew yet: it takes no part in elections."""
+        """Whether this voter lost its disk and has not copied the log again yet: it takes no part in elections."""
         return self._state.is_replaced
 
     @property

@@ -16,22 +16,22 @@ class Role(Enum):
 
 TRANSITIONS: dict[Role, dict[Role, str]] = {
     Role.FOLLOWER: {
-        Role.FOLLOWER: "heard of a higher term, or learned who leads",
-        Role.PRE_CANDIDATE: "heard nothing from a leader for too long",
+        Role.FOLLOWER: "saw a higher term, or discovered the leader",
+        Role.PRE_CANDIDATE: "timed out waiting for a leader",
         Role.CANDIDATE: "was asked by the leader to take over (TimeoutNow)",
     },
     Role.PRE_CANDIDATE: {
-        Role.FOLLOWER: "heard of a leader or a higher term, or a majority rejected it",
+        Role.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
         Role.PRE_CANDIDATE: "election timed out",
         Role.CANDIDATE: "a majority would grant its vote",
     },
     Role.CANDIDATE: {
-        Role.FOLLOWER: "heard of a leader or a higher term, or a majority rejected it",
+        Role.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
         Role.PRE_CANDIDATE: "election timed out",
         Role.LEADER: "a majority granted its vote",
     },
     Role.LEADER: {
-        Role.FOLLOWER: "heard of a higher term, or lost contact with the majority (CheckQuorum)",
+        Role.FOLLOWER: "saw a higher term, or lost contact with the majority (CheckQuorum)",
     },
 }
 """From each role to each role it may take next, with the reason. What is not listed is a bug."""

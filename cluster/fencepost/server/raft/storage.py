@@ -34,8 +34,8 @@ TERMS_SKIPPED = 1000
 """How many terms a voter leaves out that has forgotten its vote: it may have voted in some after its last entry's."""
 
 _FORGOTTEN = (
-    "%s is %s. The metadata log is whole, so this voter goes on with it, in term %d: it does not know any more in "
-    "which terms before that it has voted"
+    "%s is %s. The metadata log is intact, so this voter keeps it and skips to term %d, because its votes in "
+    "earlier terms are unknown"
 )
 
 _logger = logging.getLogger(__name__)
@@ -74,7 +74,7 @@ class RaftStorage:
             self._begin_wal(snapshot.last_index, snapshot.last_term, ())
             found = Scan(snapshot.last_index, snapshot.last_term, (), self._size_bytes)
         if hard_state is None:
-            hard_state = self._begin_vote_anew()
+            hard_state = self._reset_vote()
         self.restored = Restored(hard_state, snapshot, found.base_index, found.base_term, found.entries)
 
     # --- term and vote
@@ -87,7 +87,7 @@ class RaftStorage:
         content["crc"] = _checksum(content)
         self._disk.replace(self._path(_HARD_STATE), json.dumps(content).encode())
 
-    def _begin_vote_anew(self) -> HardState:
+    def _reset_vote(self) -> HardState:
         """Return what a voter goes on with that has never voted, or does not know it any more."""
         path = self._path(_HARD_STATE)
         if self._last_index == 0:

@@ -1,4 +1,4 @@
-"""Share groups (KIP-932): the records of a partition on their way to many members, and how far a group has come."""
+"""Share partitions and the share coordinator's state (KIP-932)."""
 
 from fencepost.server.share.record_states import TRANSITIONS, RecordEvent, RecordState, next_record_state
 from fencepost.server.share.shard import ShareShard

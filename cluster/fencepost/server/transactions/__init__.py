@@ -1,4 +1,4 @@
-"""Transactions: records of several partitions count together or not at all. Decisions over records, as for groups."""
+"""The transaction coordinator's state machine and its records."""
 
 from fencepost.server.transactions.record_codec import read_key, read_transaction, write_key, write_transaction
 from fencepost.server.transactions.requests import AddRequest, EndRequest, InitRequest, Reply, Settings

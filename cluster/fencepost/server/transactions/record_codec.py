@@ -76,11 +76,11 @@ def read_transaction(transactional_id: str, data: bytes) -> Transaction:
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version not in (0, _VALUE_VERSION):
-        raise MalformedMessage(f"a value of version {version}; 0 and {_VALUE_VERSION} are known")
+        raise MalformedMessage(f"unsupported value version {version}; expected 0 or {_VALUE_VERSION}")
     flexible = version >= _VALUE_VERSION
     producer_id, epoch, timeout_ms, number = cursor.numbers(_HEAD)
     if number not in _STATES:
-        raise MalformedMessage(f"a transaction in state {number}")
+        raise MalformedMessage(f"unknown transaction state {number}")
     partitions: list[TopicPartition] = []
     for _ in range(max(cursor.count(flexible), 0)):  # version 0 has null where nothing was added
         name = cursor.text(flexible)

@@ -1,4 +1,4 @@
-"""What the tools for quorum, elections, features and log directories ask the brokers. All calls raise LabError."""
+"""Requests of the quorum, election, feature and log directory tools. Failures raise LabError."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the `configs` command asks the brokers and prints (`kafka.admin.ConfigCommand`).
+"""Requests and output of the `configs` command (`kafka.admin.ConfigCommand`).
 
 What holds for all brokers is asked with a client of our own: its name is empty, which the client library refuses.
 """
@@ -68,7 +68,7 @@ class Entity:
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """One config of an entity; `synonyms` are (source, name, value), the one in force first."""
+    """One config of an entity; `synonyms` are (source, name, value), the one in effect first."""
 
     name: str
     value: str | None
@@ -87,7 +87,7 @@ def parse_added(text: str) -> dict[str, str]:
                 'Invalid entity config: all configs to be added must be in the format "key=val".', f"Correct {pair!r}."
             )
         if not _NAME.fullmatch(name):
-            raise usage(f"Invalid character found for config key: {name}", "Names have letters, digits, dots, dashes.")
+            raise usage(f"Invalid character found for config key: {name}", "Use only letters, digits, dots and dashes.")
         added[name] = value.replace("[", "").replace("]", "")
     return added
 
@@ -120,7 +120,7 @@ def describe_entity(entity: Entity, settings: Sequence[Setting], *, show_all: bo
 
 
 def _synonyms(entry: Any) -> tuple[tuple[int, str, str | None], ...]:
-    """Return where a value is set. The client library keeps one synonym of each name, not always the one in force."""
+    """Return where a value is set. The client library keeps one synonym of each name, not always the one in effect."""
     kept = tuple((int(each.source), each.name, each.value) for each in entry.synonyms.values())
     if not kept or any(source == int(entry.source) for source, _, _ in kept):
         return kept

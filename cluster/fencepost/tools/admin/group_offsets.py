@@ -1,4 +1,4 @@
-"""Where `--reset-offsets` moves a group: the eight ways of Kafka's tool, kept within each partition's log."""
+"""Computes the target offsets of `--reset-offsets`, clamped to each partition's log."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the `consumer-groups` command asks the brokers, through the admin client."""
+"""Admin requests of the `consumer-groups` command."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where partitions' logs begin and end, or which record a time finds: what `get-offsets` chooses and asks for."""
+"""Partition selection and offset lookups of the `get-offsets` command."""
 
 from __future__ import annotations
 

@@ -22,10 +22,10 @@ Plan = Mapping[TopicPartition, tuple[int, ...]]
 _PLAN = ListFile(
     "reassignment",
     "partitions",
-    'Its form is {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2]}]}; '
+    'Expected format: {"version":1,"partitions":[{"topic":"orders","partition":0,"replicas":[1,2]}]}; '
     "--generate writes one.",
 )
-_TOPICS = ListFile("list of topics", "topics", 'Its form is {"version":1,"topics":[{"topic":"orders"}]}.')
+_TOPICS = ListFile("list of topics", "topics", 'Expected format: {"version":1,"topics":[{"topic":"orders"}]}.')
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +125,7 @@ class ReassignmentCalls:
     def propose(
         self, topics: Sequence[str], brokers: Sequence[int], *, rack_aware: bool
     ) -> dict[TopicPartition, tuple[int, ...]]:
-        """Spread topics over brokers anew, each with the replicas that it has now."""
+        """Spread topics over brokers again, each with the replicas that it has now."""
         nodes = {node.node_id: node for node in self._client.nodes()}
         gone = [broker for broker in brokers if broker not in nodes]
         if gone:

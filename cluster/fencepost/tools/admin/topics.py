@@ -1,4 +1,4 @@
-"""What the `topics` command asks the brokers: through the admin client, which has no call for the ELR."""
+"""Requests of the `topics` command. The client library has no admin call for the ELR."""
 
 from __future__ import annotations
 

@@ -125,7 +125,7 @@ def _make(
             name, value = taken
             if config[name] != "-1":  # which stands for a default
                 given = f"{kafka_name(name, properties)}={config[name]}"
-                say(f"{given} counts as {value}: that is the limit of librdkafka's range.")
+                say(f"{given} is clamped to {value}: that is the limit of librdkafka's range.")
             config[name] = value
 
 

@@ -200,7 +200,7 @@ def _dump_time_index(path: Path, content: bytes, options: DumpOptions) -> Iterat
 
 def _dump_producers(path: Path, content: bytes) -> Iterator[tuple[bool, str]]:
     if len(content) < _SNAPSHOT_HEAD.size or (len(content) - _SNAPSHOT_HEAD.size) % _SNAPSHOT_ENTRY.size:
-        raise failure(f"{path} is not a producer snapshot: it has {len(content)} bytes.", "It may be torn.")
+        raise failure(f"{path} is not a producer snapshot: it has {len(content)} bytes.", "It may be truncated.")
     for entry in _SNAPSHOT_ENTRY.iter_unpack(content[_SNAPSHOT_HEAD.size :]):
         producer_id, epoch, last_sequence, last_offset, delta, timestamp, coordinator_epoch, start = entry
         line = (

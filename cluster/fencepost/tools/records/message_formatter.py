@@ -187,7 +187,7 @@ def deserializer(class_name: str | None) -> Decoder:
     if found is None:
         raise usage(
             f"Unknown deserializer {class_name}.",
-            f"Java classes cannot be loaded; there are {', '.join(_DESERIALIZERS)}, "
-            "and --key-format and --value-format for Avro, JSON and Protobuf.",
+            f"Java classes cannot be loaded. Use {', '.join(_DESERIALIZERS)}, "
+            "or --key-format and --value-format for Avro, JSON and Protobuf.",
         )
     return found

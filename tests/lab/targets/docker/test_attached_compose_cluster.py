@@ -116,13 +116,13 @@ def test_nodes_that_answer_only_who_has_their_key_are_broken_too(shell: Shell, t
         compose("up", "--detach", project=ENCRYPTED, file=file)
         run = shell.run("attach", ENCRYPTED, "--detach")
         assert run.returncode == 0, run.stderr
-        folder = Path(run.stderr.partition("to log in: ")[2].partition("\n")[0])
+        folder = Path(run.stderr.partition("Client credentials: ")[2].partition("\n")[0])
         assert "sasl.username=client\n" in (folder / "librdkafka.properties").read_text()
         eventually(lambda: [node["fenced"] for node in shell.ask("ps", *named)["nodes"]] == [False, False])
         shell.ask("break", "disconnect", "b2", *named)
         eventually(lambda: shell.ask("ps", *named)["nodes"][1]["fenced"] is None)  # the lab cannot ask it either
         refused = shell.run("break", "expire-certificate", "b1", *named)
-        assert "The certificates of a Compose project are on a volume." in refused.stderr
+        assert "Cannot expire the certificates of a Compose project." in refused.stderr
         shell.ask("heal", "all", *named)
         eventually(lambda: [node["fenced"] for node in shell.ask("ps", *named)["nodes"]] == [False, False])
     finally:
@@ -146,5 +146,5 @@ def test_the_copy_of_a_security_folder_has_no_files_of_others(tmp_path: Path) ->
 def test_a_project_that_is_not_there_is_told_with_those_that_are(shell: Shell) -> None:
     run = shell.run("attach", "shop")
     assert run.returncode == 2
-    assert "The Compose project shop has no node of Fencepost." in run.stderr
+    assert "The Compose project shop has no Fencepost node." in run.stderr
     assert PROJECT in run.stderr

@@ -1,4 +1,4 @@
-"""What clients saw, judged as a black box: the format of a history, its anomalies, and how they are found."""
+"""Black-box checks of a client history: its format, its anomalies and their detection."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What consumer groups were given: records that no member worked on, and records that members worked on twice.
+"""Find records that a consumer group skipped or processed twice.
 
 A group is judged between the first and the last place of a partition that any member was given. What lies behind is its
 lag. A record counts when it is in the log: it was read back at the end, or, without a final reading, acknowledged.

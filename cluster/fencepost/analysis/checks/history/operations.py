@@ -101,12 +101,12 @@ class HistoryReader:
             row = read_json(line) if _POLL.search(line) else json.loads(line)
         except ValueError as error:
             if line.strip() in ("{", "[") or line.lstrip().startswith("[{"):
-                raise self._wrong("is not JSON: a history has one object a line, and no list around them") from None
+                raise self._wrong("is not JSON: a history has one object per line, and no list around them") from None
             raise self._wrong(f"is not JSON: {_reason(line) or error}") from None
         except RecursionError:
             raise self._wrong("is not a history: it is nested too deeply") from None
         if not isinstance(row, dict):
-            raise self._wrong("must be an object, such as {...}: a history has one object a line")
+            raise self._wrong("must be an object, such as {...}: a history has one object per line")
         kind = row.get("type")
         if kind == SETTING:
             if self.setting is not None:
@@ -218,7 +218,7 @@ class HistoryReader:
 
     def _records(self, key: str, given: object) -> tuple[tuple[int, Value], ...]:
         if not isinstance(given, list):
-            raise self._wrong(f"what {key} gave must be a list of [offset, value]")
+            raise self._wrong(f"the poll of {key} must be a list of [offset, value]")
         return tuple([self._record(key, one) for one in given])
 
     def _record(self, key: str, one: object) -> tuple[int, Value]:

@@ -1,4 +1,4 @@
-"""The version order of each key: which offsets anybody ever saw, counted without the gaps, and what was at them.
+"""The version order of each key: the observed offsets, numbered without gaps, and their values.
 
 Built from acknowledged sends and from all polls (Jepsen's `version-orders`). An offset's place in the order is its
 **index**: control records and aborted ones leave gaps in offsets that are no lost values.

@@ -61,8 +61,8 @@ def find_nodes(engine: Any, project: str) -> list[FoundNode]:
             found.setdefault(container.labels[_PROJECT], []).append(FoundNode(container, settings))
     if project not in found:
         known = ", ".join(sorted(found)) or "none"
-        remedy = f"Projects with nodes of Fencepost: {known}. `docker compose ls` shows all."
-        raise LabError(f"The Compose project {project} has no node of Fencepost.", remedy, USAGE)
+        remedy = f"Projects with Fencepost nodes: {known}. `docker compose ls` shows all."
+        raise LabError(f"The Compose project {project} has no Fencepost node.", remedy, USAGE)
     return sorted(found[project], key=lambda node: int(node.settings["FENCEPOST_NODE_ID"]))
 
 
@@ -167,14 +167,14 @@ class ComposeTarget(DockerTarget):
 
     def expired_keystores(self, names: Sequence[str]) -> Mapping[str, str]:
         """Refuse it: the containers would not see the file."""
-        cause = "The certificates of a Compose project are on a volume."
-        raise LabError(cause, "They expire on clusters of `fencepost up --security both`.", USAGE)
+        cause = "Cannot expire the certificates of a Compose project."
+        raise LabError(cause, "Use a cluster started with `fencepost up --security both`.", USAGE)
 
     def follow_nodes(self) -> None:
         """Refuse it: what the nodes write lies on the volumes of their containers."""
         raise LabError(
             "The web UI cannot inspect the containers of a Compose project.",
-            "It shows clusters of `fencepost up`.",
+            "Use a cluster started with `fencepost up`.",
             USAGE,
         )
 

@@ -20,7 +20,7 @@ def open_engine() -> Any:
     try:
         import docker
     except ImportError:
-        cause = "Clusters of containers need the Docker SDK for Python, which is not installed."
+        cause = "Container clusters need the Docker SDK for Python, which is not installed."
         raise LabError(cause, "Install it: pip install docker.") from None
     try:
         engine = docker.from_env()
@@ -40,7 +40,7 @@ def engine_errors(what: str) -> Iterator[None]:
         yield
     except docker.errors.APIError as error:
         cause = f"{what}: {error.explanation or error}"
-        remedy = f"`docker ps -a --filter label={CLUSTER_LABEL}` shows what other clusters have, or have left."
+        remedy = f"`docker ps -a --filter label={CLUSTER_LABEL}` lists other clusters' containers."
         raise LabError(cause, remedy) from error
     except (docker.errors.DockerException, OSError) as error:
         raise LabError(

@@ -131,7 +131,7 @@ class Containers(ABC):
 
     def last_words(self) -> str:
         """Return what there is to say when the engine is gone."""
-        return "The Docker engine ended."
+        return "The Docker engine stopped."
 
 
 class ContainerLauncher(Containers):

@@ -1,4 +1,4 @@
-"""Removes a cluster's containers and its network when the lab that started them is gone, however it went.
+"""Removes a cluster's containers and network when the process that started them exits, even by SIGKILL.
 
     python -m fencepost.lab.targets.docker.reaper LABEL         waits for the end of its standard input
 

@@ -221,7 +221,7 @@ class KafkaCluster:
         while not _responds(node):
             if self.has_ended(node) or time.monotonic() > limit_s:
                 end = "\n".join(node.log.read_text(errors="replace").splitlines()[-15:])
-                raise LabError(f"Node {node.node_id} of Apache Kafka did not become ready:\n{end}", f"See {node.log}.")
+                raise LabError(f"Apache Kafka node {node.node_id} did not become ready:\n{end}", f"See {node.log}.")
             time.sleep(_LOOK_INTERVAL_S)
 
     def _signal(self, node: KafkaNode, number: signal.Signals, *, wait: bool, limit_s: float = _STOP_LIMIT_S) -> None:
@@ -232,7 +232,7 @@ class KafkaCluster:
         deadline_s = time.monotonic() + limit_s
         while wait and self.pid(node) is not None:
             if time.monotonic() > deadline_s:
-                raise LabError(f"Node {node.node_id} of Apache Kafka, process {pid}, did not exit.", f"See {node.log}.")
+                raise LabError(f"Apache Kafka node {node.node_id}, process {pid}, did not exit.", f"See {node.log}.")
             time.sleep(_LOOK_INTERVAL_S / 5)
 
 

@@ -94,7 +94,9 @@ def find_distribution(home: Path | None = None, *, fetch: bool = False) -> Kafka
     if home is not None:
         libraries = home / "libs"
         if not any(libraries.glob(_SERVER_JAR)):
-            raise LabError(f"{home} has no libs/kafka_2.13-*.jar.", "Name an unpacked Apache Kafka.")
+            raise LabError(
+                f"{home} has no libs/kafka_2.13-*.jar.", "Give the directory of an unpacked Apache Kafka release."
+            )
         found = KafkaDistribution(libraries, java)
         if found.release < _OLDEST:
             cause = f"{home} has Apache Kafka {found.release[0]}.{found.release[1]}; Fencepost starts 3.9 and later."
@@ -104,7 +106,7 @@ def find_distribution(home: Path | None = None, *, fetch: bool = False) -> Kafka
     if not libraries.is_dir():
         if not fetch:
             raise LabError(
-                f"There is no Apache Kafka here: KAFKA_HOME is not set and {libraries} does not exist.",
+                f"Apache Kafka was not found: KAFKA_HOME is not set and {libraries} does not exist.",
                 f"Set KAFKA_HOME to an unpacked Apache Kafka {VERSION}.",
             )
         _fetch(libraries)
@@ -114,7 +116,7 @@ def find_distribution(home: Path | None = None, *, fetch: bool = False) -> Kafka
 def _fetch(libraries: Path) -> None:
     maven = shutil.which("mvn")
     if maven is None:
-        raise LabError("There is no mvn on the PATH to fetch Apache Kafka with.", "Install Maven, or set KAFKA_HOME.")
+        raise LabError("Cannot download Apache Kafka: mvn is not on the PATH.", "Install Maven, or set KAFKA_HOME.")
     unfinished = libraries.with_name(f"libs-{os.getpid()}")
     unfinished.mkdir(parents=True)
     try:

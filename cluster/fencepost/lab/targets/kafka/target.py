@@ -152,7 +152,7 @@ class KafkaTarget(KafkaBackend):
         super()._raise_end()
         for name, node in self._nodes.items():
             if name not in self._down and self._cluster.has_ended(node):
-                raise LabError(f"{name} of Apache Kafka exited.{self._last_words([name])}", "Its log is shown above.")
+                raise LabError(f"Apache Kafka node {name} exited.{self._last_words([name])}", "Its log is shown above.")
 
     def _last_words(self, names: Sequence[str]) -> str:
         logs = [self._nodes[name].log for name in names]
@@ -236,7 +236,7 @@ class KafkaTarget(KafkaBackend):
 
     async def power_off(self, name: str) -> None:
         """Refuse: nobody knows what the process has synced."""
-        raise LabError(f"{name} of Apache Kafka does not report what it has synced.", "Kill it.")
+        raise LabError(f"Apache Kafka node {name} does not report what it has synced.", "Kill it.")
 
     async def crash(self, name: str) -> None:
         """Refuse, for the same reason."""

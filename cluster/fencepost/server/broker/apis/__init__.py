@@ -1,1 +1,1 @@
-"""The Kafka APIs: one file for each, with what it answers and where its versions differ. The registry lists them."""
+"""Kafka API handlers, one module per API. `registry` lists them."""

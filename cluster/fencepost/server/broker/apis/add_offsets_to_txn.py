@@ -1,4 +1,4 @@
-"""AddOffsetsToTxn (API 25), versions 0 to 4: a group's offsets are to be committed in a transaction.
+"""AddOffsetsToTxn (API 25), versions 0 to 4: add a group's offsets to a transaction.
 
 The partition of `__consumer_offsets` in which the group lies becomes part of the transaction, as by
 AddPartitionsToTxn. The topic is created when there is none. Producers with transaction.version 2 leave this request

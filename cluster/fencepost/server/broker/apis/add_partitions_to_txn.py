@@ -1,4 +1,4 @@
-"""AddPartitionsToTxn (API 24), versions 0 to 5: partitions become part of a transaction, or are asked whether they are.
+"""AddPartitionsToTxn (API 24), versions 0 to 5: add partitions to a transaction, or verify that they are in it.
 
 Versions 0 to 3 are producers': all partitions of the request are added, or none. A partition that does not exist is
 UNKNOWN_TOPIC_OR_PARTITION and the others are OPERATION_NOT_ATTEMPTED. While the markers of the last transaction are

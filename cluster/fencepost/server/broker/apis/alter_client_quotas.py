@@ -1,4 +1,4 @@
-"""AlterClientQuotas (API 49), versions 0 and 1: set and remove what clients may produce and consume (KIP-546).
+"""AlterClientQuotas (API 49), versions 0 and 1: set and remove client quotas (KIP-546).
 
 `producer_byte_rate` and `consumer_byte_rate`, for users, client ids and both together, named or default; each entity
 gets its own error. The active controller decides. The reply is sent when this broker has applied the new quotas.

@@ -1,4 +1,4 @@
-"""AlterConfigs (API 33), versions 0 to 2: replace all that is set on topics, brokers and groups.
+"""AlterConfigs (API 33), versions 0 to 2: replace all dynamic configs of topics, brokers and groups.
 
 What the request does not name goes back to its default; deprecated in Kafka for that reason, in favour of
 IncrementalAlterConfigs (KIP-339), with which it shares everything else.

@@ -1,6 +1,6 @@
-"""AlterShareGroupOffsets (API 91), version 0: let a share group without members go on elsewhere (KIP-932).
+"""AlterShareGroupOffsets (API 91), version 0: set the start offsets of an empty share group (KIP-932).
 
-The new start is kept under a higher state epoch: a leader that knows the old one is refused, and begins anew. With -1
+The new start is kept under a higher state epoch: a leader that knows the old one is refused, and begins again. With -1
 the group begins where `share.auto.offset.reset` says. A group that does not exist is created. NON_EMPTY_GROUP while
 there are members, GROUP_ID_NOT_FOUND for a group of another kind.
 """

@@ -1,4 +1,4 @@
-"""ConsumerGroupHeartbeat (API 68), versions 0 and 1: everything that a member of the new protocol says (KIP-848).
+"""ConsumerGroupHeartbeat (API 68), versions 0 and 1: join, stay in or leave a consumer group (KIP-848).
 
 It joins with epoch 0, leaves with -1, or for a while with -2 when it is static; otherwise it says its epoch and what
 has changed. The answer has the assignment when that has changed, or when the request said everything. Errors:

@@ -1,4 +1,4 @@
-"""DeleteAcls (API 31), versions 1 to 3: remove the entries that filters find, and tell them.
+"""DeleteAcls (API 31), versions 1 to 3: remove and return the ACLs that match filters.
 
 As `create_acls` otherwise.
 """

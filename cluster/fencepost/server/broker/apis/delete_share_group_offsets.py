@@ -1,4 +1,4 @@
-"""DeleteShareGroupOffsets (API 92), version 0: forget how far a share group without members has come with topics
+"""DeleteShareGroupOffsets (API 92), version 0: delete an empty share group's offsets for the given topics
 (KIP-932).
 
 NON_EMPTY_GROUP while there are members; UNKNOWN_TOPIC_OR_PARTITION for a topic that does not exist, or that the group

@@ -1,4 +1,4 @@
-"""DescribeClientQuotas (API 48), versions 0 and 1: which quotas are set, filtered by whom they are for (KIP-546).
+"""DescribeClientQuotas (API 48), versions 0 and 1: list client quotas, filtered by entity (KIP-546).
 
 Each component asks for one type of entity: with a name, as the default, or with either. A strict filter wants entities
 of exactly these types; one that is not also takes entities that have others besides. No components mean all.
@@ -51,7 +51,7 @@ def _check(message: Message) -> None:
             raise KafkaError(ErrorCode.INVALID_REQUEST, f"Unknown match type {component.match_type}.")
         if (component.match_type == EXACT) != (component.match is not None):
             raise KafkaError(
-                ErrorCode.INVALID_REQUEST, f"A name of {type_} goes with an exact match, and only with that."
+                ErrorCode.INVALID_REQUEST, f"A {type_} name is required for an exact match, and not allowed otherwise."
             )
     if "ip" in types and len(types) > 1:
         raise KafkaError(ErrorCode.INVALID_REQUEST, "Invalid entity filter component combination.")

@@ -1,4 +1,4 @@
-"""DescribeConfigs (API 32), versions 1 to 4: the configs in force, and where each value comes from.
+"""DescribeConfigs (API 32), versions 1 to 4: effective configs and their sources.
 
 Topics: what was set on them, else the broker's synonym. Groups and subscriptions to clients' metrics: what was set on
 them, else the default. Brokers: only about themselves, INVALID_REQUEST for another id; the empty name means what was

@@ -1,4 +1,4 @@
-"""DescribeLogDirs (API 35), versions 1 to 4: what lies on this broker's disk (KIP-113, KIP-827).
+"""DescribeLogDirs (API 35), versions 1 to 4: the replicas on this broker's disk and their sizes (KIP-113, KIP-827).
 
 One directory holds all logs, so there is one result. A null list of topics asks for all partitions; those that this
 broker has no replica of are left out, and a topic without any as well. A replica's size is that of its segments without

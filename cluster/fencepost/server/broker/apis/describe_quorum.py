@@ -1,4 +1,4 @@
-"""DescribeQuorum (API 55), versions 0 to 2: how far the voters and the brokers are with the metadata log (KIP-836).
+"""DescribeQuorum (API 55), versions 0 to 2: the metadata log positions of voters and observers (KIP-836).
 
 The active controller answers, with what it knows as the leader of Raft. Offsets are Kafka's way, one after the last.
 There is one topic to ask about, `__cluster_metadata`, with partition 0; others are UNKNOWN_TOPIC_OR_PARTITION.

@@ -1,4 +1,4 @@
-"""DescribeShareGroupOffsets (API 90), versions 0 and 1: from where share groups go on (KIP-932).
+"""DescribeShareGroupOffsets (API 90), versions 0 and 1: the start offsets of share groups (KIP-932).
 
 The start offset of each partition, as its share coordinator keeps it; -1 for one that the group has not read, also when
 there is no such group or partition. Null for the topics means all that it has read. Version 1 has a lag (KIP-1226),

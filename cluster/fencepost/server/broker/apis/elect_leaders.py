@@ -1,4 +1,4 @@
-"""ElectLeaders (API 43), versions 0 to 2: elect the preferred leader, or uncleanly whoever is left (KIP-183, KIP-460).
+"""ElectLeaders (API 43), versions 0 to 2: run preferred or unclean leader elections (KIP-183, KIP-460).
 
 Version 0 knows preferred elections only. Null partitions mean all of them, and those that need no election are then
 not mentioned. The active controller decides. The reply may come before this broker knows the new leaders.

@@ -156,7 +156,7 @@ class _PendingFetch:
     def _cannot_be_enough(self) -> bool:
         """Whether there is less to read than what is wanted, so that there is no need to read it.
 
-        A consumer that wants a megabyte must not have it read anew with every record that comes.
+        A consumer that wants a megabyte must not have it read again with every record that comes.
         """
         if self._message.min_bytes <= 1:
             return False

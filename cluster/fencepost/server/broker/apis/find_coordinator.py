@@ -38,7 +38,9 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     keys: Sequence[str] = [message.key] if version < SEVERAL_KEYS_FROM else message.coordinator_keys
     topic = _INTERNAL_TOPIC_OF.get(key_type)
     if topic is None or (key_type == SHARE and version < SHARES_FROM):
-        found = [_nobody(ErrorCode.INVALID_REQUEST, f"There is no key type {key_type} in this version.") for _ in keys]
+        found = [
+            _nobody(ErrorCode.INVALID_REQUEST, f"Key type {key_type} is not supported in this version.") for _ in keys
+        ]
     else:
         await ensure_topic(context, topic)
         image = context.image()

@@ -1,4 +1,4 @@
-"""Heartbeat (API 12), versions 0 to 4: a member is alive, and asks whether it has to join again.
+"""Heartbeat (API 12), versions 0 to 4: renew a member's session, and report a rebalance in progress.
 
 REBALANCE_IN_PROGRESS says so. While the coordinator is being loaded the answer is NONE, as in Kafka: nobody is thrown
 out meanwhile. Version 3 adds static members.

@@ -1,4 +1,4 @@
-"""InitProducerId (API 22), versions 0 to 5: a producer id, with which a producer's batches are counted (KIP-98).
+"""InitProducerId (API 22), versions 0 to 5: assign a producer ID and epoch (KIP-98).
 
 Without a transactional id every request gets a new id with epoch 0, as in Kafka, whatever id it had before. Brokers
 draw ids from blocks of a thousand that the controller allocates (KIP-730); while none can be had the answer is

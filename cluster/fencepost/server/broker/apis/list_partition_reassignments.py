@@ -1,4 +1,4 @@
-"""ListPartitionReassignments (API 46), version 0: which replicas are on the move (KIP-455).
+"""ListPartitionReassignments (API 46), version 0: list the reassignments in progress (KIP-455).
 
 Null topics mean all. Partitions that do not move, or do not exist, are not mentioned.
 Departure: Kafka asks the active controller; here this broker tells what its own metadata says, some milliseconds old.

@@ -1,4 +1,4 @@
-"""Metadata (API 3), versions 0 to 13: brokers, topics, and who leads what.
+"""Metadata (API 3), versions 0 to 13: brokers, topics and partition leaders.
 
 Behaviour
 - No topics named: all of them (version 0 says so with an empty list, later ones with null; an empty list is none).

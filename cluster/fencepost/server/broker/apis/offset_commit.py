@@ -1,4 +1,4 @@
-"""OffsetCommit (API 8), versions 2 to 10: remember how far a group has read.
+"""OffsetCommit (API 8), versions 2 to 10: commit a group's offsets.
 
 Acknowledged when the offsets are committed to `__consumer_offsets` by all in-sync replicas: a coordinator that was
 fenced cannot acknowledge. A topic that does not exist is UNKNOWN_TOPIC_OR_PARTITION (from version 10 on, where topics

@@ -1,4 +1,4 @@
-"""OffsetDelete (API 47), version 0: forget offsets of a group (KIP-496).
+"""OffsetDelete (API 47), version 0: delete a group's committed offsets (KIP-496).
 
 GROUP_SUBSCRIBED_TO_TOPIC for topics that members are subscribed to; NON_EMPTY_GROUP for a group with members that are
 no consumers; UNKNOWN_TOPIC_OR_PARTITION for partitions that do not exist. An offset that is not there is deleted.

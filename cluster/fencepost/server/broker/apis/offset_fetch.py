@@ -1,4 +1,4 @@
-"""OffsetFetch (API 9), versions 1 to 10: how far has a group read?
+"""OffsetFetch (API 9), versions 1 to 10: return a group's committed offsets.
 
 Only what is committed to `__consumer_offsets` is told. A partition without an offset is -1 without an error, also
 when there is no such group. Null for the topics means all that have one (version 2).

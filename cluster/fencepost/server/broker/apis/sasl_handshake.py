@@ -1,4 +1,4 @@
-"""SaslHandshake (API 17), versions 0 and 1: a client says by which mechanism it will prove who it is.
+"""SaslHandshake (API 17), versions 0 and 1: select the SASL mechanism.
 
 UNSUPPORTED_SASL_MECHANISM, with those there are, for another; ILLEGAL_SASL_STATE on a listener without SASL, and in the
 middle of a conversation. After version 0 the client sends bare tokens, after version 1 SaslAuthenticate. A client that

@@ -1,4 +1,4 @@
-"""ShareAcknowledge (API 79), versions 1 and 2: what became of records that a member of a share group was given.
+"""ShareAcknowledge (API 79), versions 1 and 2: accept, release or reject acquired records.
 
 Accept, release, reject, or a gap where there was no record, for each offset; renew prolongs the lock (version 2,
 KIP-1222). All of a partition's acknowledgements are taken in or none: INVALID_RECORD_STATE when one is not the member's

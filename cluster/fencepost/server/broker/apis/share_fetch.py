@@ -32,8 +32,8 @@ Acknowledged = dict[SharedPartition, ErrorCode]
 
 REASONS: Mapping[ErrorCode, str] = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: "Topic authorization failed.",
-    ErrorCode.INVALID_RECORD_STATE: "The member does not, or no longer, have all of these records.",
-    ErrorCode.INVALID_REQUEST: "The ranges are malformed, out of order, or end after the last record given out.",
+    ErrorCode.INVALID_RECORD_STATE: "Some of these records are not currently acquired by the member.",
+    ErrorCode.INVALID_REQUEST: "The ranges are malformed, out of order, or end after the last delivered record.",
 }
 """Why acknowledgements are refused."""
 

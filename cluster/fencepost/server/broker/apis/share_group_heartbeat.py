@@ -1,4 +1,4 @@
-"""ShareGroupHeartbeat (API 76), version 1: a member of a share group says that it lives, and what it wants (KIP-932).
+"""ShareGroupHeartbeat (API 76), version 1: join, stay in or leave a share group (KIP-932).
 
 It joins with epoch 0 and leaves with -1. The answer has the assignment when that has changed, or when the request named
 topics. Errors: FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, INVALID_REQUEST, GROUP_MAX_SIZE_REACHED, and GROUP_ID_NOT_FOUND

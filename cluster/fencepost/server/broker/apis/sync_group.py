@@ -1,4 +1,4 @@
-"""SyncGroup (API 14), versions 0 to 5: the leader brings the assignment, every member gets its share.
+"""SyncGroup (API 14), versions 0 to 5: distribute the group leader's assignment to the members.
 
 Answered when the leader's assignment is committed to `__consumer_offsets`.
 Version 3 adds static members, 5 the protocol's type and name, which must be the group's (KIP-559).

@@ -1,4 +1,4 @@
-"""TxnOffsetCommit (API 28), versions 0 to 5: a group's offsets that count when a transaction is committed.
+"""TxnOffsetCommit (API 28), versions 0 to 5: commit a group's offsets as part of a transaction.
 
 The offsets are written to `__consumer_offsets` as part of the transaction and wait there for its marker; until it
 comes OffsetFetch tells who asks for stable offsets that they are not (UNSTABLE_OFFSET_COMMIT, KIP-447). The transaction

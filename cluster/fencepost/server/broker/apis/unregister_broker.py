@@ -1,4 +1,4 @@
-"""UnregisterBroker (API 64), version 0: forget a broker that is gone for good (KIP-631).
+"""UnregisterBroker (API 64), version 0: remove a broker's registration (KIP-631).
 
 Its registration is removed, and its place in every ISR. Replicas that were assigned to it stay assigned: reassign
 them first. A broker that is still alive registers again.

@@ -1,4 +1,4 @@
-"""Coordinators: state kept in the partitions of an internal topic, by whoever leads them."""
+"""The coordinator runtime: state stored in an internal topic and hosted by each partition's leader."""
 
 from fencepost.server.broker.coordinator.failures import coordinator_error
 from fencepost.server.broker.coordinator.hosted_shard import HostedShard, ShardState

@@ -83,9 +83,7 @@ class CoordinatorRuntime(Generic[S]):
         if hosted is None or hosted.state is ShardState.FAILED or not hosted.partition.is_leader:
             raise KafkaError(ErrorCode.NOT_COORDINATOR, f"This broker does not coordinate {key}.")
         if hosted.state is ShardState.LOADING:
-            raise KafkaError(
-                ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, f"The coordinator of {key} is still reading its log."
-            )
+            raise KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, f"The coordinator of {key} is still loading.")
         return hosted
 
     def write_marker(self, number: int, marker: EndMarker, is_strict: bool) -> AppendOutcome:

@@ -1,4 +1,4 @@
-"""The access control lists in force on one broker: those of the metadata, with the super users of its configs."""
+"""A broker's authorizer: the ACLs from the metadata, and the super users from its configs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fencepost.server.metadata import MetadataImage
 
 
 class AccessControl:
-    """An authorizer that is made anew when the entries change."""
+    """An authorizer that is recreated when the entries change."""
 
     def __init__(self, configs: Configs) -> None:
         self._super_users = [name.strip() for name in configs.text("super.users").split(";")]

@@ -77,7 +77,7 @@ class PlainExchange:
         parts = _text(message).split("\0")
         if len(parts) != 3 or not parts[1] or not parts[2]:
             raise AuthenticationFailed(
-                "Authentication failed: a PLAIN message is an authorization id, a name and a password"
+                "Authentication failed: a PLAIN message needs an authorization id, a name and a password"
             )
         acts_as, user, password = parts
         if acts_as not in ("", user):
@@ -116,7 +116,7 @@ class ScramExchange:
         binding, acts_as, bare = [*text.split(",", 2), "", ""][:3]
         fields = _fields(bare)
         if binding not in ("n", "y") or "n" not in fields or not fields.get("r"):
-            raise self._refused("a first message names a user and a nonce, and asks for no channel binding")
+            raise self._refused("the client-first message must have a user and a nonce, and no channel binding")
         self._claimed = _unescaped(fields["n"])
         if _unescaped(acts_as.removeprefix("a=")) not in ("", self._claimed):
             raise AuthenticationFailed(

@@ -1,4 +1,4 @@
-"""Heartbeat: a member of a classic group is alive, and hears whether it has to join again."""
+"""Heartbeat: renews a classic member's session, and reports a rebalance in progress."""
 
 from __future__ import annotations
 

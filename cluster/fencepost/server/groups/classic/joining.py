@@ -160,7 +160,7 @@ def _replace_static(turn: ClassicTurn, token: int, request: JoinRequest, former:
 def _answer_replaced(
     turn: ClassicTurn, token: int, request: JoinRequest, member: ClassicMember, former_leader: str
 ) -> None:
-    """Tell a leader that came back not to assign anew: in so many words (KIP-814), or by naming its former self."""
+    """Tell a leader that came back not to assign again: in so many words (KIP-814), or by naming its former self."""
     group = turn.group
     is_leader = group.leader == member.member_id
     skips = request.skips_assignment and is_leader

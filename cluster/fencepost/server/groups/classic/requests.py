@@ -15,7 +15,7 @@ class JoinRequest:
     """JoinGroup. `new_member_id` is what somebody without a member id shall be called, if it comes to that.
 
     `needs_known_id`: whoever has no id is given one and has to come again with it (version 4, KIP-394).
-    `skips_assignment`: a leader that comes back may be told not to assign anew (version 9, KIP-814).
+    `skips_assignment`: a leader that comes back may be told not to assign again (version 9, KIP-814).
     """
 
     member: MemberIdentity

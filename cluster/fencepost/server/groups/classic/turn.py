@@ -1,4 +1,4 @@
-"""The decision about one classic group while it is being made."""
+"""Accumulates the changes, records and responses of one operation on a classic group."""
 
 from __future__ import annotations
 

@@ -178,12 +178,12 @@ def take_step(
 ) -> ConsumerMember:
     """Take in what a member says of itself, and bring it a step nearer to its target assignment.
 
-    The group's epoch rises when the member subscribes anew, and when the group is new, as it must leave epoch 0; a new
+    The group's epoch rises when the member subscribes again, and when the group is new, as it must leave epoch 0; a new
     member that wants no topic changes nothing. Partitions that must be revoked get a deadline.
     """
     group = turn.group.with_member(member)
-    subscribes_anew = (before.topics, before.regex or "") != (member.topics, member.regex or "")
-    group = group.with_topics(turn.topics, turn.now, has_changed=group.epoch == 0 or subscribes_anew)
+    resubscribes = (before.topics, before.regex or "") != (member.topics, member.regex or "")
+    group = group.with_topics(turn.topics, turn.now, has_changed=group.epoch == 0 or resubscribes)
     group = group.with_targets(turn.topics, turn.settings)
     target = group.targets.get(member.member_id, NO_PARTITIONS)
     others = NO_PARTITIONS

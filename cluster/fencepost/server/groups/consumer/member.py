@@ -1,4 +1,4 @@
-"""One member of a consumer group, as a frozen fact (Kafka: `ConsumerGroupMember`).
+"""An immutable member of a consumer group (Kafka: `ConsumerGroupMember`).
 
 Times are milliseconds of the monotonic clock; a deadline that is None is not set.
 """

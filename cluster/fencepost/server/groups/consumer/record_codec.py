@@ -55,7 +55,7 @@ def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
     epoch, previous_epoch = cursor.number(INT32), cursor.number(INT32)
     state = cursor.take(1)[0]
     if state not in MemberState.__members__.values():
-        raise MalformedMessage(f"a member in state {state}; 0 to 2 are known")
+        raise MalformedMessage(f"unknown member state {state}; expected 0 to 2")
     assigned, revoking = read_partitions(cursor), read_partitions(cursor)
     return replace(
         member,
@@ -123,7 +123,7 @@ def _write_classic(classic: ClassicSide) -> bytes:
 
 def _read_classic(cursor: Cursor) -> ClassicSide:
     if cursor.unsigned_varint() == 0:  # a structure that may be null begins with whether it is there
-        raise MalformedMessage("null, where a classic member must be")
+        raise MalformedMessage("the classic member metadata is null")
     session_timeout_ms = cursor.number(INT32)
     protocols = []
     for _ in cursor.elements(True):

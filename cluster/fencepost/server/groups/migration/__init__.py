@@ -1,1 +1,1 @@
-"""Between the classic protocol and KIP-848's: groups that change their kind while members stay."""
+"""Online migration of groups between the classic and consumer (KIP-848) protocols."""

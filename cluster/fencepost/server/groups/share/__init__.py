@@ -1,1 +1,1 @@
-"""Share groups (KIP-932): who is a member and reads which partitions. Outsiders use `fencepost.server.groups`."""
+"""Share group membership and assignment (KIP-932). Other packages import `fencepost.server.groups`."""
