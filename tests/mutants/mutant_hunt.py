@@ -31,6 +31,8 @@ class Mutant:
     plant: Plant
     schedule: str
     caught_by: str
+    feature: str = "replication"
+    """What a scenario must use for the buggy code to run at all."""
 
     @property
     def name(self) -> str:
