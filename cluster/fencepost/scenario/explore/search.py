@@ -98,7 +98,7 @@ class Exploration:
         )
         path = RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml"
         again = try_document(small.document, trial.seed, f"fencepost replay {path}")
-        shrinking = f"Shrunk in {small.tried} tries"
+        shrinking = f"Shrunk in {small.tried} trials"
         shrinking += "." if small.is_minimal else ", which is the limit."
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(found_text(small.document, again, f"Found by: {self._replay_of(trial.seed)}\n{shrinking}"))
@@ -106,7 +106,7 @@ class Exploration:
 
 
 class ExploredSeeds:
-    """Up to where a scenario's seeds were tried, over all explorations in this directory; a changed one begins anew.
+    """Up to where a scenario's seeds were tried, over all explorations in this directory; a changed one begins again.
 
     It is written down after every seed, so that an exploration that was interrupted goes on from there.
     """
