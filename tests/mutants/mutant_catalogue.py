@@ -99,7 +99,9 @@ MUTANTS = (
     Mutant(commit_offsets_unreplicated, "group-coordinator-crash", "committed-offsets-kept", "groups"),
     Mutant(take_commits_of_a_lost_member, "lost-worker", "commits-fenced-by-generation", "groups"),
     Mutant(give_a_partition_to_two_members, "group-coordinator-crash", "one-owner-per-generation", "groups"),
-    Mutant(write_markers_before_the_decision_is_durable, "transaction-decided-twice", "transactions-atomic", "transactions"),
+    Mutant(
+        write_markers_before_the_decision_is_durable, "transaction-decided-twice", "transactions-atomic", "transactions"
+    ),
     Mutant(lose_a_marker, "transaction-coordinator-crash", "no-stuck-lso", "transactions"),
     Mutant(forget_producer_epochs, "zombie-producer", "transactions-atomic", "transactions"),
     Mutant(serve_aborted_records, "transaction-coordinator-crash", "aborted-never-read", "transactions"),
