@@ -16,7 +16,7 @@ from fencepost.server.storage.swap_files import swap_segments
 
 
 def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
-    """Compaction keeps the first record of a key that it meets, and removes those that come later."""
+    """Compaction keeps the first record of each key instead of the last."""
     key_offsets = compaction._KeyOffsets
     original = key_offsets.__init__
 
@@ -33,7 +33,7 @@ def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
 
 
 def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
-    """`delete.retention.ms` is read by nobody: a tombstone goes when it is first compacted."""
+    """`delete.retention.ms` is ignored: the first compaction removes a tombstone."""
     original = compaction._Retention._stays
 
     def stays(retention: compaction._Retention, record: Record, header: BatchHeader) -> bool:
@@ -44,7 +44,7 @@ def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
 
 
 def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
-    """Every closed segment is compacted, also where its records may yet be cut off."""
+    """Every closed segment is compacted, including records that may still be truncated."""
 
     def dirt_of(log: Log, stable_offset: int, now_ms: int) -> Dirt:
         return log.cleaning.measure_dirt(log.settings, log.log_end_offset, now_ms)
@@ -53,7 +53,7 @@ def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
 
 
 def compact_the_active_segment(patch: pytest.MonkeyPatch) -> None:
-    """The segment that is written to is compacted like any other, and nobody asserts that it is not."""
+    """The active segment is compacted too, and the assertion against that is disabled."""
 
     def swap_in(segments: LogSegments, sources: Sequence[Segment], cleaned: Segment) -> None:
         first = segments.base_offsets.index(sources[0].base_offset)

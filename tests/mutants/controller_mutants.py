@@ -20,7 +20,7 @@ from fencepost.server.node.active_controller import ActiveController
 
 
 def forget_the_epochs_of_a_proposal(patch: pytest.MonkeyPatch) -> None:
-    """AlterPartition is believed from whoever sends it, whenever he meant it; its members must be eligible."""
+    """AlterPartition is accepted without checking its sender or epochs; only its members are validated."""
 
     def check_proposal(image: MetadataImage, partition: PartitionState, wanted: Any, sender: NodeId) -> ErrorCode:
         is_eligible = all(isr._is_eligible(image, member) for member in wanted.new_isr)
@@ -30,7 +30,7 @@ def forget_the_epochs_of_a_proposal(patch: pytest.MonkeyPatch) -> None:
 
 
 def keep_a_fenced_broker_in_the_isr(patch: pytest.MonkeyPatch) -> None:
-    """Fencing a broker takes it out of no ISR."""
+    """A fenced broker is not removed from any ISR."""
     original = brokers.take_broker_out
 
     def take_out(image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any) -> Records:
@@ -40,7 +40,7 @@ def keep_a_fenced_broker_in_the_isr(patch: pytest.MonkeyPatch) -> None:
 
 
 def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:
-    """Any replica that runs may lead, whatever `unclean.leader.election.enable` says."""
+    """Any running replica can be elected, regardless of `unclean.leader.election.enable`."""
     original = partition_change.elect
 
     def elect(electorate: Electorate, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
@@ -50,7 +50,7 @@ def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:
 
 
 def keep_the_leader_epoch(patch: pytest.MonkeyPatch) -> None:
-    """Another leader leads under the same epoch."""
+    """The leader epoch does not increase when the leader changes."""
 
     def merge(partition: PartitionState, change: pb.PartitionChangeRecord) -> PartitionState:
         return replace(merge_change(partition, change), leader_epoch=partition.leader_epoch)
@@ -60,7 +60,7 @@ def keep_the_leader_epoch(patch: pytest.MonkeyPatch) -> None:
 
 
 def trust_a_lost_log(patch: pytest.MonkeyPatch) -> None:
-    """A broker that stopped uncleanly keeps its place among the eligible leader replicas (KIP-966)."""
+    """A broker stays in the ELR after an unclean shutdown (KIP-966)."""
     original = brokers.take_broker_out
     patch.setattr(brokers, "take_broker_out", lambda image, configs, broker_id, *_: original(image, configs, broker_id))
 
@@ -76,7 +76,7 @@ def keep_the_elr_for_good(patch: pytest.MonkeyPatch) -> None:
 
 
 def answer_before_the_quorum_has_it(patch: pytest.MonkeyPatch) -> None:
-    """The active controller answers when it has decided, not when a majority of controllers has it on disk."""
+    """The active controller responds before its records are committed."""
 
     async def settled(controller: ActiveController, proposal: object) -> None:
         return

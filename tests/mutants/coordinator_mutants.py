@@ -35,17 +35,17 @@ def _answer_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
 
 
 def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:
-    """A group's coordinator answers before its record is committed."""
+    """A group coordinator responds before its record is committed."""
     _answer_at_once(patch, CONSUMER_OFFSETS.name)
 
 
 def write_markers_before_the_decision_is_durable(patch: pytest.MonkeyPatch) -> None:
-    """A transaction's coordinator carries out what may still be forgotten: PrepareCommit is not committed yet."""
+    """A transaction coordinator writes markers before PrepareCommit is committed."""
     _answer_at_once(patch, TRANSACTION_STATE.name)
 
 
 def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:
-    """Every member is told the share of the first."""
+    """Every member receives the first member's assignment."""
     original = group_shard.sync
 
     def sync(turn: ClassicTurn, token: int, request: SyncRequest) -> Decision:
@@ -57,7 +57,7 @@ def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:
 
 
 def lose_a_marker(patch: pytest.MonkeyPatch) -> None:
-    """Of several partitions, one is taken for done before it has its marker."""
+    """One of a transaction's partitions counts as complete before it has its marker."""
     original = TransactionCoordinator._by_leader
 
     def by_leader(
@@ -71,7 +71,7 @@ def lose_a_marker(patch: pytest.MonkeyPatch) -> None:
 
 
 def forget_producer_epochs(patch: pytest.MonkeyPatch) -> None:
-    """A coordinator serves a producer whose successor has come."""
+    """A coordinator accepts requests from a fenced producer."""
 
     def identity_error(known: Transaction | None, producer_id: int, epoch: int) -> ErrorCode:
         is_known = known is not None and known.producer_id == producer_id
@@ -81,7 +81,7 @@ def forget_producer_epochs(patch: pytest.MonkeyPatch) -> None:
 
 
 def serve_aborted_records(patch: pytest.MonkeyPatch) -> None:
-    """Readers of committed records are not told which transactions were aborted."""
+    """read_committed fetches omit the list of aborted transactions."""
     patch.setattr(Log, "aborted_transactions", lambda log, records: ())
 
 
@@ -91,5 +91,5 @@ def read_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
 
 
 def take_commits_of_a_lost_member(patch: pytest.MonkeyPatch) -> None:
-    """Who was thrown out of a group may still commit for it."""
+    """A member that was removed from a group can still commit offsets."""
     patch.setattr(ClassicGroup, "commit_refusal", lambda group, identity, **how: ErrorCode.NONE)

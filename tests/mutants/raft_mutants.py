@@ -16,7 +16,7 @@ from fencepost.server.raft.roles import Role
 
 
 def vote_twice_in_a_term(patch: pytest.MonkeyPatch) -> None:
-    """A voter that was asked before forgets whom it chose."""
+    """A voter grants a second vote in the same term."""
 
     def may_vote_for(node: RaftNode, candidate: NodeId) -> bool:
         if isinstance(node._holder, Follower):
@@ -27,7 +27,7 @@ def vote_twice_in_a_term(patch: pytest.MonkeyPatch) -> None:
 
 
 def skip_the_sync_of_a_vote(patch: pytest.MonkeyPatch) -> None:
-    """Term and vote are told, and a restarted voter does not know of them."""
+    """A voter responds without persisting its term and vote."""
     original = RaftStorage.save_hard_state
 
     def save(storage: RaftStorage, hard_state: HardState) -> None:
@@ -38,7 +38,7 @@ def skip_the_sync_of_a_vote(patch: pytest.MonkeyPatch) -> None:
 
 
 def acknowledge_before_the_disk_has_it(patch: pytest.MonkeyPatch) -> None:
-    """A follower answers for entries of which the sync has only begun."""
+    """A follower acknowledges entries before they are synced."""
     original = RaftLog.merge
 
     def merge(log: RaftLog, entries: Any) -> None:
@@ -54,7 +54,7 @@ def vote_for_an_incomplete_log(patch: pytest.MonkeyPatch) -> None:
 
 
 def commit_an_old_term_by_counting(patch: pytest.MonkeyPatch) -> None:
-    """Replicas are counted whatever the entry's term (paper, figure 8)."""
+    """Entries of an earlier term are committed by counting replicas (paper, figure 8)."""
 
     def committed_index(
         commit_index: int, match_indexes: Sequence[int], term_at: Callable[[int], int | None], current_term: int
@@ -65,17 +65,17 @@ def commit_an_old_term_by_counting(patch: pytest.MonkeyPatch) -> None:
 
 
 def win_with_a_minority(patch: pytest.MonkeyPatch) -> None:
-    """Half of the voters, rounded down, elect and commit."""
+    """Half of the voters, rounded down, count as a majority."""
     patch.setattr("fencepost.server.raft.majority.majority", lambda voters: max(1, voters // 2))
 
 
 def commit_what_one_voter_has(patch: pytest.MonkeyPatch) -> None:
-    """The furthest voter decides what is committed."""
+    """An entry is committed as soon as one voter has it."""
     patch.setattr("fencepost.server.raft.majority.replicated_index", max)
 
 
 def campaign_without_asking(patch: pytest.MonkeyPatch) -> None:
-    """Neither PreVote nor the patience of those who hear a leader keeps a returning voter quiet (thesis, 9.6)."""
+    """PreVote and leader stickiness are disabled, so a returning voter forces an election (thesis, 9.6)."""
     original = RaftNode._become_pre_candidate
 
     def become_pre_candidate(node: RaftNode) -> None:

@@ -22,7 +22,7 @@ from fencepost.server.storage.producers import BatchSequence, ProducerStates
 
 
 def acknowledge_before_the_isr_has_it(patch: pytest.MonkeyPatch) -> None:
-    """acks=all is answered when the leader alone has appended."""
+    """acks=all is acknowledged after the leader's append alone."""
 
     def when_committed(partition: Partition, required_offset: int, called: Callable[[ErrorCode], None]) -> Waiter:
         waiter = Waiter(called)
@@ -33,7 +33,7 @@ def acknowledge_before_the_isr_has_it(patch: pytest.MonkeyPatch) -> None:
 
 
 def commit_what_the_leader_has(patch: pytest.MonkeyPatch) -> None:
-    """The high watermark is the leader's own end: it passes followers that are in the ISR."""
+    """The high watermark is the leader's log end offset, regardless of the ISR."""
     patch.setattr(
         "fencepost.server.replication.leadership.leader_high_watermark",
         lambda current, end, followers: max(current, end),
@@ -56,12 +56,12 @@ def commit_over_a_silent_member(patch: pytest.MonkeyPatch) -> None:
 
 
 def commit_below_min_isr(patch: pytest.MonkeyPatch) -> None:
-    """`min.insync.replicas` is read by nobody."""
+    """`min.insync.replicas` is ignored."""
     patch.setattr(Leadership, "is_under_min_isr", lambda leadership, configured: False)
 
 
 def shrink_the_isr_unconfirmed(patch: pytest.MonkeyPatch) -> None:
-    """Whom a leader asks the controller to remove, it waits for no more, before the controller has agreed (KIP-497)."""
+    """A leader stops waiting for a follower before the controller confirms its removal from the ISR (KIP-497)."""
     patch.setattr(
         "fencepost.server.replication.leadership.maximal_isr",
         lambda committed, proposed: committed if proposed is None else proposed,
@@ -69,17 +69,17 @@ def shrink_the_isr_unconfirmed(patch: pytest.MonkeyPatch) -> None:
 
 
 def expand_the_isr_too_early(patch: pytest.MonkeyPatch) -> None:
-    """A follower may join as soon as it fetches, wherever it is."""
+    """A follower joins the ISR with its first fetch, however far behind it is."""
     patch.setattr("fencepost.server.replication.leadership.may_join", lambda end, high_watermark, epoch_start: True)
 
 
 def forget_the_flush(patch: pytest.MonkeyPatch) -> None:
-    """`flush.messages` does not hold back the high watermark, and so no acknowledgement."""
+    """The high watermark and acknowledgements do not wait for `flush.messages`."""
     patch.setattr(Log, "flush_due", lambda log, now_ms: False)
 
 
 def forget_the_flush_of_a_follower(patch: pytest.MonkeyPatch) -> None:
-    """Under `flush.messages` a follower fetches on before it has synced what it fetched."""
+    """With `flush.messages`, a follower sends its next fetch before it has synced the previous one."""
     patch.setattr("fencepost.server.replication.fetcher_state._must_sync", lambda partition: False)
 
 
@@ -87,7 +87,7 @@ def forget_the_flush_of_a_follower(patch: pytest.MonkeyPatch) -> None:
 
 
 def read_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
-    """Consumers are given whatever the leader has."""
+    """Consumers can read up to the log end offset."""
     original = Reads.read
 
     def read(reads: Reads, **asked: Any) -> ReadOutcome:
@@ -113,7 +113,7 @@ def claim_the_leaders_high_watermark(patch: pytest.MonkeyPatch) -> None:
 
 
 def truncate_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
-    """Who begins to follow cuts its log down to its own high watermark (before KIP-101)."""
+    """A new follower truncates its log to its own high watermark (before KIP-101)."""
 
     def begin_to_compare(replica: Partition) -> None:
         replica._truncate(replica.high_watermark)
@@ -132,7 +132,7 @@ def truncate_nothing_on_divergence(patch: pytest.MonkeyPatch) -> None:
 
 
 def append_a_response_twice(patch: pytest.MonkeyPatch) -> None:
-    """What a follower has fetched goes into its log two times, and the log does not compare offsets."""
+    """A follower appends each fetch response twice, and the log does not check offsets."""
     original = Log.append_as_follower
 
     def append_as_follower(log: Log, batches: Buffer, now_ms: int, leader_epoch: int | None = None) -> Appended:
@@ -158,7 +158,7 @@ def believe_any_leader_epoch(patch: pytest.MonkeyPatch) -> None:
 
 
 def ignore_sequence_numbers(patch: pytest.MonkeyPatch) -> None:
-    """A retry whose first answer was lost is appended again."""
+    """A retried batch is appended again."""
     original = ProducerStates.check
 
     def check(states: ProducerStates, header: BatchHeader) -> BatchSequence | None:
@@ -169,7 +169,7 @@ def ignore_sequence_numbers(patch: pytest.MonkeyPatch) -> None:
 
 
 def forget_producers_when_following(patch: pytest.MonkeyPatch) -> None:
-    """A follower takes no note of sequence numbers, and knows of none when it is elected."""
+    """A follower does not track producer sequences, so it has none when it is elected."""
     original = Partition.append_fetched
 
     def append_fetched(replica: Partition, *fetched: Any) -> ErrorCode:
