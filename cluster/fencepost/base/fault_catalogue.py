@@ -98,7 +98,9 @@ class FaultKind:
 
     @property
     def counts_hits(self) -> bool:
-        """Whether it affects single messages or requests, which are counted."""
+        """Whether it affects single messages, requests or disk operations, which are counted."""
+        if self.group == "disk":
+            return self.spares_processes
         return self.group in ("network", "requests") and self.verb not in ("disconnect", "expire-certificate")
 
     @property

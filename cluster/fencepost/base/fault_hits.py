@@ -1,4 +1,4 @@
-"""Count the traffic that link and request faults affect, and match clients against rules."""
+"""Count what link, request and disk faults affect, and match clients against rules."""
 
 from __future__ import annotations
 

@@ -15,6 +15,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
+from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ports import Buffer, Disk, DiskError, DiskSpace, Rng
 
 
@@ -24,7 +25,7 @@ class DiskRule:
 
     `kind` is `full` (ENOSPC beyond `capacity_bytes`), `error` (EIO on `operations`, by default all), `slow` (latency on
     `operations`, by default sync), `lie` (a sync does nothing) or `misread` (one wrong bit). `files` are patterns such
-    as `orders-0/*.log`; none means all. `rate` is a probability.
+    as `orders-0/*.log`; none means all. `rate` is a probability. Hits are counted under `fault`.
     """
 
     node: str
@@ -35,6 +36,7 @@ class DiskRule:
     latency_ms: float = 0.0
     jitter_ms: float = 0.0
     capacity_bytes: int = 0
+    fault: str = ""
 
 
 _METHODS = ("append", "read", "replace", "put", "sync")
@@ -50,11 +52,14 @@ class FaultyDisk:
         self._rules: tuple[DiskRule, ...] = ()
         self._busy_until_s = 0.0
         self._used_bytes_max: int | None = None
-        self.obey(())
+        self.obey((), HitCounter())
 
-    def obey(self, rules: Iterable[DiskRule]) -> None:
+    def obey(self, rules: Iterable[DiskRule], hits: HitCounter) -> None:
         """Replace all rules."""
-        self._rules = tuple(rules)
+        self._rules, self._counter = tuple(rules), hits
+        for rule in self._rules:
+            if rule.fault:
+                hits.track(rule.fault)
         self._used_bytes_max = None
         if not any(rule.kind == "slow" for rule in self._rules):
             self._busy_until_s = 0.0
@@ -151,20 +156,28 @@ class FaultyDisk:
         ]
 
     def _hits(self, kind: str, path: str) -> bool:
-        return any(rule.rate >= 1 or self._rng.random() < rule.rate for rule in self._rules_of(kind, path))
+        return any(map(self._draw, self._rules_of(kind, path)))
+
+    def _draw(self, rule: DiskRule) -> bool:
+        """Decide whether a rule hits this operation, and count it."""
+        is_hit = rule.rate >= 1 or self._rng.random() < rule.rate
+        if is_hit:
+            self._counter.add(rule.fault, ())
+        return is_hit
 
     def _reserve(self, path: str, size_bytes: int) -> None:
         """Raise DiskError if the disk has no space for more bytes."""
-        capacity_bytes = min((rule.capacity_bytes for rule in self._rules_of("full", path)), default=None)
-        if capacity_bytes is None:
+        smallest = min(self._rules_of("full", path), key=lambda rule: rule.capacity_bytes, default=None)
+        if smallest is None:
             return
-        if capacity_bytes:
+        if capacity_bytes := smallest.capacity_bytes:
             # The running total ignores deletions, so files are measured only when the disk might be full.
             if self._used_bytes_max is None or self._used_bytes_max + size_bytes > capacity_bytes:
                 self._used_bytes_max = self._used_bytes()
             self._used_bytes_max += size_bytes
             if size_bytes <= 0 or self._used_bytes_max <= capacity_bytes:
                 return
+        self._counter.add(smallest.fault, ())
         raise DiskError(errno.ENOSPC, "no space left on device", path)
 
     def _used_bytes(self) -> int:
@@ -175,16 +188,14 @@ class FaultyDisk:
 
     def _delay_ms(self, operation: str, path: str) -> float:
         slow = [rule for rule in self._rules_of("slow", path) if operation in (rule.operations or ("sync",))]
-        return sum(rule.latency_ms + rule.jitter_ms * self._rng.random() for rule in slow)
+        return sum(rule.latency_ms + rule.jitter_ms * self._rng.random() for rule in slow if self._draw(rule))
 
     def _begin(self, operation: str, path: str) -> None:
         """Account for a slow read or write. Raises DiskError if the operation fails."""
         if operation != "sync" and (delay_ms := self._delay_ms(operation, path)):
             self._busy_until_s = max(self._busy_until_s, asyncio.get_running_loop().time() + delay_ms / 1000)
         for rule in self._rules_of("error", path):
-            if (not rule.operations or operation in rule.operations) and (
-                rule.rate >= 1 or self._rng.random() < rule.rate
-            ):
+            if (not rule.operations or operation in rule.operations) and self._draw(rule):
                 raise DiskError(errno.EIO, f"input/output error during a {operation}", path)
 
     def list(self, directory: str) -> list[str]:  # last, because it hides the type's name in this class

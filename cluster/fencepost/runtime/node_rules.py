@@ -42,7 +42,7 @@ class NodeFaults:
     def attach_disk(self, bare: Disk) -> FaultyDisk:
         """Return a disk that behaves as the rules say, from now on also after they change."""
         self._disk = FaultyDisk(bare, self._rng)
-        self._disk.obey(rule for rule in self._rules if isinstance(rule, DiskRule))
+        self._disk.obey((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
         return self._disk
 
     def attach_clock(self, bare: Clock) -> SkewedClock:
@@ -57,6 +57,6 @@ class NodeFaults:
         self.requests.replace(rule for rule in self._rules if isinstance(rule, RequestRule))
         self.requests.keystore = next((rule.keystore for rule in self._rules if isinstance(rule, CertificateRule)), "")
         if self._disk is not None:
-            self._disk.obey(rule for rule in self._rules if isinstance(rule, DiskRule))
+            self._disk.obey((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
         if self._clock is not None:
             self._clock.obey(rule for rule in self._rules if isinstance(rule, ClockRule))

@@ -9,6 +9,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 from toy_machines import simulate
 
+from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ports import Disk, DiskError
 from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.sim import Machine, Process, Simulation
@@ -193,7 +194,7 @@ def test_a_write_that_is_made_to_fail_may_leave_a_part(rule: DiskRule) -> None:
 
         async def write(bare: Disk) -> None:
             disk = simulation.machine("b1").faults.attach_disk(bare)
-            disk.obey([rule])
+            disk.obey([rule], HitCounter())
             for number in range(50):
                 with pytest.raises(DiskError):
                     disk.append(f"{number}", [b"ab", b"c"])

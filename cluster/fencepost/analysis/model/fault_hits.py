@@ -1,4 +1,4 @@
-"""Find the link and request faults of a trace that affected no traffic."""
+"""Find the steps of a trace that affected nothing or did not finish."""
 
 from __future__ import annotations
 
@@ -18,11 +18,13 @@ def missed_faults(trace: Iterable[Traced]) -> dict[str, FaultHits]:
             step = event.step.partition("/")[0]
             before = totals.get(step, FaultHits(step, 0))
             seen = tuple(dict.fromkeys((*before.clients_seen, *event.clients_seen)))
-            totals[step] = FaultHits(step, before.hits + event.hits, clients_seen=seen, final=True)
+            totals[step] = FaultHits(step, before.hits + event.hits, clients_seen=seen, final=True, reason=event.reason)
     return {step: total for step, total in totals.items() if not total.hits}
 
 
 def describe_miss(event: FaultHits) -> str:
     """Return a clause such as `lag hit nothing (clients seen: p1, rdkafka)`."""
+    if event.reason:
+        return f"{event.step} {event.reason}"
     seen = ", ".join(shown(client) for client in event.clients_seen) or "none"
     return f"{event.step} hit nothing (clients seen: {seen})"

@@ -6,10 +6,11 @@ from fencepost.base.trace.event import TraceEvent
 
 
 class FaultHits(TraceEvent, frozen=True):
-    """How many messages or requests a link or request fault has affected so far.
+    """How many messages, requests, disk operations, files or processes a fault has affected so far.
 
     Emitted at the first hit and, with `final`, when the fault ends. `clients_seen` sent traffic while the fault was
-    active: when it hit nothing, they show which client ID it should have named.
+    active: when it hit nothing, they show which client ID it should have named. Steps that do not affect
+    traffic give a `reason` instead.
     """
 
     step: str
@@ -17,6 +18,7 @@ class FaultHits(TraceEvent, frozen=True):
     clients_hit: tuple[str, ...] = ()
     clients_seen: tuple[str, ...] = ()
     final: bool = False
+    reason: str = ""
 
 
 class ClientFaulted(TraceEvent, frozen=True):

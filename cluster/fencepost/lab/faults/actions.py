@@ -117,7 +117,7 @@ def check_action(
 
 
 def _check_files(pattern: str, topics: Mapping[str, int]) -> None:
-    """Reject a pattern for a partition that does not exist. Disk faults count no hits, so it would go unnoticed."""
+    """Reject a pattern for a partition that does not exist."""
     folders = [f"{topic}-{index}" for topic, count in topics.items() for index in range(count)]
     folder, slash, _ = pattern.partition("/")
     if pattern.rstrip("/") in (*folders, *topics):

@@ -25,8 +25,11 @@ from fencepost.server.node.shared_future import result_of
 HEALED = "healed"
 DOWN = tuple(kind.verb for kind in CATALOGUE if kind.takes_down)
 ABSENT = "absent"
-BACK = {"start": (*DOWN, "restart"), "add-broker": DOWN, "resume": ("pause",)}
-"""Which verbs a verb takes back."""
+BACK = {"start": (*DOWN, "restart"), "add-broker": DOWN, "remove-broker": DOWN, "resume": ("pause",)}
+"""The faults that each verb ends."""
+
+_NEED_EFFECT = (*DOWN, "pause", "restart", "crash-loop", "rolling-restart", "bit-rot")
+"""Verbs that must change one of their targets. Starting or resuming what already runs omits no fault."""
 
 _CLIENT_CHANGES = {
     "kill": (("running", "paused"), "killed"),
@@ -49,6 +52,8 @@ class Fault:
     rules: Rules = field(default_factory=Rules)
     hits: Hits | None = None
     has_hit: bool = False
+    reached: dict[str, bool] = field(default_factory=dict)
+    """The targets whose process or files it has acted on, and whether that changed them."""
     spent: asyncio.Event = field(default_factory=asyncio.Event)
     flips: dict[str, tuple[damage.Flip, ...]] = field(default_factory=dict)
     task: asyncio.Task[None] | None = None
@@ -61,10 +66,31 @@ class Fault:
 
     def report(self, *, final: bool = False) -> FaultHits:
         """Return what it has hit so far."""
+        if self.verb in _NEED_EFFECT:
+            reason = self._shortfall()
+            return FaultHits(self.fault_id, 0 if reason else sum(self.reached.values()), final=final, reason=reason)
         hits = self.hits or Hits()
+        if BY_VERB[self.verb].group == "disk":
+            reason = "" if hits.count else f"hit no disk operation on {', '.join(self.order.names)}"
+            return FaultHits(self.fault_id, hits.count, final=final, reason=reason)
         hit = tuple(name for name in hits.peers_hit if name not in self.non_clients)
         seen = tuple(name for name in hits.peers_seen | hits.peers_hit if name not in self.non_clients)
         return FaultHits(self.fault_id, hits.count, hit, seen, final)
+
+    @property
+    def is_counting(self) -> bool:
+        """Whether its effect accumulates while it is active, and is therefore reported when it ends."""
+        return self.hits is not None or self.task is not None
+
+    def _shortfall(self) -> str:
+        names = self.order.names
+        if left := [name for name in names if name not in self.reached]:
+            return f"did not reach {', '.join(left)}"
+        if any(self.reached.values()):
+            return ""
+        if self.verb in ("bit-rot", "damage"):
+            return f"found no matching file on {', '.join(names)}"
+        return f"changed nothing: {', '.join(names)} {'was' if len(names) == 1 else 'were'} not running"
 
 
 class FaultInjector:
@@ -178,10 +204,19 @@ class FaultInjector:
         if BY_VERB[order.verb].group == "disk":
             self._faulty_disks |= dict.fromkeys(order.names)
         async with fault.turn:
-            await self._begin(fault)
+            try:
+                await self._begin(fault)
+            except asyncio.CancelledError:
+                self._report_effect(fault)
+                raise
+            self._report_effect(fault)
         if order.verb in BACK:
             self._end_undone(order.verb, fault.targets)
         return fault
+
+    def _report_effect(self, fault: Fault) -> None:
+        if fault.verb in _NEED_EFFECT and not fault.is_counting:
+            self._target.emit(LAB, fault.report(final=True))
 
     async def _begin(self, fault: Fault) -> None:
         order = fault.order
@@ -195,13 +230,13 @@ class FaultInjector:
                     count = order.setting("count") or 1
                     patterns = order.setting("files") or ()
                     fault.flips[name] = damage.rot(self._target.files(name), patterns, count, self._rng)
+                    fault.reached[name] = bool(fault.flips[name])
                 self._require_effect(any(fault.flips.values()), fault)
             case "damage":
                 await self._break_nodes(fault)
                 for name in fault.targets:
-                    damage.spoil(
-                        self._target.files(name), order.setting("files") or (), order.setting("way"), self._rng
-                    )
+                    patterns, way = order.setting("files") or (), order.setting("way")
+                    fault.reached[name] = damage.spoil(self._target.files(name), patterns, way, self._rng) is not None
             case "expire-certificate":
                 await self._expire_certificates(fault)
             case "disconnect":
@@ -276,7 +311,7 @@ class FaultInjector:
         broken: list[str] = []
         try:
             for name in fault.targets:
-                await self._do_to_node(fault.verb, name)
+                await self._strike(fault, fault.verb, name)
                 broken.append(name)
         except LabError:
             fault.targets = tuple(broken)
@@ -284,52 +319,55 @@ class FaultInjector:
                 self._faults.pop(fault.fault_id, None)
             raise
 
-    async def _do_to_node(self, verb: str, name: str, *, unless_done: bool = False) -> None:
-        """Do one thing to a node, to its end: a step that is given up in the middle of a stop has stopped the node.
+    async def _strike(self, fault: Fault, verb: str, name: str, *, unless_done: bool = False) -> None:
+        """Apply a verb to one target of a fault, and record whether that changed it."""
+        before = fault.reached.get(name, False)
+        fault.reached[name] = True  # a change that has begun completes even if this task is cancelled
+        fault.reached[name] = await self._do_to_node(verb, name, unless_done=unless_done) or before
 
-        `unless_done`: others may have started, ended or resumed it meanwhile, which a strict table would refuse.
+    async def _do_to_node(self, verb: str, name: str, *, unless_done: bool = False) -> bool:
+        """Apply a verb to a node or client, shielded from cancellation, and return whether that changed it.
+
+        `unless_done`: another step may have had the same effect meanwhile, which a strict injector would reject.
         """
-        await result_of(asyncio.ensure_future(self._in_turn(verb, name, unless_done)))
+        return await result_of(asyncio.ensure_future(self._in_turn(verb, name, unless_done)))
 
-    async def _in_turn(self, verb: str, name: str, unless_done: bool) -> None:
-        """A stop takes time: what another step wants of the node meanwhile comes after it."""
+    async def _in_turn(self, verb: str, name: str, unless_done: bool) -> bool:
+        """Serialize the changes to one process, because a stop takes time."""
         async with self._turns[name]:
             if name in self._controls:
-                await self._change_client(verb, name, is_undo=unless_done)
-                return
+                return await self._change_client(verb, name, is_undo=unless_done)
             if unless_done and self._strict and self._is_done(verb, name):
-                return
-            if verb == "restart":
-                if not self._strict or self._target.is_running(name):
-                    await self._change("stop", name)
-                await self._change("start", name)
-            elif verb == "add-broker":
-                self._states[name] = "stop" if self._states[name] == ABSENT else self._states[name]
-                await self._change("start", name)
-            else:
-                await self._change(verb, name)
+                return False
+            if verb == "restart" and (not self._strict or self._target.is_running(name)):
+                await self._change("stop", name)
+            elif verb == "add-broker" and self._states[name] == ABSENT:
+                self._states[name] = "stop"
+            return await self._change("start" if verb in ("restart", "add-broker") else verb, name)
 
-    async def _change_client(self, verb: str, name: str, *, is_undo: bool) -> None:
+    async def _change_client(self, verb: str, name: str, *, is_undo: bool) -> bool:
         if is_undo and verb == "start" and name not in self._clients_down:
-            return
-        control = self._controls[name]
+            return False
+        control, has_changed = self._controls[name], False
         for change in {"stop": ("resume", "stop"), "restart": ("resume", "stop", "start")}.get(verb, (verb,)):
             states, traced = _CLIENT_CHANGES[change]
             if control.state not in states:
                 continue
             await getattr(control, change)()
+            has_changed = True
             self._target.emit(LAB, ClientFaulted(name, traced))
             if change in DOWN:
                 self._clients_down[name] = None
             elif change == "start":
                 self._clients_down.pop(name, None)
+        return has_changed
 
     def _is_done(self, verb: str, name: str) -> bool:
         if verb == "resume":
             return not self._target.is_paused(name)
         return self._target.is_running(name) == (verb == "start")
 
-    async def _change(self, verb: str, name: str) -> None:
+    async def _change(self, verb: str, name: str) -> bool:
         state = self._state(verb, name)
         if verb in DOWN and state not in (*DOWN, ABSENT):
             if verb in ("stop", "remove-broker") and state == "pause":
@@ -338,7 +376,10 @@ class FaultInjector:
             await self._take_down(verb, name)
         elif verb == "power-off" and state in ("kill", "stop"):
             self._states[name] = verb
-            await self._target.power_off(name)  # its page cache goes too
+            await self._target.power_off(name)
+            return self._target.kind == "sim"  # only a simulated page cache is known after its process has ended
+        elif verb == "remove-broker" and state in DOWN:
+            self._states[name] = verb
         elif verb == "wipe" and state in DOWN:
             self._target.files(name).clear()
         elif verb == "start" and state in DOWN:
@@ -350,6 +391,9 @@ class FaultInjector:
         elif verb == "resume" and state == "pause":
             await self._target.resume(name)
             self._states[name] = "running"
+        else:
+            return False
+        return True
 
     def _state(self, verb: str, name: str) -> str:
         """A strict table asks the target itself, which refuses what makes no sense: a node may have crashed."""
@@ -392,7 +436,7 @@ class FaultInjector:
     async def _crash_loop(self, fault: Fault) -> None:
         while True:
             for name in fault.targets:
-                await self._do_to_node("kill", name, unless_done=True)
+                await self._strike(fault, "kill", name, unless_done=True)
             await asyncio.sleep(fault.order.seconds("down"))
             for name in fault.targets:
                 await self._do_to_node("start", name, unless_done=True)
@@ -400,10 +444,11 @@ class FaultInjector:
 
     async def _roll(self, fault: Fault) -> None:
         for name in fault.targets:
-            await self._do_to_node("stop", name, unless_done=True)
+            await self._strike(fault, "stop", name, unless_done=True)
             await asyncio.sleep(fault.order.seconds("down"))
             await self._do_to_node("start", name, unless_done=True)
             await asyncio.sleep(fault.order.seconds("up"))
+        self._target.emit(LAB, fault.report(final=True))
         self._end(fault.fault_id)
 
     # --- healing -----------------------------------------------------------------------------------
@@ -430,6 +475,7 @@ class FaultInjector:
         if fault.hits is not None and self._counting is not None:
             await self._counting.refresh_hits()
             self._counting.hits.faults.pop(fault_id, None)
+        if fault.is_counting:
             self._target.emit(LAB, fault.report(final=True))
         if isinstance(self._target, Networked) and fault.verb == "disconnect":
             for name in fault.targets:

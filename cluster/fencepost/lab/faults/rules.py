@@ -40,7 +40,7 @@ class RuleBuilder:
     def build(self, fault_id: str, order: FaultOrder) -> Rules:
         """Return a fault's rules, which are none if it cannot affect its targets. Raises LabError (usage)."""
         if order.verb.startswith("disk-"):
-            return self._disk_rules(order)
+            return self._disk_rules(fault_id, order)
         if order.verb == "clock":
             return Rules(nodes=[_clock_rule(name, order) for name in order.names])
         link_rules, requests = self._traffic_rules(order)
@@ -96,8 +96,8 @@ class RuleBuilder:
         """Clients connect to brokers only."""
         return all(end in self._nodes for end in ends) or any(end in self._brokers for end in ends)
 
-    def _disk_rules(self, order: FaultOrder) -> Rules:
-        disks = [_disk_rule(name, order) for name in order.names]
+    def _disk_rules(self, fault_id: str, order: FaultOrder) -> Rules:
+        disks = [replace(_disk_rule(name, order), fault=fault_id) for name in order.names]
         if order.verb != "disk-slow" or not {"read", "write"} & {*(order.setting("operations") or ())}:
             return Rules(nodes=disks)
         brokers = [name for name in order.names if name in self._brokers]

@@ -34,6 +34,7 @@ from fencepost.base.trace.events import (
     StepEnded,
     StepFired,
 )
+from fencepost.base.trace.faults import FaultHits
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, LabError, Target
 from fencepost.lab.faults.actions import FaultAction, join_selectors, resolve_action
@@ -75,10 +76,11 @@ class Broken:
     _hits: Hits | None = field(default=None, repr=False, compare=False)
     error: LabError | None = field(default=None, repr=False)
     """Why the cluster rejected an operator step that is not optional."""
+    verb: str = ""
 
     @property
     def hits(self) -> int | None:
-        """How many messages or requests it has affected so far; None unless it is a link or request fault."""
+        """How many messages, requests or disk operations it has affected; None if its verb does not count them."""
         return None if self._hits is None else self._hits.count
 
 
@@ -300,7 +302,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             return None
         rejected = self._rejections.pop(step.id, None)
         error = None if rejected is None or step.is_optional else rejected.as_error(step.verb)
-        return Broken(fault_id, targets, self._hits.get(fault_id), error)
+        return Broken(fault_id, targets, self._hits.get(fault_id), error, step.verb or "")
 
     async def _act(self, step: PlannedStep, fault_id: str) -> tuple[str, ...] | None:
         await self._target.settle()
@@ -312,14 +314,14 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 return ()
             case OperationAction(operation):
                 self._fire(step, fault_id, ())
-                await self._operate(step.id, operation)
+                await self._operate(step.id, fault_id, operation)
                 return ()
             case FaultAction() as action:
                 order = await self._resolve(action, rng, step.timeout_us)
                 return None if order is None else await self._break(step, fault_id, action, order)
         raise AssertionError(step.action)
 
-    async def _operate(self, step: str, operation: Operation) -> None:
+    async def _operate(self, step: str, fault_id: str, operation: Operation) -> None:
         if isinstance(operation, Produce):
             await self._operator.produce(step, operation, self._observer.view.partition_count(operation.topic) or 1)
             return
@@ -327,6 +329,11 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             await self._operator.perform(step, operation)
         except Rejected as rejected:  # the trace has it, and the verdict accounts for it
             self._rejections[step] = rejected
+        except asyncio.CancelledError:
+            if fault_id == step:  # a repeated step needs to succeed only once
+                reason = "was interrupted before the cluster had confirmed it"
+                self._target.emit(LAB, FaultHits(step, 0, final=True, reason=reason))
+            raise
 
     async def _resolve(self, action: FaultAction, rng: Random, timeout_us: int) -> FaultOrder | None:
         """Resolve a fault's selectors, waiting while one of them matches nothing. Returns None on timeout."""

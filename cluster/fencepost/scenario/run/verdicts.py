@@ -174,9 +174,7 @@ def judged_without(
         statement, detail = "every step that does something was taken", f"without {', '.join(missed)}"
         gaps.append(CheckResult("steps", "finally", statement, "unknown", "holds", detail))
     if idle:
-        gaps.append(
-            CheckResult("faults", "finally", "every fault affected traffic", "unknown", "holds", "; ".join(idle))
-        )
+        gaps.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", "; ".join(idle)))
     return (*(check if not gaps or _is_certain(check) else _doubted(check, gaps[0].detail) for check in checks), *gaps)
 
 
