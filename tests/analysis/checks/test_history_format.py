@@ -16,7 +16,7 @@ BEGUN = '{"time_us": 1, "process": "p1", "type": "invoke", "operation": "send", 
 @pytest.mark.parametrize(
     ("line", "problem"),
     [
-        ("{", "is not JSON: a history has one object a line"),
+        ("{", "is not JSON: a history has one object per line"),
         ('{"process": "p1",}', "is not JSON: column 18: there is a comma before the }"),
         (
             '{"process": "p1", "type": "ok", "time_us": 2, "poll": {"k": [[0, "a"]], "k": [[1, "b"]]}}',
@@ -45,7 +45,7 @@ BEGUN = '{"time_us": 1, "process": "p1", "type": "invoke", "operation": "send", 
         ('{"process": "p1", "type": "ok", "time_us": 2, "final": "yes"}', "'final' must be true or false, not \"yes\""),
         ("[" * 100_000, "is not a history: it is nested too deeply"),
         ('{"process": "p1", "type": "ok", "time_us": 2, "poll": []}', "'poll' must be an object"),
-        ('{"process": "p1", "type": "ok", "time_us": 2, "poll": {"k": 1}}', "what k gave must be a list"),
+        ('{"process": "p1", "type": "ok", "time_us": 2, "poll": {"k": 1}}', "the poll of k must be a list"),
         (
             '{"process": "p1", "type": "ok", "time_us": 2, "poll": {"k": [["a", 0]]}}',
             "a record of k is [offset, value]",

@@ -34,7 +34,7 @@ def test_losing_everything_is_a_cut_and_losing_some_is_not() -> None:
 
 @pytest.mark.parametrize("verb", ["duplicate", "reorder"])
 def test_what_a_client_sends_neither_comes_twice_nor_out_of_order(verb: str) -> None:
-    with pytest.raises(LabError, match=f"{verb} has nothing to do there"):
+    with pytest.raises(LabError, match=f"which {verb} cannot affect"):
         link_faults.link_rules(verb, [("p1", "b2")], {"rate": 0.5}, ["p1"])
 
 

@@ -186,7 +186,7 @@ def test_a_rate_whose_time_is_too_short_to_take_one_is_unknown() -> None:
         result = judged(f"{check}, between: [one, one.end]", history)
         assert (result.outcome, result.detail) == (
             "unknown",
-            "its time was shorter than the 2.0s over which a rate is taken",
+            "its scope was shorter than the 2.0s window of a rate",
         )
 
 

@@ -81,7 +81,7 @@ def test_a_strict_cluster_allows_only_what_was_granted() -> None:
     [
         ("{user: p3, topic: orders}", "unknown client 'p3'"),
         ("{user: p1, topic: order}", "unknown topic 'order'.*orders"),
-        ("{user: p1}", "a topic or about a group"),
+        ("{user: p1}", "either a topic or a group"),
     ],
 )
 def test_a_permission_is_about_a_client_and_one_resource(wrong: str, complaint: str) -> None:

@@ -39,7 +39,7 @@ def test_steps_that_did_not_fire_are_told_with_the_reason() -> None:
     assert run.result.verdict == "inconclusive"
     told = terminal_text(run.result)
     assert "○ step crash did not fire" in told
-    assert "? steps: finally every step that does something was taken" in told and "without crash, wrong-way" in told
+    assert "? steps: finally every required step ran" in told and "without crash, wrong-way" in told
     page = render_page(document, [boil_down(run.result, {"clients": {}, **document}, run.trace)])
     assert "step crash did not fire" in page
     assert re.search(r"slow b\d, b\d → b\d", page), "a link's two ends are told apart"

@@ -95,7 +95,7 @@ def link_rules(
         directions = of_clients
     if verb in ("duplicate", "reorder"):
         if of_clients and len(of_clients) == len(directions):
-            cause = f"A client's connection is a stream of bytes: {verb} has nothing to do there."
+            cause = f"A client connection is a TCP stream, which {verb} cannot affect."
             raise LabError(cause, "Name a link between nodes.", USAGE)
         of_clients = []
     if not (apis or "count" in settings) or not of_clients:

@@ -134,7 +134,7 @@ class Permission(Strict):
     @model_validator(mode="after")
     def _one_resource(self) -> Self:
         if (self.topic is None) == (self.group is None):
-            raise ValueError("a permission is about a topic or about a group")
+            raise ValueError("a permission needs either a topic or a group")
         return self
 
 

@@ -43,7 +43,7 @@ def complaints(plan: Plan, backend: str, *, is_attached: bool = False) -> list[s
     if plan.scenario.cluster.legacy:
         found.append("cluster/legacy: Apache Kafka has no legacy switches")
     found += [
-        f"cluster/config: {name} is a config of Fencepost, which Apache Kafka does not have"
+        f"cluster/config: {name} is a Fencepost config that Apache Kafka does not have"
         for name in plan.scenario.cluster.config
         if name in OWN_NAMES and name not in _BY_FEATURE
     ]

@@ -54,7 +54,7 @@ class CheckEvaluator:
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Say of a check that the target does not tell enough to judge it."""
-        return replace(_result(check, "unknown", "cannot be seen from outside"), unseen=True)
+        return replace(_result(check, "unknown", "not observable on this backend"), unseen=True)
 
     def of_watch(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         """Judge a condition on when it was seen true or false."""
@@ -68,7 +68,7 @@ class CheckEvaluator:
             return _result(check, "unknown", f"{missing} never happened")
         _, end_us = scope_of(check, self.moments)
         if end_us is not None and end_us > self.faults_end_us and check.within_us is not None:
-            return _result(check, "unknown", "the run ended before the time was up")
+            return _result(check, "unknown", "the run ended before the deadline")
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
         return _result(check, "violated", _with_values("never seen", str(watch.seen)))
@@ -171,7 +171,7 @@ def judged_without(
     """
     gaps = []
     if missed:
-        statement, detail = "every step that does something was taken", f"without {', '.join(missed)}"
+        statement, detail = "every required step ran", f"without {', '.join(missed)}"
         gaps.append(CheckResult("steps", "finally", statement, "unknown", "holds", detail))
     if idle:
         gaps.append(CheckResult("faults", "finally", "every fault took effect", "unknown", "holds", "; ".join(idle)))
@@ -197,7 +197,7 @@ def _with_values(text: str, values: str) -> str:
 
 def _why_unseen(watch: Watch) -> str:
     if watch.expression.has_rate:
-        return f"its time was shorter than the {seconds_text(RATE_WINDOW_US)} over which a rate is taken"
+        return f"its scope was shorter than the {seconds_text(RATE_WINDOW_US)} window of a rate"
     return "no evidence: a value in the condition never existed"
 
 

@@ -1,1 +1,1 @@
-"""What must never be: one invariant a module, which has its name."""
+"""The invariants, each in a module of the same name."""

@@ -43,5 +43,5 @@ class AcksAllMeansCommitted(Invariant):
             applies = self.setting.client(client).acks == "all"
         if applies and offset >= end:
             where = TopicPartition(*key)
-            message = f"{value or 'a batch'} was acknowledged to {client} at {where}@{offset}, committed is @{end}"
+            message = f"{value or 'a batch'} was acknowledged to {client} at {where}@{offset}, committed to @{end}"
             self.violated(Violation(traced.time_us, message, where, offset, value))

@@ -61,5 +61,5 @@ class CommitsFencedByGeneration(Invariant):
         if known is not None and event.generation not in known:
             where = TopicPartition(event.topic, event.partition)
             present = ", ".join(str(generation) for generation in known)
-            message = f"{event.group} is in generation {present}, and one of {event.generation} commits {event.offset}"
+            message = f"{event.group} accepts offset {event.offset} from generation {event.generation} in {present}"
             self.violated(Violation(traced.time_us, message, where, event.offset))

@@ -11,7 +11,7 @@ only when a later one of its key had been sent, or when it is an old tombstone. 
 before it are gone, too: a key does not come back to life. What replicas hold in the end: below the high watermark all
 agree on the last value of every key, and none lacks it. A replica compacts nothing above the high watermark that it
 knows: what lies there may yet be cut off. Nor does it touch the segment that it writes to: what is appended while that
-is written anew would be lost.
+is written again would be lost.
 
 Records without keys are not judged, nor keys that no workload sent. Duplicates are for `no-duplicates`, and topics that
 delete by age or size are not spared: there, the last value of a key goes like any other.
@@ -94,7 +94,7 @@ class CompactionKeepsTheLatest(Invariant):
         """Judge the records that were passed over, now that all places are known, and what the disks hold."""
         for place in self._records.places:
             readings = [(who, one) for (who, final, where), one in self._readings.items() if final and where == place]
-            for reader, reading in readings or [("the reading back", _Reading(-1))]:
+            for reader, reading in readings or [("the final read", _Reading(-1))]:
                 end = max(self._records.acknowledged(place), default=-1) + 1
                 self._pass_over(place, reading, end, reader, evidence.time_us)
                 self._look_for_revivals(place, reading, reader, evidence.time_us)
@@ -117,7 +117,7 @@ class CompactionKeepsTheLatest(Invariant):
             # Only the reading back surely begins at the beginning.
             reading = self._readings[(traced.node, event.final, place)] = _Reading(-1 if event.final else None)
         if reading.position is not None and event.offset <= reading.position:
-            message = f"{traced.node} was given {_at(place, event.offset)} after @{reading.position}"
+            message = f"{traced.node} received {_at(place, event.offset)} after @{reading.position}"
             self._violated(traced.time_us, message, place, event.offset, event.value)
             return
         self._pass_over(place, reading, event.offset, traced.node, traced.time_us)
@@ -131,7 +131,7 @@ class CompactionKeepsTheLatest(Invariant):
         if record is None or (record.place, record.key, record.tombstone) != (place, event.key, event.tombstone):
             if record is not None or self._records.history(place, event.key) is not None:
                 what = f"{event.value or 'nothing'} with key {event.key}"
-                message = f"{traced.node} was given {what} at {_at(place, event.offset)}, which no client sent"
+                message = f"{traced.node} received {what} at {_at(place, event.offset)}, which no client sent"
                 self._violated(traced.time_us, message, place, event.offset, event.value)
             return
         reading.latest[record.key] = (event.offset, record.value)

@@ -35,8 +35,8 @@ class OneOwnerAtATime(Invariant):
                 owner, epoch = owners.get(partition, (event.member, event.epoch))
                 if owner != event.member:
                     message = (
-                        f"{owner} owns {partition} since epoch {epoch} and {event.member} is told in epoch "
-                        f"{event.epoch} that it may use it"
+                        f"{owner} owns {partition} since epoch {epoch} and {event.member} is also "
+                        f"assigned it in epoch {event.epoch}"
                     )
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
                 owners[partition] = (event.member, event.epoch)

@@ -36,4 +36,4 @@ class OneOwnerPerGeneration(Invariant):
                     message = f"{first} and {event.member} both own {partition} in generation {event.generation}"
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
-            self._owners.pop(event.group, None)  # a group of the same name would begin to count anew
+            self._owners.pop(event.group, None)  # a group of the same name would begin to count again

@@ -11,7 +11,7 @@ from fencepost.base.trace.events import NodeStarted, RaftCommitted, Traced
 
 
 class RaftCommitIndexMonotonic(Invariant):
-    """Compare each voter's commit index with its last one; a restarted voter learns it anew."""
+    """Compare each voter's commit index with its last one; a restarted voter learns it again."""
 
     name = "raft-commit-index-monotonic"
     subject = each("Raft commit", RaftCommitted, persists=True)

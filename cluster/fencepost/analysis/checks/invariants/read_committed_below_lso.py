@@ -43,5 +43,7 @@ class ReadCommittedBelowLso(Invariant):
             _, at, attempt = event.value.rpartition("@")
             if at and event.value in self._sent and attempt not in self._decided:
                 partition = TopicPartition(event.topic, event.partition)
-                message = f"{traced.node} was given {event.value} at {partition}@{event.offset} before it was decided"
+                message = (
+                    f"{traced.node} received {event.value} at {partition}@{event.offset} before its transaction ended"
+                )
                 self.violated(Violation(traced.time_us, message, partition, event.offset, event.value))

@@ -40,7 +40,7 @@ class ReplicasIdentical(Invariant):
             if replica.head_offset > replica.log_start_offset:
                 message = (
                     f"{partition}@{replica.log_start_offset}: {node} has lost the start of its log, "
-                    f"its log should begin there and begins at {replica.head_offset}"
+                    f"which now begins at {replica.head_offset}"
                 )
                 self.violated(Violation(time_us, message, partition, replica.log_start_offset))
 

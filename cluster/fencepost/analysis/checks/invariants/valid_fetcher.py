@@ -81,6 +81,6 @@ class OneWriterPerLog(Invariant):
         self.violated(Violation(traced.time_us, message, where, event.base_offset))
 
     def _may_leave_out(self, node: str, event: BatchAppended) -> bool:
-        """Whether a log may go on behind its end. One that begins anew has its high watermark where it begins."""
+        """Whether a log may go on behind its end. One that begins again has its high watermark where it begins."""
         key = (event.topic, event.partition)
         return key in self._compacted or self.model.replica_of(*key, node).high_watermark == event.base_offset
