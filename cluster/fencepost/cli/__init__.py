@@ -8,6 +8,7 @@ Exit codes: 0 as expected, 1 a verdict differs, 2 usage, 3 inconclusive, 4 could
 
 from __future__ import annotations
 
+import gc
 import importlib
 import os
 import sys
@@ -20,13 +21,16 @@ __all__ = ["main"]
 
 _COULD_NOT_START = 4
 _INTERRUPTED = 130
+_COLLECTOR_THRESHOLD = 200_000  # modules and traces live until exit, so frequent collections find nothing
 _MODULES = {"break": "break_", "import": "import_"}  # a keyword cannot be imported by name
 
 
 def main() -> None:
     """Run the command line and exit."""
     try:
-        sys.exit(_begin(sys.argv[1:]))
+        code = _begin(sys.argv[1:])
+        gc.freeze()  # skip the collections at exit
+        sys.exit(code)
     except KeyboardInterrupt:  # while modules are loaded, too
         _leave()
     except Exception as error:
@@ -50,6 +54,7 @@ def _leave() -> NoReturn:
 
 def _begin(arguments: list[str]) -> int:
     """Do what must come before anything is loaded, then run the command."""
+    gc.set_threshold(_COLLECTOR_THRESHOLD)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):  # it may have no sign for ✔; a file must not lose what users wrote
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")

@@ -7,10 +7,12 @@ Anything else is rejected with its line number, because a wrong guess would sile
 from __future__ import annotations
 
 import codecs
+import gzip
 import io
+import zlib
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, cast
 
 from fencepost.lab.errors import USAGE, LabError
 
@@ -67,11 +69,19 @@ def _read_some(stream: BinaryIO) -> bytes:
     return stream.read1(_CHUNK_BYTES) if isinstance(stream, io.BufferedReader) else stream.read(_CHUNK_BYTES)
 
 
+def plain_or_gzipped(path: Path) -> Path:
+    """Return a path, or its `.gz` form if only that exists."""
+    gzipped = Path(f"{path}.gz")
+    return gzipped if gzipped.exists() and not path.exists() else path
+
+
 def file_lines(path: Path) -> Iterator[str]:
-    """Yield the lines of a file of any size, as `text_lines` does. Raises LabError (usage)."""
+    """Yield the lines of a file of any size, as `text_lines` does. It may be gzipped. Raises LabError (usage)."""
     try:
-        with path.open("rb") as file:
-            yield from text_lines(file, str(path))
+        with gzip.open(path) if path.suffix == ".gz" else path.open("rb") as file:
+            yield from text_lines(cast("BinaryIO", file), str(path))
+    except (EOFError, zlib.error, gzip.BadGzipFile) as error:
+        raise LabError(f"{path} is not a valid gzip file: {error}.", "Copy or create it again.", USAGE) from error
     except OSError as error:
         raise LabError(f"{path} cannot be read: {error.strerror or error}.", "Name a text file.", USAGE) from error
 

@@ -20,6 +20,7 @@ from fencepost.analysis.report.player import encode_message, frame_messages, hea
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.scenario import Plan, ScenarioError, make_plan, patch_in_words, read_document, run_in_simulation
 from fencepost.scenario.course.exercises import commands, conditions, graded, is_decisive
 from fencepost.scenario.course.moments import locate_moments
@@ -64,7 +65,7 @@ def _replay(source: Source) -> None:
     try:
         document = read_document((folder / "scenario.yaml").read_text(encoding="utf-8"))
         result = json.loads((folder / "result.json").read_text(encoding="utf-8"))
-        messages = _read(folder / MESSAGES_FILE) if (folder / MESSAGES_FILE).exists() else ()
+        messages = _read(folder / MESSAGES_FILE) if plain_or_gzipped(folder / MESSAGES_FILE).exists() else ()
         for message in run_messages(document, result, merged(_read(folder / "events.jsonl"), messages)):
             _emit(message)
     except (OSError, ValueError, KeyError) as error:
@@ -72,8 +73,7 @@ def _replay(source: Source) -> None:
 
 
 def _read(path: Path) -> Iterator[Traced]:
-    with path.open(encoding="utf-8") as lines:
-        yield from read_trace(lines)
+    return read_trace(file_lines(plain_or_gzipped(path)))
 
 
 def _simulate(source: Source) -> None:

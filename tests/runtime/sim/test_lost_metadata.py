@@ -29,7 +29,7 @@ def cause_after(change: Callable[[SimTarget], Awaitable[None]], *, old_copy: boo
     """Stop a cluster with records, take its controller's disk or put an old copy there; return why the broker ends."""
 
     async def main(simulation: Simulation, target: SimTarget) -> None:
-        before = deepcopy(simulation.machine("c1").disk._files)
+        before = deepcopy(dict(simulation.machine("c1").disk._files))
         load = Load(target)
         await asyncio.sleep(3)
         await change(target)
@@ -37,7 +37,8 @@ def cause_after(change: Callable[[SimTarget], Awaitable[None]], *, old_copy: boo
         disk = simulation.machine("c1").disk
         disk.clear()
         if old_copy:
-            disk._files.update(before)
+            for path, file in before.items():
+                disk._files[path] = file
         await target.start_node("c1")
         await target.start_node("b1")
         for _ in range(100):

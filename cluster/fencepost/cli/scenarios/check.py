@@ -16,7 +16,7 @@ import typer
 from fencepost.cli.show import say, say_wrong
 from fencepost.lab.errors import USAGE
 from fencepost.lab.selectors import did_you_mean
-from fencepost.lab.text_files import file_lines
+from fencepost.lab.text_files import file_lines, plain_or_gzipped
 
 if TYPE_CHECKING:
     from fencepost.analysis.checks import Judgement
@@ -61,7 +61,9 @@ def check(
         "unclean.leader.election.enable": unclean_elections,
     }
     try:
-        operations = list(reader.read(file_lines(file / "operations.jsonl" if file.is_dir() else file)))
+        operations = list(
+            reader.read(file_lines(plain_or_gzipped(file / "operations.jsonl") if file.is_dir() else file))
+        )
         _check_setting(reader)
         setting = setting_from_json(_with_defaults(reader.setting or {"type": "setting"}, client, topic))
         report = check_history(operations, setting)

@@ -12,6 +12,7 @@ import typer
 if TYPE_CHECKING:
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
+    from fencepost.scenario.run.run_files import MessageLog
 
 
 class KeptRuns:
@@ -38,7 +39,8 @@ class KeptRuns:
             directory.mkdir(parents=True, exist_ok=True)
         place = directory or Path("runs", plan.scenario.name, stamp)
         return cls(
-            RunFolder(place, has_variants=has_variants, has_targets=has_targets), is_asked_for=directory is not None
+            RunFolder(place, has_variants=has_variants, has_targets=has_targets, may_compress=directory is None),
+            is_asked_for=directory is not None,
         )
 
     @property
@@ -46,7 +48,7 @@ class KeptRuns:
         """The folder of the run that was kept last."""
         return None if self._is_broken else self._folder.newest
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] = ()) -> None:
+    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] | MessageLog = ()) -> None:
         """Keep one run. Raises OSError when the folder that was asked for cannot be written."""
         self._try(lambda: self._folder.add(plan, done, messages))
 

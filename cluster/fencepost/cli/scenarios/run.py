@@ -9,7 +9,7 @@ import json
 import os
 import shlex
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, cast
@@ -24,7 +24,7 @@ from fencepost.lab.targets.docker.engine import IMAGE
 from fencepost.lab.text_files import read_text
 
 if TYPE_CHECKING:
-    from fencepost.base.trace.events import Traced
+    from fencepost.analysis.report import RunResult
     from fencepost.scenario import Plan, Run, World
     from fencepost.scenario.explore.seed_statistics import SeedFigures
 
@@ -133,21 +133,21 @@ def run(
         )
         code = 0
         by_variant = []
+
+        def show(result: RunResult) -> None:
+            if as_json:
+                print(json.dumps(result.to_json()), flush=True)
+            elif len(targets) == 1:
+                print(shown(terminal_text(result, verbose=verbose)), end="\n\n" if len(plans) > 1 else "\n", flush=True)
+
         try:
             for plan in plans:
                 results = []
                 for target in targets:
-                    done = _run_one(file, target, plan, seed, overrides, kept=kept, where=where)
-                    results.append(done.result)
-                    if as_json:
-                        print(json.dumps(done.result.to_json()), flush=True)
-                    elif len(targets) == 1:
-                        print(
-                            shown(terminal_text(done.result, verbose=verbose)),
-                            end="\n\n" if len(plans) > 1 else "\n",
-                            flush=True,
-                        )
-                    code = worse(code, EXIT_CODES[done.result.verdict])
+                    results.append(
+                        _run_one(file, target, plan, seed, overrides, kept=kept, where=where, show=show).result
+                    )
+                    code = worse(code, EXIT_CODES[results[-1].verdict])
                 by_variant.append(results[0])
                 if len(targets) > 1:
                     told = differences(results)
@@ -207,11 +207,13 @@ def _run_one(
     *,
     kept: KeptRuns | None,
     where: Mapping[str, Any],
+    show: Callable[[RunResult], None] = lambda _: None,
 ) -> Run:
-    """Run one plan on one kind of cluster, tell how far it is, and keep it. `where` says what `run_in` has to know."""
+    """Run one plan, show its result, and then save it. `where` has the backend's options for `run_in`."""
     from fencepost.cli.scenarios.screen import Progress
     from fencepost.runtime.sim import SimulationError
     from fencepost.scenario import run_in
+    from fencepost.scenario.run.run_files import MessageLog
 
     chosen = plan.scenario.seed if seed is None else seed
     replay = replay_command(file, target, chosen, plan.variant, overrides)
@@ -227,7 +229,7 @@ def _run_one(
         logs = kept.place / "logs" / (plan.variant or "") / target
         plan = replace(plan, execution=replace(plan.execution, directory=logs))
     progress = Progress(plan.scenario.duration)
-    messages: list[Traced] = []
+    messages = MessageLog()
     try:
         on_message = None if kept is None else messages.append
         done = run_in(target, plan, chosen, replay, progress.listener, on_message=on_message, **where)
@@ -236,8 +238,11 @@ def _run_one(
         raise
     finally:
         progress.clear()
-    if kept is not None:
-        kept.add(plan, done, messages)
+    try:
+        show(done.result)
+    finally:  # save the run even if nobody reads the output any more
+        if kept is not None:
+            kept.add(plan, done, messages)
     return done
 
 

@@ -11,6 +11,7 @@ import typer
 
 from fencepost.cli.show import say
 from fencepost.lab.errors import COULD_NOT_START, LabError
+from fencepost.lab.text_files import plain_or_gzipped
 
 
 def register(app: typer.Typer) -> None:
@@ -33,7 +34,7 @@ def ui(
     shown: dict[str, str] = {}
     if cluster is not None:
         shown["cluster"] = cluster
-    elif what is not None and (Path(what) / "events.jsonl").exists():
+    elif what is not None and plain_or_gzipped(Path(what) / "events.jsonl").exists():
         shown["run"] = what
     elif what is not None:
         shown["scenario"] = what

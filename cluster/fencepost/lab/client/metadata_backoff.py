@@ -1,4 +1,4 @@
-"""Makes an aiokafka producer back off while a partition has no leader, as the Java client and librdkafka do.
+"""Makes aiokafka clients back off while a partition has no leader, as the Java client and librdkafka do.
 
 aiokafka requests metadata in a busy loop instead: thousands of requests a second, which dominate the cost of a run.
 """
@@ -14,7 +14,13 @@ from aiokafka import AIOKafkaProducer, TopicPartition
 def producer_with_backoff(*, retry_backoff_ms: int = 100, **arguments: Any) -> AIOKafkaProducer:
     """Return an `AIOKafkaProducer` that waits `retry_backoff_ms` between attempts to find a missing leader."""
     producer = AIOKafkaProducer(retry_backoff_ms=retry_backoff_ms, **arguments)
-    update = producer.client._metadata_update
+    back_off_without_leader(producer.client, retry_backoff_ms)
+    return producer
+
+
+def back_off_without_leader(client: Any, retry_backoff_ms: int) -> None:
+    """Space the metadata requests of an `AIOKafkaClient` while one of its partitions has no leader."""
+    update = client._metadata_update
     next_attempt = 0.0
 
     async def update_after_backoff(metadata: Any, topics: Any) -> Any:
@@ -27,8 +33,7 @@ def producer_with_backoff(*, retry_backoff_ms: int = 100, **arguments: Any) -> A
             next_attempt = clock() + retry_backoff_ms / 1000
         return is_updated
 
-    producer.client._metadata_update = update_after_backoff
-    return producer
+    client._metadata_update = update_after_backoff
 
 
 def _lacks_a_leader(metadata: Any, topic: str) -> bool:

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import asyncio
 import errno
+import sys
+from bisect import bisect_left, insort
 from collections import deque
 from collections.abc import Callable, Sequence
 from random import Random
@@ -66,6 +68,25 @@ class SimFile:
             self.durable_bytes = max(self.durable_bytes, int(self.marks.popleft()[1]))
 
 
+class _Files(dict[str, SimFile]):
+    """Files by path in the order of their creation, with a sorted index for finding the contents of a directory."""
+
+    def __init__(self) -> None:
+        self._sorted: list[str] = []
+
+    def __setitem__(self, path: str, file: SimFile) -> None:
+        if path not in self:
+            insort(self._sorted, path)
+        super().__setitem__(path, file)
+
+    def remove(self, path: str) -> SimFile:
+        del self._sorted[bisect_left(self._sorted, path)]
+        return self.pop(path)
+
+    def under(self, prefix: str) -> list[str]:
+        return self._sorted[bisect_left(self._sorted, prefix) : bisect_left(self._sorted, prefix + chr(sys.maxunicode))]
+
+
 class SimDisk:
     """The Disk port over memory. `capacity_bytes` makes it full, `sync_delay_ms` makes it slow; both may change."""
 
@@ -77,7 +98,7 @@ class SimDisk:
         self._rng = rng
         self._now = now
         self._writeback_s = writeback_ms / 1000
-        self._files: dict[str, SimFile] = {}
+        self._files = _Files()
         self._put: dict[str, tuple[float, bytes | None]] = {}  # since when it is there, and what had the name before
         self._used_bytes = 0
 
@@ -135,13 +156,12 @@ class SimDisk:
 
     def exists(self, path: str) -> bool:
         """Whether there is a file of that name, or a directory with a file in it."""
-        inside = f"{path}/"
-        return path in self._files or any(name.startswith(inside) for name in self._files)
+        return path in self._files or bool(self._files.under(f"{path}/"))
 
     def list(self, directory: str) -> list[str]:
         """Return the names in a directory, sorted."""
         inside = f"{directory.rstrip('/')}/" if directory not in ("", ".", "/") else ""
-        names = {name[len(inside) :].split("/", 1)[0]: None for name in self._files if name.startswith(inside)}
+        names = {name[len(inside) :].split("/", 1)[0]: None for name in self._files.under(inside)}
         return sorted(names)
 
     def rename(self, source: str, target: str) -> None:
@@ -150,21 +170,20 @@ class SimDisk:
         self._settle(target)
         if source in self._files:
             self._used_bytes -= self.size(target)
-            self._files[target] = self._files.pop(source)
+            self._files[target] = self._files.remove(source)
             return
         inside = f"{source}/"
-        moved = [name for name in self._files if name.startswith(inside)]
+        moved = self._files.under(inside)
         if not moved:
             raise DiskError(errno.ENOENT, "no such file or directory", source)
         for name in moved:
-            self._files[f"{target}/{name[len(inside) :]}"] = self._files.pop(name)
+            self._files[f"{target}/{name[len(inside) :]}"] = self._files.remove(name)
 
     def delete(self, path: str) -> None:
         """Remove a file, or a directory with all in it."""
         self._settle(path)
-        inside = f"{path}/"
-        for name in [name for name in self._files if name == path or name.startswith(inside)]:
-            self._used_bytes -= len(self._files.pop(name).content)
+        for name in [path] if path in self._files else self._files.under(f"{path}/"):
+            self._used_bytes -= len(self._files.remove(name).content)
 
     def space(self) -> DiskSpace:
         """Return the capacity, or that of a large disk, and what is left of it."""
@@ -173,8 +192,8 @@ class SimDisk:
 
     def _settle(self, path: str) -> None:
         """Take a file, or all that is in a directory, for durable: its name is about to mean something else."""
-        for name in [name for name in self._put if name == path or name.startswith(f"{path}/")]:
-            del self._put[name]
+        for name in (path, *self._files.under(f"{path}/")):
+            self._put.pop(name, None)
 
     async def sync(self, path: str) -> None:
         """Make durable what the file holds now, and what was put beside it, after a seeded delay.
@@ -183,7 +202,8 @@ class SimDisk:
         """
         file = self._file(path)
         directory = path.rpartition("/")[0]
-        beside = {name: put for name, put in self._put.items() if name.rpartition("/")[0] == directory}
+        near = self._files.under(f"{directory}/") if directory else self._put
+        beside = {name: self._put[name] for name in near if name in self._put and name.rpartition("/")[0] == directory}
         sync = [len(file.content)]
         file.syncs.append(sync)
         delay_ms = SYNC_MS_MIN + self._rng.random() * (SYNC_MS_MAX - SYNC_MS_MIN) + self.sync_delay_ms
@@ -213,7 +233,7 @@ class SimDisk:
             file.syncs = []
         for path, (put_at, before) in self._put.items():
             if put_at + self._writeback_s > now and self._rng.random() < OLD_NAME_CHANCE:
-                self._used_bytes -= len(self._files.pop(path).content)
+                self._used_bytes -= len(self._files.remove(path).content)
                 if before is not None:
                     file = self._files[path] = SimFile()
                     file.content += before
@@ -249,7 +269,7 @@ class SimDisk:
 
     def clear(self) -> None:
         """Remove every file."""
-        self._files.clear()
+        self._files = _Files()
         self._put.clear()
         self._used_bytes = 0
         self.has_rotted = False

@@ -25,7 +25,7 @@ from fencepost.runtime.sim.await_chains import describe_tasks
 from fencepost.runtime.sim.errors import SimDeadlock, SimEscape, SimLivelock, SimTimeExhausted
 from fencepost.runtime.sim.handles import SimHandle, SimTimer
 from fencepost.runtime.sim.machines import PROCESS, Process
-from fencepost.runtime.sim.recording import StepRecorder
+from fencepost.runtime.sim.recording import NOTES_PER_UPDATE, StepRecorder
 
 TICKS_PER_S = 2.0**20
 TICK_S = 1 / TICKS_PER_S
@@ -242,7 +242,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     def _run_once(self) -> None:
         """Run steps until somebody stops the loop; when nothing is ready, let time jump to the next timer."""
         ready = self._ready
-        record = self._recorder.step if self._recorder.is_hashing else None
+        notes = self._recorder.notes if self._recorder.is_hashing else None
         steps = self.steps
         limit = steps + STEPS_AT_ONE_INSTANT_MAX
         while not self._stopping:
@@ -265,8 +265,9 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             steps += 1
             if steps > limit:
                 raise SimLivelock(self._report(f"{STEPS_AT_ONE_INSTANT_MAX} steps without time passing"))
-            if record is not None:
-                record(callback)
+            if notes is not None:
+                label = getattr(getattr(callback, "__self__", None), "step_label", "")
+                notes.append(label or getattr(callback, "__name__", "partial"))
             try:
                 if len(arguments) == 1:  # most have one, and a starred call builds a list and a tuple for it
                     context.run(callback, arguments[0])
@@ -300,8 +301,11 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         if when > self._time_limit:
             raise SimTimeExhausted(self._report(f"the budget of {self._time_limit - START_S:g} virtual s is used up"))
         self.now = when
-        if self._recorder.is_hashing:
-            self._recorder.instant(when)
+        recorder = self._recorder
+        if recorder.is_hashing:
+            recorder.notes.append(when)
+            if len(recorder.notes) > NOTES_PER_UPDATE:
+                recorder.update()
         while heap and heap[0][0] <= when:
             self._ready.append(heappop(heap)[2])
         return timer

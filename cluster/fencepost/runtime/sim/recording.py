@@ -5,50 +5,36 @@ The hash includes no memory address or `repr`, so runs with the same seed have t
 
 from __future__ import annotations
 
+import marshal
 from collections.abc import Callable
 from hashlib import blake2b
 
 from fencepost.base.trace.events import Traced, TraceEvent
 
-LINES_PER_UPDATE = 4096
-"""Lines that are gathered before the hash takes them in."""
+NOTES_PER_UPDATE = 4096
 
 
 class StepRecorder:
-    """A rolling blake2b over one line for each instant, step and message. `keep` also keeps the lines."""
+    """A rolling blake2b. The loop appends each instant and the label of each step to `notes`, and calls `update`."""
 
-    def __init__(self, *, is_hashing: bool, keep: bool = False) -> None:
+    def __init__(self, *, is_hashing: bool) -> None:
         self.is_hashing = is_hashing
-        self.lines: list[str] | None = [] if keep else None
+        self.notes: list[str | float] = []
         self._hash = blake2b(digest_size=16)
-        self._pending: list[str] = []
-
-    def instant(self, now: float) -> None:
-        """Note that time moved."""
-        self._pending.append(f"@{now:.9f}")
-        if len(self._pending) > LINES_PER_UPDATE:
-            self._update()
-
-    def step(self, callback: Callable[..., object]) -> None:
-        """Note that a callback runs: by its task's or lane's label, or by its function's name."""
-        label: str = getattr(getattr(callback, "__self__", None), "step_label", "")
-        self._pending.append(label or getattr(callback, "__qualname__", "partial"))
 
     def message(self, lane: str, crc: int) -> None:
         """Note that bytes were sent over a link."""
-        self._pending.append(f"{lane} {crc:08x}")
+        self.notes += lane, crc
+
+    def update(self) -> None:
+        """Move the notes into the hash."""
+        self._hash.update(marshal.dumps(self.notes, 2))  # later versions depend on reference counts
+        self.notes.clear()
 
     def digest(self) -> str:
         """Return the hash of all that was noted, in hexadecimal."""
-        self._update()
+        self.update()
         return self._hash.hexdigest() if self.is_hashing else ""
-
-    def _update(self) -> None:
-        lines, self._pending = self._pending, []
-        if lines:
-            self._hash.update(("\n".join(lines) + "\n").encode())
-            if self.lines is not None:
-                self.lines.extend(lines)
 
 
 class TraceRecorder:

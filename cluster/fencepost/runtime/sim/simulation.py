@@ -45,7 +45,6 @@ class SimulationResult(Generic[_T]):
     virtual_s: float
     steps: int
     errors: tuple[str, ...]
-    lines: tuple[str, ...] = ()
 
 
 class Simulation:
@@ -89,11 +88,7 @@ class Simulation:
 
     def watch_messages(self, on_message: Callable[[Traced], None]) -> None:
         """Call back with an event for each message that arrives or is lost, on connections that are opened later."""
-
-        def tell(node: str, event: TraceEvent) -> None:
-            on_message(Traced(self.now_us(), node, event))
-
-        self.network.make_lane = Watch(self.now_us, tell).lane
+        self.network.make_lane = Watch(self.now_us, on_message).lane
 
     def machine(self, name: str) -> Machine:
         """Return the machine of that name, building it when there is none."""
@@ -171,14 +166,13 @@ def run_simulation(
     writeback_ms: float = WRITEBACK_MS,
     is_hashing: bool = True,
     is_tracing: bool = True,
-    keep_lines: bool = False,
 ) -> SimulationResult[_T]:
     """Run a coroutine in a runtime of its own, made from the seed.
 
     The hash is the same in every process, unless the coroutine depends on the order of a set of strings.
     Raises SimDeadlock, SimLivelock, SimTimeExhausted, SimProcessFailed, or what the coroutine raises.
     """
-    steps = StepRecorder(is_hashing=is_hashing, keep=keep_lines)
+    steps = StepRecorder(is_hashing=is_hashing)
     loop = SimLoop(Random(f"{seed}/loop"), steps, time_limit_s=virtual_time_limit_s, steps_limit=steps_limit)
     simulation = Simulation(seed, loop, steps, latency or Latency(), is_tracing=is_tracing)
     simulation.writeback_ms = writeback_ms
@@ -193,7 +187,6 @@ def run_simulation(
                 virtual_s=loop.time() - START_S,
                 steps=loop.steps,
                 errors=tuple(simulation.errors),
-                lines=tuple(steps.lines or ()),
             )
         finally:
             _clear_up(simulation, steps)

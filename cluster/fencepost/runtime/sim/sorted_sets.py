@@ -47,10 +47,12 @@ class SortedSet(set[Any], metaclass=_BuiltinAlias):
 class SortedFrozenSet(frozenset[Any], metaclass=_BuiltinAlias):
     """A frozenset that yields strings and tuples in sorted order."""
 
-    __slots__ = ()
+    _items: tuple[Any, ...] = ()
 
     def __iter__(self) -> Iterator[Any]:
-        return _in_stable_order([*frozenset.__iter__(self)])
+        if not self._items:  # a consumer iterates over its assignment for every fetch
+            self._items = tuple(_in_stable_order([*frozenset.__iter__(self)]))
+        return iter(self._items)
 
 
 def _keeping_type(operation: Callable[..., Any]) -> Callable[..., Any]:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable
 from functools import cache
-from typing import Any, NamedTuple
+from typing import Any
 
-from fencepost.base.trace.events import TraceEvent
+from fencepost.base.trace.events import Traced
 from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.runtime.links import judge
 from fencepost.runtime.sim.network import End, Message, Network, Pipe
@@ -22,18 +22,14 @@ _KAFKA_HEADER_BYTES = 12
 """The length of a request, its API, version and correlation id. A reply has its correlation id behind its length."""
 
 
-class _Named(NamedTuple):
-    """What is known of a message on its way; `api` is empty for what nobody would draw."""
-
-    api: str
-    is_reply: bool
-    sent_us: int
+_Named = tuple[str, bool, int]
+"""A message's API (empty if it is not drawn), whether it is a response, and when it was sent."""
 
 
 class Watch:
     """What all watched lanes of a network share: who is told, and which Kafka requests wait for their replies."""
 
-    def __init__(self, now_us: Callable[[], int], tell: Callable[[str, TraceEvent], None]) -> None:
+    def __init__(self, now_us: Callable[[], int], tell: Callable[[Traced], None]) -> None:
         self.now_us = now_us
         self.tell = tell
         self.asked: dict[tuple[int, int], str] = {}
@@ -57,7 +53,7 @@ class TracedPipe(Pipe):
 
     def send(self, deliver: Callable[..., None], *arguments: Any) -> None:
         """Send, and note when."""
-        super().send(deliver, *arguments)
+        Pipe.send(self, deliver, *arguments)
         named = self._named(deliver, arguments)
         self._under_way.append(named)
         if self.stored is not None and (len(self.stored) == 1 or self._is_stopped()):  # others wait for the lost one
@@ -69,8 +65,9 @@ class TracedPipe(Pipe):
         if not self.receiver.is_open:
             self._lost(named)
         elif api:
-            self._watch.tell(self.link.target, MessageArrived(self.link.source, api, is_reply, sent_us))
-        super().arrive(deliver, arguments)
+            watch, link = self._watch, self.link
+            watch.tell(Traced(watch.now_us(), link.target, MessageArrived(link.source, api, is_reply, sent_us)))
+        Pipe.arrive(self, deliver, arguments)
 
     def undelivered(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
         """Deal with a message for a process that is gone."""
@@ -81,8 +78,8 @@ class TracedPipe(Pipe):
         return judge(self.link.rules, self.link.source, self.link.target, self.api).stops
 
     def _lost(self, named: _Named) -> None:
-        if named.api:
-            self._watch.tell(self.link.source, MessageLost(self.link.target, *named))
+        if named[0]:
+            self._watch.tell(Traced(self._watch.now_us(), self.link.source, MessageLost(self.link.target, *named)))
 
     def _take_kept(self) -> list[Message]:
         """Those that a loss of power took are never sent; the others leave now."""
@@ -90,21 +87,21 @@ class TracedPipe(Pipe):
         messages = super()._take_kept()
         now_us = self._watch.now_us()
         last = [self._under_way.pop() for _ in range(kept)][: len(messages)]  # the machine has lost the oldest
-        self._under_way.extend(named._replace(sent_us=now_us) for named in reversed(last))
+        self._under_way.extend((api, is_reply, now_us) for api, is_reply, _ in reversed(last))
         return messages
 
     def _named(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> _Named:
         data = arguments[0] if arguments and isinstance(arguments[0], bytes) else b""
         now_us = self._watch.now_us()
         if not data:
-            return _Named("", False, now_us)
+            return ("", False, now_us)
         if self.api is not None:
-            return _Named(self.api, deliver.__name__ in _REPLIES, now_us)
+            return (self.api, deliver.__name__ in _REPLIES, now_us)
         if self._missing_bytes > 0:  # it counts once, with its beginning
             self._missing_bytes -= len(data)
-            return _Named("", False, now_us)
+            return ("", False, now_us)
         self._missing_bytes = int.from_bytes(data[:4], "big") + 4 - len(data)
-        return _Named(*self._kafka_api(data), now_us)
+        return (*self._kafka_api(data), now_us)
 
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:
         """Name a Kafka message by its first bytes, and say whether it is a reply."""

@@ -6,6 +6,7 @@ serialized values), the name travels in a header.
 
 from __future__ import annotations
 
+import sys
 from typing import Any
 
 from fencepost.base.config.configs import Configs
@@ -22,9 +23,18 @@ def name_of(record: Any) -> str:
 
 def consumed(record: Any, *, final: bool = False, committed_only: bool = False) -> RecordConsumed:
     """Return the trace event for a consumed record."""
-    place = (record.topic, record.partition, record.offset)
-    is_tombstone = record.key is not None and record.value is None
-    return RecordConsumed(*place, name_of(record), final, committed_only, _text(record.key), is_tombstone)
+    key = record.key
+    name = sys.intern(name_of(record))  # one copy for all events about the record
+    return RecordConsumed(
+        record.topic,
+        record.partition,
+        record.offset,
+        name,
+        final,
+        committed_only,
+        _text(key) if key else "",
+        key is not None and record.value is None,
+    )
 
 
 def _text(value: bytes | None) -> str:

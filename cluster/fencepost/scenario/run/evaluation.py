@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
+from fencepost.analysis.checks.history import Operation
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
@@ -119,6 +120,11 @@ class Evaluation:
         self._watches: dict[str, Watch] = {}
         for check in checks:
             self.expect(check)
+
+    @property
+    def history(self) -> Sequence[Operation]:
+        """The operations of the workloads, once `result` was called."""
+        return self._invariants.history.history
 
     @property
     def has_watches(self) -> bool:

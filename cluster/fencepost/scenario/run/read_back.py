@@ -44,6 +44,7 @@ PROGRESS_US_MAX = 60 * US_PER_SECOND
 READ_BACK_US_MAX = 180 * US_PER_SECOND
 RETRY_S = 0.5
 POLL_MS = 500
+_POLL_RECORDS_MAX = 5000
 READER = "reader"
 
 _RECOVERY_KINDS = (
@@ -95,10 +96,22 @@ class ReadBack:
         view = self._observer.view
         topics = {key.topic for key in self._checked()}
 
-        def problems() -> list[str]:
-            return ailments(view, [key for key in self._existing() if key.topic in topics])
+        lagging: list[TopicPartition] = []
 
-        is_whole = await self._observer.until_true(lambda: not problems(), _RECOVERY_KINDS, timeout_us)
+        def problems() -> list[str]:
+            partitions = [key for key in self._existing() if key.topic in topics]
+            found = {key: problem for key in partitions if (problem := _partition_problem(view, key))}
+            lagging[:] = found
+            return [*_node_problems(view, partitions), *found.values()]
+
+        def has_recovered() -> bool:
+            while lagging:  # saves a scan of all partitions for each event
+                if lagging[-1] in view.partitions and _partition_problem(view, lagging[-1]):
+                    return False
+                lagging.pop()
+            return not problems()
+
+        is_whole = await self._observer.until_true(has_recovered, _RECOVERY_KINDS, timeout_us)
         return "" if is_whole else "; ".join(problems())
 
     async def progress(self) -> str:
@@ -161,7 +174,7 @@ class ReadBack:
         for partition in wanted:
             positions[partition] = await consumer.position(partition)
         while any(positions[partition] < ends[partition] for partition in wanted):
-            polled = await consumer.getmany(timeout_ms=POLL_MS)
+            polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=_POLL_RECORDS_MAX)
             for partition in sorted(polled):
                 for record in polled[partition]:
                     if record.offset < ends[partition]:
@@ -193,24 +206,25 @@ class ReadBack:
         return True
 
 
-def ailments(view: ClusterState, partitions: Sequence[TopicPartition]) -> list[str]:
-    """Say what is not whole: leaders, in-sync replicas, commits, readiness and metadata."""
+def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition]) -> list[str]:
     found = [f"{name} does not know the newest metadata" for name in view.behind()]
     if view.active_controller() is None:
         found.append("there is no active controller")
     # Until the session of its last process is over, the metadata calls a broker in sync that has yet to register.
     serving = dict.fromkeys(name for partition in partitions for name in view.replicas(partition))
     found += [f"{name} is not ready" for name in serving if not view.nodes[name].ready]
-    for partition in partitions:
-        leader = view.leader(partition)
-        replica = None if leader is None else view.replica(leader, partition)
-        if leader is None or replica is None or replica.role != "leader":
-            found.append(f"{partition} has no leader")
-        elif len(view.isr(partition)) < len(view.replicas(partition)):
-            found.append(f"{partition} has ISR {','.join(view.isr(partition))} of {','.join(view.replicas(partition))}")
-        elif replica.high_watermark < replica.log_end_offset:
-            found.append(f"{partition} has committed {replica.high_watermark} of {replica.log_end_offset}")
     return found
+
+
+def _partition_problem(view: ClusterState, partition: TopicPartition) -> str:
+    leader = view.acting_leader(partition)
+    if leader is None:
+        return f"{partition} has no leader"
+    if len(view.isr(partition)) < len(view.replicas(partition)):
+        return f"{partition} has ISR {','.join(view.isr(partition))} of {','.join(view.replicas(partition))}"
+    if leader.high_watermark < leader.log_end_offset:
+        return f"{partition} has committed {leader.high_watermark} of {leader.log_end_offset}"
+    return ""
 
 
 def _watermark(view: ClusterState, partition: TopicPartition) -> int:

@@ -6,7 +6,7 @@
         messages.jsonl                  the network messages of a simulated run
         played.jsonl.gz                 the web UI's frames, so that it opens at once
 
-With several variants or backends, each run has a subfolder.
+With several variants or backends, each run has a subfolder. With `may_compress`, a long run has `.jsonl.gz` files.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Sequence
+from functools import partial
+from itertools import chain
 from pathlib import Path
 
 import yaml
@@ -22,12 +24,13 @@ from fencepost.analysis.checks import setting_to_json
 from fencepost.analysis.checks.history import history_of, to_lines
 from fencepost.analysis.model.metrics.series import metrics_csv
 from fencepost.analysis.report import RunPage, RunResult, boil_down, junit_xml, render_page
+from fencepost.analysis.report.html.page import PLAYED_EVENTS_MAX
 from fencepost.base.trace.events import Traced
-from fencepost.base.trace_lines import encode_line
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.guarantees import setting_of
+from fencepost.scenario.run.run_files import MessageLog, event_chunks, in_batches, write_chunks
 from fencepost.scenario.run.runner import Run
 
 REPORT = "report.html"
@@ -38,7 +41,10 @@ PLAYED_FILE = "played.jsonl.gz"
 class RunFolder:
     """Saves each run as it ends. Raises OSError if it cannot write."""
 
-    def __init__(self, place: Path, *, has_variants: bool, has_targets: bool = False) -> None:
+    def __init__(
+        self, place: Path, *, has_variants: bool, has_targets: bool = False, may_compress: bool = False
+    ) -> None:
+        self._may_compress = may_compress
         self.place = place
         self._has_targets = has_targets
         self._has_variants = has_variants
@@ -53,7 +59,7 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         return self.place / REPORT
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] = ()) -> None:
+    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] | MessageLog = ()) -> None:
         """Save one run and its network messages."""
         result = done.result
         place = self.place / (result.variant or result.scenario) if self._has_variants else self.place
@@ -64,12 +70,12 @@ class RunFolder:
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
-        _write_events(place / "events.jsonl", done.trace)
+        write = partial(write_chunks, compress=self._may_compress and len(done.trace) > PLAYED_EVENTS_MAX)
+        write(place / "events.jsonl", event_chunks(done.trace))
         if messages:
-            _write_events(place / MESSAGES_FILE, messages)
-        with (place / "operations.jsonl").open("w", encoding="utf-8") as operations:
-            operations.write(json.dumps(setting_to_json(setting_of(plan))) + "\n")
-            operations.writelines(f"{line}\n" for line in to_lines(history_of(done.trace)))
+            write(place / MESSAGES_FILE, event_chunks(messages))
+        lines = chain([json.dumps(setting_to_json(setting_of(plan)))], to_lines(done.history or history_of(done.trace)))
+        write(place / "operations.jsonl", ("\n".join([*batch, ""]).encode() for batch in in_batches(lines)))
         self._results.append(result)
         page = boil_down(result, resolved, done.trace, messages)
         (place / "metrics.csv").write_text(metrics_csv(page.metric_rows), encoding="utf-8")
@@ -99,8 +105,3 @@ def resolved_document(plan: Plan, seed: int) -> Document:
 def _yaml(document: Document) -> str:
     text: str = yaml.safe_dump(document, sort_keys=False, allow_unicode=True, width=120)
     return text
-
-
-def _write_events(path: Path, trace: Sequence[Traced]) -> None:
-    with path.open("wb") as events:
-        events.writelines(encode_line(traced.time_us, traced.node, traced.event) for traced in trace)

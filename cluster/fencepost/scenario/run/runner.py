@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from random import Random
 
 from fencepost.analysis.checks import Evidence
+from fencepost.analysis.checks.history import Operation
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -45,6 +46,7 @@ class Run:
     result: RunResult
     trace: Sequence[Traced]
     services: Mapping[str, ServiceResult] = field(default_factory=dict)
+    history: Sequence[Operation] = field(default=(), repr=False)
 
 
 async def run_plan(plan: Plan, target: Target, seed: int, replay: str) -> Run:
@@ -120,7 +122,8 @@ class _Runner:
         evidence = await self._gather(is_read)
         self._phase("end")
         await self._target.settle()
-        return Run(self._result(evidence, failure), self._observer.trace, self._programs.results)
+        result = self._result(evidence, failure)
+        return Run(result, self._observer.trace, self._programs.results, self._evaluation.history)
 
     def _phase(self, name: str) -> None:
         self._target.emit(LAB, PhaseBegan(name))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from typing import Any
 
 from aiokafka import AIOKafkaConsumer, TopicPartition
@@ -24,7 +25,7 @@ class Consumer(Workload):
 
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
-        self._seen: set[tuple[int, int, str]] = set()
+        self._seen: dict[int, dict[int, str]] = defaultdict(dict)  # record names by partition and offset
         self._advanced: set[int] = set()  # partitions with new records since the faults were healed
         self._is_busy = False
 
@@ -47,11 +48,11 @@ class Consumer(Workload):
         """Trace a record that the consumer has finished."""
         event = consumed(record, committed_only=self.client.isolation == "read_committed")
         self.emit(event)
-        identity = (event.partition, event.offset, event.value)
-        self._is_busy = self.is_run_ending and identity not in self._seen
+        seen = self._seen[event.partition]
+        self._is_busy = self.is_run_ending and seen.get(event.offset) != event.value
         if self._is_busy:
             self._advanced.add(event.partition)
-        self._seen.add(identity)
+        seen[event.offset] = event.value
 
     async def poll(self, consumer: AIOKafkaConsumer) -> list[Any]:
         """Return the next records, ordered by partition. Raises KafkaError, after a back-off."""

@@ -57,45 +57,64 @@ class GroupConsumer(Consumer):
                 continue
             eviction_s = loop.time() + poll_interval_s
             if records and client.commit == "before":
-                await self._commit(consumer)
+                await self._commit(consumer, membership)
             if not await self._process(records, exit_s):
                 return
             if client.commit == "after" and loop.time() >= eviction_s:
                 self.problem = "a batch takes longer than max.poll.interval.ms"
                 continue
             if records and client.commit == "after":
-                await self._commit(consumer)
+                await self._commit(consumer, membership)
             if membership.has_joined:
                 await self.check_recovery(consumer)
 
     async def _process(self, records: list[Any], exit_s: float) -> bool:
         """Process a batch. Return False if the application exits in the middle of it."""
+        work_s, clock = self.client.work / US_PER_SECOND, asyncio.get_running_loop().time
+        await asyncio.sleep(0)
         for record in records:
             if self.client.on_poison == "crash" and (record.value or b"").startswith(POISON):
                 self.problem = f"crashes on the poison record at {record.topic}-{record.partition}@{record.offset}"
                 await asyncio.sleep(_RESTART_DELAY_S)
                 return False
-            await asyncio.sleep(self.client.work / US_PER_SECOND)
-            if asyncio.get_running_loop().time() >= exit_s:
+            if work_s:
+                await asyncio.sleep(work_s)
+            if clock() >= exit_s:
                 return False
             self.report_processed(record)
         return True
 
-    async def _commit(self, consumer: AIOKafkaConsumer) -> None:
+    async def _commit(self, consumer: AIOKafkaConsumer, membership: _Membership) -> None:
         self._is_busy = False  # a commit that blocks forever is not progress
         if not self.client.is_enabled("enable.auto.commit"):
             with suppress(kafka_errors.KafkaError):  # the partition's next owner resumes at the previous commit
-                await consumer.commit()
+                if self.client.library == "librdkafka":
+                    await consumer.commit()
+                else:
+                    await _commit_changes(consumer, membership.committed)
+
+
+async def _commit_changes(consumer: AIOKafkaConsumer, committed: dict[TopicPartition, int]) -> None:
+    """Commit only the positions that have moved, as librdkafka does, so that idle partitions cost no writes."""
+    assignment = consumer._subscription.subscription.assignment  # `position()` would wait for unknown positions
+    moved = {
+        partition: state._position
+        for partition, state in (assignment._tp_state.items() if assignment else ())
+        if state._position is not None and state._position != committed.get(partition)
+    }
+    await consumer.commit(moved or None)
+    committed.update(moved)
 
 
 class _Membership(ConsumerRebalanceListener):  # type: ignore[misc]  # aiokafka is untyped
     def __init__(self, member: Consumer) -> None:
         self._member = member
+        self.committed: dict[TopicPartition, int] = {}
         self.has_joined = False
 
     async def on_partitions_revoked(self, revoked: list[TopicPartition]) -> None:
         self.has_joined = False
 
     async def on_partitions_assigned(self, assigned: list[TopicPartition]) -> None:
-        self.has_joined = True
+        self.has_joined, self.committed = True, {}
         self._member.report_assignment(assigned)

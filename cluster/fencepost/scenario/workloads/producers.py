@@ -17,6 +17,9 @@ from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.libraries.aiokafka_clients import RETRY_S
 from fencepost.scenario.workloads.records import Outgoing, RecordSource
 
+_TICK_S = 0.002
+"""At high rates, the records of one tick are sent together: a timer for each would cost more than the record."""
+
 
 class Producer(Workload):
     """Sends until the run ends, and after that to each partition whose last record was not delivered."""
@@ -46,11 +49,18 @@ class Producer(Workload):
     async def _produce(self, producer: AIOKafkaProducer) -> None:
         loop = asyncio.get_running_loop()
         due_s = loop.time()
-        while self.should_run and not self.is_run_ending and not self._records.is_exhausted:
-            await self._send_next(producer)
+        per_tick = max(1, int(self.client.rate * _TICK_S))
+        while self._may_send():
+            for _ in range(per_tick):
+                await self._send_next(producer)
+                if not self._may_send():
+                    break
             # The rate is a ceiling: a producer that was blocked does not catch up in a burst.
-            due_s = max(due_s + 1.0 / self.client.rate, loop.time())
+            due_s = max(due_s + per_tick / self.client.rate, loop.time())
             await self.idle(due_s - loop.time())
+
+    def _may_send(self) -> bool:
+        return not (self.is_run_ending or self._is_stop_requested or self._records.is_exhausted)
 
     async def _probe(self, producer: AIOKafkaProducer) -> None:
         """Find out whether the partitions that failed accept records again."""

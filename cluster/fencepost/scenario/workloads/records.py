@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import json
+import sys
 import time
 from random import Random
-from typing import Any, NamedTuple
+from typing import Any
 
 from aiokafka.partitioner import murmur2
+from msgspec import Struct
 
 from fencepost.base.trace.events import RecordSent
 from fencepost.scenario.language.client_schema import Client
@@ -20,7 +22,7 @@ POISON = b"\xff\xfe malformed "
 _PAYLOAD_BYTES_MAX = 256
 
 
-class Outgoing(NamedTuple):
+class Outgoing(Struct, frozen=True):
     """A record's trace event, and the keyword arguments for the producer's `send`."""
 
     event: RecordSent
@@ -63,7 +65,7 @@ class RecordSource:
         """
         client, number = self._client, self._number
         self._number += 1
-        name = f"{self._name}-{number:06d}{suffix}"
+        name = sys.intern(f"{self._name}-{number:06d}{suffix}")
         key, key_hash = self._key(number)
         if prefer is not None:
             fitting = (

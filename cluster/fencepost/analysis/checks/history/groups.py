@@ -7,7 +7,8 @@ lag. A record counts when it is in the log: it was read back at the end, or, wit
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.analysis.checks.history.anomalies import Finding, Findings
 from fencepost.analysis.checks.history.operations import OK, Operation, Value
@@ -17,7 +18,7 @@ from fencepost.analysis.model.setting import Setting
 Versions = Mapping[str, KeyVersions]
 
 
-class _Given(NamedTuple):
+class _Given(Struct, gc=False):
     """What a group was given at an offset last."""
 
     value: Value
@@ -31,6 +32,8 @@ def group_deliveries(versions: Versions, operations: list[Operation], setting: S
     given: dict[tuple[str, str], dict[int, _Given]] = {}
     hasty: dict[str, str] = {}
     for operation in operations:
+        if not operation.polls:
+            continue
         client = setting.client(operation.process)
         if not client.group or operation.outcome != OK or operation.final:
             continue

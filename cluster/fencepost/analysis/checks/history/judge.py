@@ -35,9 +35,14 @@ class HistoryReport:
     unknown: int
     read: int
     has_final_reading: bool
-    worst_realtime_lag_us: int
+    history: list[Operation]
     versions: Mapping[str, KeyVersions]
     end_us: int
+
+    @property
+    def worst_realtime_lag_us(self) -> int:
+        """How stale a poll was at worst. Only `fencepost check` shows it."""
+        return worst_realtime_lag_us(self.versions, self.history)
 
 
 def check_history(
@@ -84,7 +89,7 @@ def check_history(
         unknown=sent - outcomes[OK] - outcomes[FAIL],
         read=sum(len(records) for one in history if one.outcome == OK for _, records in one.polls),
         has_final_reading=has_final_reading,
-        worst_realtime_lag_us=worst_realtime_lag_us(versions, history),
+        history=history,
         versions=versions,
         end_us=max([read_us or 0, *(one.ended_us for one in history)]),
     )

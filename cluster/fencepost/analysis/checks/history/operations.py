@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
 from difflib import get_close_matches
+from operator import attrgetter
 from typing import Any
+
+import msgspec
 
 from fencepost.base.json_text import JsonError, read_json
 from fencepost.base.plain_text import shown
@@ -27,6 +29,7 @@ _OUTCOMES = {OK: OK, FAIL: FAIL, UNKNOWN: UNKNOWN, "info": UNKNOWN}
 
 _OPERATIONS = ("send", "poll", "txn", "assign", "subscribe")
 
+_encode = msgspec.json.Encoder().encode
 _POLL = re.compile(r'"poll"\s*:')
 _FIELDS = dict.fromkeys(("time_us", "process", "type", "operation", "id", "send", "poll", "rebalanced", "final")).keys()
 
@@ -40,8 +43,7 @@ class HistoryError(ValueError):
         self.problem = problem
 
 
-@dataclass(slots=True)
-class Operation:
+class Operation(msgspec.Struct, gc=False):
     """One operation from its invocation to its end. Times are microseconds on one clock.
 
     `sends` are (key, value, offset), the offset -1 when the client was not told one. `polls` are (key, records), each
@@ -269,44 +271,36 @@ def _who(key: tuple[str, object]) -> str:
     return process if identity is None else f"{process} (id {identity})"
 
 
-def to_lines(operations: Iterable[Operation]) -> Iterator[str]:
+class _Line(msgspec.Struct, omit_defaults=True, gc=False):
+    time_us: int
+    process: str
+    type: str
+    operation: str | None = None
+    id: int | None = None
+    send: Any = None
+    record_keys: Any = None
+    tombstones: Any = None
+    final: bool = False
+    poll: Any = None
+    rebalanced: Any = None
+
+
+def to_lines(operations: Sequence[Operation]) -> Iterator[str]:
     """Write operations as lines that `HistoryReader` reads back: all events in the order of their times."""
-    events: list[tuple[int, int, int, dict[str, Any]]] = []
-    for operation in operations:
-        begun: dict[str, Any] = {
-            "time_us": operation.invoked_us,
-            "process": operation.process,
-            "type": INVOKE,
-            "operation": operation.name,
-            "id": operation.number,
-        }
-        if operation.sends:
-            begun["send"] = [[key, value] for key, value, _ in operation.sends]
-        if operation.record_keys:
-            begun["record_keys"] = list(operation.record_keys)
-        if operation.tombstones:
-            begun["tombstones"] = list(operation.tombstones)
-        if operation.final:
-            begun["final"] = True
-        events.append((operation.invoked_us, 0, operation.number, begun))
-        if not operation.is_open:
-            events.append((operation.ended_us, 1, operation.number, _ended(operation)))
-    events.sort(key=lambda event: event[:3])
-    for _, _, _, row in events:
-        yield json.dumps(row)
+    numbered = sorted(operations, key=attrgetter("number"))
+    unended = sorted((one for one in numbered if not one.is_open), key=attrgetter("ended_us"))[::-1]
+    for one in sorted(numbered, key=attrgetter("invoked_us")):
+        while unended and unended[-1].ended_us < one.invoked_us:
+            yield _ended(unended.pop())
+        sends = [send[:2] for send in one.sends] or None
+        keys, tombstones = one.record_keys or None, one.tombstones or None
+        line = _Line(one.invoked_us, one.process, INVOKE, one.name, one.number, sends, keys, tombstones, one.final)
+        yield _encode(line).decode()
+    yield from map(_ended, reversed(unended))
 
 
-def _ended(operation: Operation) -> dict[str, Any]:
-    row: dict[str, Any] = {
-        "time_us": operation.ended_us,
-        "process": operation.process,
-        "type": operation.outcome,
-        "id": operation.number,
-    }
-    if operation.sends:
-        row["send"] = [[key, value] if offset < 0 else [key, value, offset] for key, value, offset in operation.sends]
-    if operation.polls:
-        row["poll"] = {key: [[offset, value] for offset, value in records] for key, records in operation.polls}
-    if operation.rebalanced:
-        row["rebalanced"] = list(operation.rebalanced)
-    return row
+def _ended(operation: Operation) -> str:
+    sends = [send[:2] if send[2] < 0 else send for send in operation.sends] or None
+    line = _Line(operation.ended_us, operation.process, operation.outcome, None, operation.number, sends)
+    line.poll, line.rebalanced = dict(operation.polls) or None, operation.rebalanced or None
+    return _encode(line).decode()

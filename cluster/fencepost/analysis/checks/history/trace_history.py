@@ -68,7 +68,7 @@ class _Fold:
                 sent.record_keys = (event.key,)
                 sent.tombstones = (event.value,) if event.tombstone else ()
             self._open[(traced.node, key, event.value)] = sent
-        elif isinstance(event, RecordAcknowledged | RecordFailed | RecordUnknown):
+        elif isinstance(event, (RecordAcknowledged, RecordFailed, RecordUnknown)):
             self._told(traced, event)
         elif isinstance(event, ConsumerPlaced):
             self._flush(traced.node)

@@ -5,7 +5,7 @@ Each run is reduced to a `RunPage` as soon as it ends, so that its trace need no
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from importlib.resources import files
 from typing import Any
@@ -93,7 +93,7 @@ class RunPage:
 
 
 def boil_down(
-    result: RunResult, scenario: Mapping[str, Any], trace: Sequence[Traced], messages: Sequence[Traced] = ()
+    result: RunResult, scenario: Mapping[str, Any], trace: Sequence[Traced], messages: Iterable[Traced] = ()
 ) -> RunPage:
     """Return what the report shows of a run. `scenario` is the resolved document."""
     clock = RunClock.of(trace)

@@ -1,4 +1,4 @@
-"""Creates unmodified aiokafka clients from Kafka's config names."""
+"""Creates aiokafka clients from Kafka's config names."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from aiokafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssigno
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
 
 from fencepost.lab import Target
+from fencepost.lab.client.metadata_backoff import back_off_without_leader
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.lab.targets.admin_client import client_security
@@ -46,7 +47,9 @@ def make_consumer(target: Target, name: str, group: str | None = None, **options
         "enable_auto_commit": False,
         "request_timeout_ms": max(REQUEST_TIMEOUT_MS[target.spec.profile], 5_000),
     }
-    return AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
+    consumer = AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
+    back_off_without_leader(consumer._client, options.get("retry_backoff_ms", 100))
+    return consumer
 
 
 def _connection(target: Target, name: str) -> dict[str, Any]:
