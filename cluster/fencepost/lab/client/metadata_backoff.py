@@ -29,7 +29,7 @@ def back_off_without_leader(client: Any, retry_backoff_ms: int) -> None:
         if clock() < next_attempt:
             await asyncio.sleep(next_attempt - clock())
         is_updated = await update(metadata, topics)
-        if any(_lacks_a_leader(metadata, topic) for topic in topics):
+        if any(_lacks_a_leader(metadata, topic) for topic in topics or ()):
             next_attempt = clock() + retry_backoff_ms / 1000
         return is_updated
 
