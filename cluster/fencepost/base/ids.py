@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from base64 import urlsafe_b64encode
+from functools import lru_cache
 from typing import NamedTuple, NewType
 from uuid import UUID
 
@@ -46,3 +47,7 @@ class TopicPartition(NamedTuple):
         if not dash or not topic or not number.isdigit():
             raise ValueError(f"{text!r} is not a partition; write it as topic-number, such as orders-0")
         return cls(topic, int(number))
+
+
+partition_key = lru_cache(maxsize=4096)(TopicPartition)
+"""`TopicPartition`, several times cheaper for code that needs one per record."""

@@ -96,8 +96,8 @@ def modelled(history: list[Traced]) -> ClusterState:
 
 def test_there_is_no_leader_from_the_crash_to_the_next_election() -> None:
     model = modelled(HISTORY)
-    assert leaderless(model, CLOCK, ["orders"]) == (Leaderless("orders-0", 1.0, 4.0),)
-    assert leaderless(model, CLOCK, ["payments"]) == ()
+    assert leaderless(model.leader_gaps.gaps, CLOCK, ["orders"]) == (Leaderless("orders-0", 1.0, 4.0),)
+    assert leaderless(model.leader_gaps.gaps, CLOCK, ["payments"]) == ()
 
 
 def test_partitions_without_a_leader_at_the_same_time_count_once() -> None:
@@ -122,8 +122,9 @@ def snapshots_of(history: list[Traced]) -> dict[str, Snapshot]:
     results = []
     for fold in (Frames.take, Frames.skim):
         frames = Frames()
-        snapshots = Snapshots(frames.cluster, CLOCK, [ORDERS])
+        snapshots = Snapshots(frames.cluster, CLOCK.start_us, [ORDERS])
         fold(frames, snapshots.observe(history))
+        snapshots.finish(CLOCK.end_us)
         results.append({caption: one for one in snapshots.taken[ORDERS] for caption in one.captions})
     assert results[0] == results[1]
     return results[0]

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, NamedTuple
 
 from fencepost.analysis.checks.timeline import Timeline
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import (
     BrokerConfigApplied,
     NodeFaulted,
@@ -140,7 +140,7 @@ class Availability:
         client = self._timeline.model.setting.client(traced.node)
         if client.transactional or client.acks == "0":
             return  # their acknowledgements say nothing about how long a broker took
-        key = TopicPartition(event.topic, event.partition)
+        key = partition_key(event.topic, event.partition)
         waiting = self._waiting.setdefault(key, {})
         if not isinstance(event, RecordSent):
             waiting.pop(event.value, None)

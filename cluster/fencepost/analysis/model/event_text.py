@@ -7,7 +7,10 @@ that needs an event's importance reads `weight` and `tone`, never the text.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.model.faults import sides_of
 from fencepost.analysis.model.wording import count, listed, span
@@ -26,7 +29,7 @@ _ROUTINE_ERRORS = ("MEMBER_ID_REQUIRED", "REBALANCE_IN_PROGRESS", "CONCURRENT_TR
 Name = Callable[[int], str]
 
 
-class Phrase(NamedTuple):
+class Phrase(Struct, frozen=True, gc=False):
     """A predicate, such as `appends orders-0@12–14`. `tone` is empty, good, bad, control or lab.
 
     `first` and `end` are its offsets, if it has any. `subject` replaces the event's node.
@@ -49,7 +52,7 @@ def phrase(event: TraceEvent, name: Name) -> Phrase | None:
     describe = _TEXTS.get(type(event))
     said = None if describe is None else describe(event, name)
     if said is not None and said.weight and getattr(event, "topic", "").startswith("__"):
-        return said._replace(weight=ROUTINE)
+        return replace(said, weight=ROUTINE)
     return said
 
 
@@ -65,7 +68,7 @@ def sentence(node: str, phrases: Sequence[Phrase]) -> tuple[str, int, str]:
             continue
         last = kept[-1] if kept else None
         if last and one.first >= 0 and (last.verb, last.partition, last.end) == (one.verb, one.partition, one.first):
-            kept[-1] = last._replace(end=one.end)
+            kept[-1] = replace(last, end=one.end)
         elif one != last:
             kept.append(one)
     more = [f"{len(kept) - _PHRASES_MAX} more"] if len(kept) > _PHRASES_MAX + 1 else []

@@ -82,11 +82,11 @@ def frame_messages(frames: Iterable[Frame]) -> Iterator[dict[str, Any]]:
 
 
 def run_messages(
-    scenario: Mapping[str, Any], result: Mapping[str, Any], events: Iterable[Traced], frames: Frames | None = None
+    scenario: Mapping[str, Any], result: Mapping[str, Any], events: Iterable[Traced]
 ) -> Iterator[dict[str, Any]]:
-    """Yield all messages of a finished run. Pass `frames` to use the fold's state afterwards."""
+    """Yield all messages of a finished run."""
     yield {"head": head_of(scenario, variant=result.get("variant"), seed=result["seed"], target=result["target"])}
-    yield from frame_messages((frames or Frames(workloads_of(scenario))).steps(events))
+    yield from frame_messages(Frames(workloads_of(scenario)).steps(events))
     yield {"end": result}
 
 

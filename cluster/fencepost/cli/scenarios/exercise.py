@@ -76,16 +76,15 @@ def grade(known: KnownScenario, document: Document, lesson: Lesson, answer: Path
 
 def _one_run(document: Document, seed: int, report: Path | None) -> list[str]:
     """Repeat the deciding run, and return its summary and the path of its report."""
-    from fencepost.base.trace.events import Traced
-    from fencepost.scenario import make_plan, run_in
+    from fencepost.cli.scenarios.single_run import run_and_save
+    from fencepost.scenario import make_plan
 
     plan = make_plan(document)
-    messages: list[Traced] = []
-    done = run_in("sim", plan, seed, "", on_message=messages.append)
+    directory = None if report == Path("runs") else report
+    kept = None if report is None else KeptRuns.of(directory, plan, seed, has_variants=False)
+    done = run_and_save("sim", plan, seed, "", kept)
     lines = [*wrapped(figures(done.result), "  "), *_unmet_goals(done.result)]
-    if report is not None:
-        kept = KeptRuns.of(None if report == Path("runs") else report, plan, seed, has_variants=False)
-        kept.add(plan, done, messages)
+    if kept is not None:
         lines.append(f"Report: {kept.write()}")
     return lines
 

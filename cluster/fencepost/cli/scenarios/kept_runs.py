@@ -10,6 +10,9 @@ from typing import TYPE_CHECKING
 import typer
 
 if TYPE_CHECKING:
+    from concurrent.futures import Future
+
+    from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
     from fencepost.scenario.run.run_files import MessageLog
@@ -48,9 +51,15 @@ class KeptRuns:
         """The folder of the run that was kept last."""
         return None if self._is_broken else self._folder.newest
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] | MessageLog = ()) -> None:
+    def add(
+        self,
+        plan: Plan,
+        done: Run,
+        messages: Sequence[Traced] | MessageLog = (),
+        replay: Future[Replay | None] | None = None,
+    ) -> None:
         """Keep one run. Raises OSError when the folder that was asked for cannot be written."""
-        self._try(lambda: self._folder.add(plan, done, messages))
+        self._try(lambda: self._folder.add(plan, done, messages, replay))
 
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""

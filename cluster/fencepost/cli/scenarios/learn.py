@@ -269,24 +269,17 @@ class _Session:
     def _run(self, variant: str | None) -> tuple[Run, Path | None]:
         """Run the lesson or a variant, and return the run and the path of its report."""
         from fencepost.analysis.report import EXIT_CODES
-        from fencepost.base.trace.events import Traced
-        from fencepost.cli.scenarios.screen import Progress
-        from fencepost.scenario import make_plan, run_in
+        from fencepost.cli.scenarios.single_run import run_and_save
+        from fencepost.scenario import make_plan
 
         plan = make_plan(self._document, variant)
         seconds = plan.scenario.duration / 1_000_000
         typer.echo(f"\nSimulating {seconds:.0f} s …", err=True)
-        progress = Progress(plan.scenario.duration)
-        messages: list[Traced] = []
         command = replay_command(Path(self._file.name), "sim", self._seed, variant, ())
-        try:
-            done = run_in("sim", plan, self._seed, command, progress.listener, on_message=messages.append)
-        finally:
-            progress.clear()
+        done = run_and_save("sim", plan, self._seed, command, self._kept)
         self.code = worse(self.code, EXIT_CODES[done.result.verdict])
         if self._kept is None:
             return done, None
-        self._kept.add(plan, done, messages)
         return done, self._kept.write()
 
     # --- variants ----------------------------------------------------------------------------------

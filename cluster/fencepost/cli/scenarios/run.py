@@ -210,10 +210,8 @@ def _run_one(
     show: Callable[[RunResult], None] = lambda _: None,
 ) -> Run:
     """Run one plan, show its result, and then save it. `where` has the backend's options for `run_in`."""
-    from fencepost.cli.scenarios.screen import Progress
+    from fencepost.cli.scenarios.single_run import run_and_save
     from fencepost.runtime.sim import SimulationError
-    from fencepost.scenario import run_in
-    from fencepost.scenario.run.run_files import MessageLog
 
     chosen = plan.scenario.seed if seed is None else seed
     replay = replay_command(file, target, chosen, plan.variant, overrides)
@@ -228,22 +226,11 @@ def _run_one(
     if plan.execution is not None and kept is not None:
         logs = kept.place / "logs" / (plan.variant or "") / target
         plan = replace(plan, execution=replace(plan.execution, directory=logs))
-    progress = Progress(plan.scenario.duration)
-    messages = MessageLog()
     try:
-        on_message = None if kept is None else messages.append
-        done = run_in(target, plan, chosen, replay, progress.listener, on_message=on_message, **where)
+        return run_and_save(target, plan, chosen, replay, kept, show=show, **where)
     except SimulationError:
         typer.echo(f"CRASHED  {plan.scenario.name}  seed {chosen}\n  replay: {replay}", err=True)
         raise
-    finally:
-        progress.clear()
-    try:
-        show(done.result)
-    finally:  # save the run even if nobody reads the output any more
-        if kept is not None:
-            kept.add(plan, done, messages)
-    return done
 
 
 def _count_seeds(

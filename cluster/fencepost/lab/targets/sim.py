@@ -351,7 +351,7 @@ class SimTarget:
 
     def emit(self, node: str, event: TraceEvent) -> None:
         """Add a client's or the lab's event to the trace."""
-        self._simulation.emit(node, event)
+        self._simulation.trace.emit(node, event)
 
     async def read_replica(self, name: str, topic_partition: TopicPartition) -> StoredReplica:
         """Read a replica straight from the machine's disk."""

@@ -1,4 +1,7 @@
-"""Runs a plan on a backend: builds the target, calls the runner, and measures the wall-clock time."""
+"""Runs a plan on a backend: builds the target, calls the runner, and measures the wall-clock time.
+
+Live backends are imported on demand, so that a simulation does not wait for them.
+"""
 
 from __future__ import annotations
 
@@ -15,10 +18,6 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.lab.targets.docker.engine import IMAGE
-from fencepost.lab.targets.docker.target import DockerTarget
-from fencepost.lab.targets.kafka.distribution import find_distribution
-from fencepost.lab.targets.kafka.target import KafkaTarget
-from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.lab.targets.sim import SimTarget, latency_of
 from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario.errors import ScenarioError
@@ -26,7 +25,6 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.target_support import complaints, with_few_controllers
-from fencepost.scenario.run.external import run_on_external
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.runner import Run, run_plan
 
@@ -71,10 +69,14 @@ def run_in(
     if world == "sim":
         return run_in_simulation(plan, seed, replay, on_event, on_message=on_message)
     if world == "kafka" and bootstrap:
+        from fencepost.scenario.run.external import run_on_external  # noqa: PLC0415
+
         return run_on_external(plan, seed, replay, on_event, bootstrap=bootstrap, properties=properties)
     if world == "kafka":
         return run_on_kafka(plan, seed, replay, on_event, home=kafka)
     if world == "docker":
+        from fencepost.lab.targets.docker.target import DockerTarget  # noqa: PLC0415
+
         return run_in_real_time(lambda: DockerTarget(plan.cluster, image=image), plan, seed, replay, on_event)
     return run_on_processes(plan, seed, replay, on_event)
 
@@ -137,6 +139,8 @@ def run_in_simulation(
 
 def run_on_processes(plan: Plan, seed: int, replay: str, on_event: Listener | None = None) -> Run:
     """Run on processes of this machine, in real time; nothing is left behind."""
+    from fencepost.lab.targets.local.target import LocalTarget  # noqa: PLC0415
+
     port = plan.execution.port if plan.execution else 0
     return run_in_real_time(lambda: LocalTarget(plan.cluster, kafka_port=port), plan, seed, replay, on_event)
 
@@ -150,6 +154,9 @@ def run_on_kafka(
     home: Path | None = None,
 ) -> Run:
     """Run on an Apache Kafka that is started for it, from where it is unpacked or from KAFKA_HOME."""
+    from fencepost.lab.targets.kafka.distribution import find_distribution  # noqa: PLC0415
+    from fencepost.lab.targets.kafka.target import KafkaTarget  # noqa: PLC0415
+
     distribution = find_distribution(home)
     plan = with_few_controllers(plan)
     return run_in_real_time(lambda: KafkaTarget(plan.cluster, distribution), plan, seed, replay, on_event)

@@ -14,6 +14,7 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Sequence
+from concurrent.futures import Future
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -24,7 +25,7 @@ from fencepost.analysis.checks import setting_to_json
 from fencepost.analysis.checks.history import history_of, to_lines
 from fencepost.analysis.model.metrics.series import metrics_csv
 from fencepost.analysis.report import RunPage, RunResult, boil_down, junit_xml, render_page
-from fencepost.analysis.report.html.page import PLAYED_EVENTS_MAX
+from fencepost.analysis.report.html.replay import PLAYED_EVENTS_MAX, Replay
 from fencepost.base.trace.events import Traced
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
@@ -59,7 +60,13 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         return self.place / REPORT
 
-    def add(self, plan: Plan, done: Run, messages: Sequence[Traced] | MessageLog = ()) -> None:
+    def add(
+        self,
+        plan: Plan,
+        done: Run,
+        messages: Sequence[Traced] | MessageLog = (),
+        replay: Future[Replay | None] | None = None,
+    ) -> None:
         """Save one run and its network messages."""
         result = done.result
         place = self.place / (result.variant or result.scenario) if self._has_variants else self.place
@@ -77,7 +84,7 @@ class RunFolder:
         lines = chain([json.dumps(setting_to_json(setting_of(plan)))], to_lines(done.history or history_of(done.trace)))
         write(place / "operations.jsonl", ("\n".join([*batch, ""]).encode() for batch in in_batches(lines)))
         self._results.append(result)
-        page = boil_down(result, resolved, done.trace, messages)
+        page = boil_down(result, resolved, done.trace, messages, replay.result() if replay else None)
         (place / "metrics.csv").write_text(metrics_csv(page.metric_rows), encoding="utf-8")
         if page.packed:
             (place / PLAYED_FILE).write_bytes(base64.b64decode(page.packed))

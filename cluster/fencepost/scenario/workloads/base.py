@@ -10,7 +10,9 @@ from __future__ import annotations
 import asyncio
 import signal
 from abc import ABC, abstractmethod
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
@@ -43,6 +45,7 @@ class Workload(CoroutineClient, ABC):
         else:
             aiokafka_clients.check_installed_version(name, client)
         self.target = target
+        self.emit: Callable[[TraceEvent], None] = partial(target.emit, name)
         self.client = client
         self.seed = seed
         self.problem = ""
@@ -73,10 +76,6 @@ class Workload(CoroutineClient, ABC):
             return True
         deadline_us = self._recovery_deadline_us
         return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
-
-    def emit(self, event: TraceEvent) -> None:
-        """Add an event to the trace."""
-        self.target.emit(self.name, event)
 
     async def idle(self, seconds: float) -> None:
         """Sleep, but only briefly once the client is asked to stop."""

@@ -27,7 +27,7 @@ class AcksAllMeansCommitted(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Judge one acknowledgement."""
         event = traced.event
-        assert isinstance(event, RecordAcknowledged | HighWatermarkAdvanced | ProduceCompleted)
+        assert isinstance(event, (RecordAcknowledged, HighWatermarkAdvanced, ProduceCompleted))
         key = (event.topic, event.partition)
         # Not the current one: a response may still be on its way when an unclean election lowers the watermark.
         end = self._highest.get(key, 0)

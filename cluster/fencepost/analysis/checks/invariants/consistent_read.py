@@ -30,7 +30,7 @@ class ConsistentRead(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Note what is consumed; judge a replica that begins to lead."""
         event = traced.event
-        if isinstance(event, RecordConsumed | RecordsFetched):
+        if isinstance(event, (RecordConsumed, RecordsFetched)):
             offset = event.offset if isinstance(event, RecordConsumed) else event.last_offset
             if offset >= self._consumed.get((event.topic, event.partition), 0):
                 self._consumed[(event.topic, event.partition)] = offset + 1

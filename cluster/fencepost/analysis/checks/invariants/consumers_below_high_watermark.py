@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import FETCHED
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import HighWatermarkAdvanced, PartitionRoleChanged, RecordConsumed, Traced
 
@@ -27,14 +27,14 @@ class ConsumersBelowHighWatermark(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Follow the leaders' watermarks; compare what consumers get."""
         event = traced.event
-        if isinstance(event, HighWatermarkAdvanced | PartitionRoleChanged):  # a log may be older than the trace
-            partition = TopicPartition(event.topic, event.partition)
+        if isinstance(event, (HighWatermarkAdvanced, PartitionRoleChanged)):  # a log may be older than the trace
+            partition = partition_key(event.topic, event.partition)
             if event.role == "leader" and event.high_watermark > self._high_watermarks.get(partition, 0):
                 self._high_watermarks[partition] = event.high_watermark
         elif isinstance(event, RecordConsumed):
-            self._check(traced, TopicPartition(event.topic, event.partition), traced.node, event.offset, event.value)
+            self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)
         elif isinstance(event, RecordsFetched):
-            self._check(traced, TopicPartition(event.topic, event.partition), event.client, event.last_offset, "")
+            self._check(traced, partition_key(event.topic, event.partition), event.client, event.last_offset, "")
 
     def _check(self, traced: Traced, partition: TopicPartition, client: str, offset: int, value: str) -> None:
         high_watermark = self._high_watermarks.get(partition, 0)

@@ -39,7 +39,7 @@ class EverySendAnswered(Invariant):
             if event.state in ("killed", "stopped"):  # a dead client learns no outcome
                 self._open = {key: sent for key, sent in self._open.items() if key[0] != event.client}
             return
-        assert isinstance(event, RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown)
+        assert isinstance(event, (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown))
         if isinstance(event, RecordSent):
             self._open[(traced.node, event.value)] = traced
         else:

@@ -28,7 +28,7 @@ class CommittedKeptSomewhere(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Judge the partition whose log may have become shorter."""
         event = traced.event
-        if not isinstance(event, LogTruncated | PartitionRoleChanged):
+        if not isinstance(event, (LogTruncated, PartitionRoleChanged)):
             return
         if self.model.is_ignored(traced.node, event.topic):
             return

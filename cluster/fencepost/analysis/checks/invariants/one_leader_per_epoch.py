@@ -33,7 +33,7 @@ class OneLeaderPerEpoch(Invariant):
         event = traced.event
         if isinstance(event, PartitionMetadataApplied):
             self._on_declared(traced, event)
-        elif isinstance(event, PartitionRoleChanged | BatchAppended) and event.role == "leader":
+        elif isinstance(event, (PartitionRoleChanged, BatchAppended)) and event.role == "leader":
             self._on_acting(traced, event)
 
     def _on_acting(self, traced: Traced, event: PartitionRoleChanged | BatchAppended) -> None:

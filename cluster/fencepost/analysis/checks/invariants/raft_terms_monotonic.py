@@ -26,7 +26,7 @@ class RaftTermsMonotonic(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Take a term in."""
         event = traced.event
-        assert isinstance(event, RaftCommitted | RaftRoleChanged | RaftVoted)
+        assert isinstance(event, (RaftCommitted, RaftRoleChanged, RaftVoted))
         if event.term < self._terms.get(traced.node, -1):
             message = f"{traced.node} went back from term {self._terms[traced.node]} to {event.term}"
             self.violated(Violation(traced.time_us, message))

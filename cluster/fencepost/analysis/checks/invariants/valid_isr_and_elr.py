@@ -37,7 +37,7 @@ class ValidIsrAndElr(Invariant):
             for known in (self._fenced, self._views, self._unjudged):
                 known.pop(traced.node, None)
             return
-        assert isinstance(event, BrokerStateChanged | PartitionMetadataApplied | TopicDeleted)
+        assert isinstance(event, (BrokerStateChanged, PartitionMetadataApplied, TopicDeleted))
         if self._unjudged.get(traced.node, event.metadata_offset) < event.metadata_offset:
             self._judge_fenced(traced.time_us, traced.node)
         if isinstance(event, BrokerStateChanged):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from operator import itemgetter
 from typing import TypeVar
 
 from fencepost.analysis.model.cluster import ClusterState
@@ -46,6 +47,8 @@ class Metric(ABC):
 
     def _selected(self, series: Iterable[tuple[Labels, _T]], selection: Selection) -> Iterator[_T]:
         wanted = [(index, selection[name]) for index, name in enumerate(self.labels) if name in selection]
+        if not wanted:
+            return map(itemgetter(1), series)
         return (item for labels, item in series if all(labels[index] == value for index, value in wanted))
 
 

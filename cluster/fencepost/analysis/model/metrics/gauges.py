@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.entities import Node, Partition, Replica
@@ -16,7 +17,7 @@ Reader = Callable[[ClusterState, int], Series]
 _LATE_TRANSACTION_MARGIN_MS = 5 * 60_000
 
 
-class Hosted(NamedTuple):
+class Hosted(Struct, frozen=True):
     """A replica as its broker sees it."""
 
     state: ClusterState

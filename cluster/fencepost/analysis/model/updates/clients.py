@@ -9,7 +9,7 @@ from fencepost.analysis.model.entities import (
     Client,
     request_label,
 )
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import (
     ClientConnected,
     ClientDisconnected,
@@ -83,7 +83,7 @@ def _on_unknown(cluster: ClusterView, traced: Traced, event: RecordUnknown) -> N
 def _on_consumed(cluster: ClusterView, traced: Traced, event: RecordConsumed) -> None:
     client = cluster.client(traced.node)
     client.consumed += 1
-    client.positions[TopicPartition(event.topic, event.partition)] = event.offset + 1
+    client.positions[partition_key(event.topic, event.partition)] = event.offset + 1
     client.consume_times_us.append(traced.time_us)
 
 

@@ -122,12 +122,18 @@ def draw_second(
     chosen = _Chooser(subject, names)
     first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
     end = bisect_right(trace, subject.time_us + HALF_US, key=lambda traced: traced.time_us)
-    for traced in chain(trace[first:end], select(trace[end:], *_LATER)):
+    later = (one for one in select(trace[end:], *_LATER) if _may_concern(subject, one.event))
+    for traced in chain(trace[first:end], later):
         if not chosen.take(traced, is_later=traced.time_us > subject.time_us + HALF_US):
             break
     events = chosen.events
     arrows = _Joiner(events, names).arrows()
     return _laid_out(events, arrows, clock, clients, names)
+
+
+def _may_concern(subject: Subject, event: TraceEvent) -> bool:
+    """A cheap filter for the events of other records."""
+    return getattr(event, "value", subject.value) == subject.value or getattr(event, "offset", None) == subject.offset
 
 
 @dataclass(slots=True)

@@ -13,7 +13,8 @@ from typing import Any
 from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
-from fencepost.analysis.model import ClusterState, Frames, merged
+from fencepost.analysis.model import merged
+from fencepost.analysis.model.leader_gaps import LeaderGap
 from fencepost.analysis.model.metrics.series import Sample
 from fencepost.analysis.report.html.chart_page import (
     ClientPanel,
@@ -27,30 +28,40 @@ from fencepost.analysis.report.html.client_points import client_points
 from fencepost.analysis.report.html.fault_bands import FaultBand, fault_bands
 from fencepost.analysis.report.html.lamport import Subject, draw_second
 from fencepost.analysis.report.html.lamport_page import PlacedDiagram, place_diagram
-from fencepost.analysis.report.html.snapshots import Snapshot, Snapshots
+from fencepost.analysis.report.html.replay import (
+    PARTITIONS_MAX,
+    PLAYED_EVENTS_MAX,
+    Replay,
+    ReplayBuilder,
+    partitions_of,
+)
+from fencepost.analysis.report.html.snapshots import Snapshot
 from fencepost.analysis.report.player import (
     asset,
-    encode_message,
+    head_of,
     import_map,
-    pack,
     page_shell,
-    run_messages,
     script_json,
-    workloads_of,
 )
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, Sighting
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.terminal import summary, told_anomalies
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import NodeStarted, RecordAcknowledged, Traced
+from fencepost.base.trace.events import (
+    FollowerProgressed,
+    NodeStarted,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordSent,
+    Traced,
+)
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 DIAGRAMS_MAX = 4
-PARTITIONS_MAX = 4
 
-PLAYED_EVENTS_MAX = 200_000
-"""How long a trace may be to be played inside the report; `fencepost ui` plays longer ones."""
+_ONLY_IN_FRAMES = frozenset((RecordSent, RecordConsumed, FollowerProgressed))
+"""Frequent events that no metric or snapshot depends on."""
 
 _SEVERE = ("kill", "stop", "power-off", "isolate", "partition", "pause")
 """Faults that say more about a cluster than a slow link does."""
@@ -93,22 +104,29 @@ class RunPage:
 
 
 def boil_down(
-    result: RunResult, scenario: Mapping[str, Any], trace: Sequence[Traced], messages: Iterable[Traced] = ()
+    result: RunResult,
+    scenario: Mapping[str, Any],
+    trace: Sequence[Traced],
+    messages: Iterable[Traced] = (),
+    replay: Replay | None = None,
 ) -> RunPage:
-    """Return what the report shows of a run. `scenario` is the resolved document."""
+    """Return what the report shows of a run. `scenario` is the resolved document; `replay` saves folding it."""
     clock = RunClock.of(trace)
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
     bands = fault_bands(trace, clock, notes)
     names = {one.event.node_id: one.node for one in select(trace, NodeStarted) if isinstance(one.event, NodeStarted)}
-    partitions = _partitions(result, topics)
-    frames, packed = Frames(workloads_of(scenario)), ""
-    snapshots = Snapshots(frames.cluster, clock, partitions[:PARTITIONS_MAX])
-    if len(trace) <= PLAYED_EVENTS_MAX:
-        events = snapshots.observe(merged(trace, messages))
-        packed = pack(map(encode_message, run_messages(scenario, result.to_json(), events, frames)))
-    else:
-        frames.skim(snapshots.observe(trace))
+    named = {sighting.partition for check in result.checks for sighting in check.sightings}
+    partitions = sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
+    shown = partitions[:PARTITIONS_MAX]
+    if replay is None or any(partition not in replay.snapshots for partition in shown):
+        head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
+        builder = ReplayBuilder(head, clock.start_us, shown)
+        if len(trace) <= PLAYED_EVENTS_MAX:
+            builder.add(merged(trace, messages))
+        else:
+            builder.skim(traced for traced in trace if type(traced.event) not in _ONLY_IN_FRAMES)
+        replay = builder.finish(result.to_json(), clock.end_us)
     clients = client_points(trace, clock)
     subjects = _subjects(result, bands)
     diagrams = [
@@ -127,24 +145,24 @@ def boil_down(
         end_s=clock.end_s,
         heal_s=clock.seconds(clock.heal_us),
         bands=bands,
-        gaps=leaderless(frames.cluster, clock, tuple(topics)),
+        gaps=leaderless(replay.leader_gaps, clock, tuple(topics)),
         ticks=time_ticks(clock.end_s),
         clients=tuple(client_panel(client, clock.end_s) for client in clients),
-        metric_rows=frames.metrics.rows,
-        metrics=metric_charts(frames.metrics.rows, clock.end_s),
-        partitions={str(partition): taken for partition, taken in snapshots.taken.items() if taken},
+        metric_rows=replay.metric_rows,
+        metrics=metric_charts(replay.metric_rows, clock.end_s),
+        partitions={str(partition): replay.snapshots[partition] for partition in shown if replay.snapshots[partition]},
         partitions_hidden=max(0, len(partitions) - PARTITIONS_MAX),
         diagrams=tuple(diagram for diagram in diagrams if diagram.rows),
         diagrams_hidden=max(0, len(subjects) - DIAGRAMS_MAX),
         anomalies=tuple(told_anomalies(result.anomalies)),
-        packed=packed,
+        packed=replay.packed,
     )
 
 
-def leaderless(model: ClusterState, clock: RunClock, topics: Sequence[str]) -> tuple[Leaderless, ...]:
+def leaderless(gaps: Sequence[LeaderGap], clock: RunClock, topics: Sequence[str]) -> tuple[Leaderless, ...]:
     """Return the stretches without a leader of the partitions of some topics, between the faults and the heal."""
     found = []
-    for gap in model.leader_gaps.gaps:
+    for gap in gaps:
         begin_us = max(gap.begin_us, clock.start_us)
         end_us = clock.heal_us if gap.end_us < 0 else min(gap.end_us, clock.heal_us)
         if gap.partition.topic in topics and begin_us < end_us:
@@ -204,15 +222,6 @@ def _all_checks(runs: Sequence[RunPage]) -> list[CheckResult]:
 
 def _same(result: RunResult, wanted: CheckResult) -> CheckResult | None:
     return next((check for check in result.checks if check.id == wanted.id), None)
-
-
-def _partitions(result: RunResult, topics: Mapping[str, Any]) -> list[TopicPartition]:
-    """Every partition of the scenario's topics, those that a violation names first."""
-    named = [sighting.partition for check in result.checks for sighting in check.sightings]
-    every = [
-        TopicPartition(name, number) for name, topic in topics.items() for number in range(topic.get("partitions", 1))
-    ]
-    return sorted(every, key=lambda partition: str(partition) not in named)
 
 
 def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, str, Sighting]]:

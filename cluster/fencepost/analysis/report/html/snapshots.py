@@ -10,7 +10,6 @@ from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
 from fencepost.analysis.model.wording import span
-from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     LogTruncated,
@@ -19,6 +18,7 @@ from fencepost.base.trace.events import (
     PartitionRoleChanged,
     Traced,
 )
+from fencepost.base.units import US_PER_SECOND
 
 SNAPSHOTS_MAX = 9
 _MERGE_S = 0.25
@@ -41,9 +41,9 @@ class Snapshot:
 class Snapshots:
     """Takes snapshots from a cluster state that another fold keeps up to date."""
 
-    def __init__(self, cluster: ClusterState, clock: RunClock, partitions: Sequence[TopicPartition]) -> None:
+    def __init__(self, cluster: ClusterState, start_us: int, partitions: Sequence[TopicPartition]) -> None:
         self._cluster = cluster
-        self._clock = clock
+        self._start_us = start_us
         self.taken: dict[TopicPartition, list[Snapshot]] = {partition: [] for partition in partitions}
 
     def observe(self, events: Iterable[Traced]) -> Iterator[Traced]:
@@ -56,8 +56,11 @@ class Snapshots:
             yield traced
             for key, reason in reasons:
                 self._take(key, traced.time_us, *reason)
+
+    def finish(self, end_us: int) -> None:
+        """Take the last snapshot of each partition."""
         for key in self.taken:
-            self._take(key, self._clock.end_us, "end of the run", _END, {})
+            self._take(key, end_us, "end of the run", _END, {})
 
     def _reasons(self, key: TopicPartition, traced: Traced) -> Iterator[tuple[str, int, dict[str, Any]]]:
         """Yield a caption, a priority and extra keys for each reason to show an event that is about to be applied."""
@@ -81,7 +84,7 @@ class Snapshots:
                 yield f"{node} leads epoch {event.leader_epoch} from offset {end}", _LEADER, {}
 
     def _take(self, key: TopicPartition, time_us: int, caption: str, priority: int, extra: dict[str, Any]) -> None:
-        at_s, taken, captions = self._clock.seconds(time_us), self.taken[key], [caption]
+        at_s, taken, captions = (time_us - self._start_us) / US_PER_SECOND, self.taken[key], [caption]
         if at_s < 0 or self._cluster.metadata(key) is None:
             return
         # A removal is never merged into the next snapshot, in which new records already have its offsets.

@@ -1,0 +1,133 @@
+"""A saved run has the same content whether it was folded in the background, afterwards, or compressed."""
+
+import base64
+import gzip
+import json
+import sys
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+import typer
+
+from fencepost.analysis.report import boil_down
+from fencepost.analysis.report.html import page
+from fencepost.cli.scenarios.check import check
+from fencepost.lab.errors import LabError
+from fencepost.lab.text_files import file_lines
+from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
+from fencepost.scenario.run import background_replay, run_files, run_folder
+from fencepost.scenario.run.background_replay import BackgroundReplay
+from fencepost.scenario.run.run_files import MessageLog
+from fencepost.ui import worker
+from fencepost.ui.sources import Source
+
+SCENARIO = """
+lab: v1
+name: saved
+duration: 4s
+cluster: {profile: fast, brokers: 3, controllers: 1, topics: {t: {partitions: 2, replication-factor: 3}}}
+clients:
+  p1: {produce: t, rate: 20/s, acks: 1}
+  r1: {consume: t, group: g}
+steps: [{id: crash, at: 1s, kill: leader(t-0), for: 2s}]
+"""
+
+
+@pytest.fixture(scope="module")
+def finished():
+    plan, messages = make_plan(read_document(SCENARIO)), []
+    return plan, run_in_simulation(plan, 1, "", on_message=messages.append), messages
+
+
+@pytest.fixture
+def fold_in_background(finished, monkeypatch):
+    monkeypatch.setattr("os.cpu_count", lambda: 2)
+    monkeypatch.setattr(background_replay, "_BATCH_SIZE", 100)
+    monkeypatch.setattr(background_replay, "_EVENTS_MIN", 0)
+    plan, run, _ = finished
+
+    def fold():
+        with closing(BackgroundReplay(plan, 1)) as replay:
+            for traced in run.trace:
+                replay.on_event(traced)
+            return replay.finish(run.result.to_json()).result()
+
+    return fold
+
+
+def unpacked(report):
+    head, *batches, end = map(json.loads, gzip.decompress(base64.b64decode(report.packed)).splitlines())
+    return replace(report, packed=""), head, [frame for batch in batches for frame in batch["steps"]], end
+
+
+def test_the_background_fold_gives_the_same_report(finished, fold_in_background):
+    plan, run, _ = finished
+    replay = fold_in_background()
+    early = boil_down(run.result, plan.document, run.trace, replay=replay)
+    assert early.packed is replay.packed
+    assert unpacked(early) == unpacked(boil_down(run.result, plan.document, run.trace))
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [
+        ("_WORKER", (sys.executable, "-c", "raise SystemExit(1)")),
+        ("_WORKER", ("/no/such/python",)),
+        ("_EVENTS_MIN", 10**9),
+        ("PLAYED_EVENTS_MAX", 300),
+    ],
+    ids=["crashed", "missing", "short", "long"],
+)
+def test_without_a_worker_the_report_is_left_to_the_caller(fold_in_background, monkeypatch, name, value):
+    monkeypatch.setattr(background_replay, name, value)
+    assert fold_in_background() is None
+
+
+def test_a_long_run_has_the_same_report_without_frames(finished, monkeypatch):
+    plan, run, _ = finished
+    full = boil_down(run.result, plan.document, run.trace)
+    monkeypatch.setattr(page, "PLAYED_EVENTS_MAX", 0)
+    assert boil_down(run.result, plan.document, run.trace) == replace(full, packed="")
+
+
+def test_a_compressed_run_opens_like_a_plain_one(finished, tmp_path, monkeypatch, capfd):
+    plan, run, messages = finished
+    monkeypatch.setattr(run_folder, "PLAYED_EVENTS_MAX", 0)
+    monkeypatch.setattr(run_files, "_BATCH_SIZE", 100)
+    monkeypatch.setattr("gc.disable", lambda: None)
+    log = MessageLog()
+    for message in messages:
+        log.append(message)
+    plain, packed = tmp_path / "plain", tmp_path / "packed"
+    RunFolder(plain, has_variants=False).add(plan, run, messages)
+    RunFolder(packed, has_variants=False, may_compress=True).add(plan, run, log)
+    for name in ("events.jsonl", "messages.jsonl", "operations.jsonl"):
+        assert gzip.decompress((packed / f"{name}.gz").read_bytes()) == (plain / name).read_bytes()
+    outputs = []
+    for folder in (plain, packed):
+        worker._replay(Source(run=str(folder)))
+        with pytest.raises(typer.Exit) as stop:
+            check(folder, as_json=True)
+        outputs.append((stop.value.exit_code, capfd.readouterr().out.replace(str(folder), "")))
+    assert outputs[0] == outputs[1] and outputs[0][0] == 0
+
+
+@pytest.mark.parametrize("content", [b"plain text", gzip.compress(b"line\n" * 100)[:-6]], ids=["plain", "truncated"])
+def test_a_damaged_gzip_file_is_rejected(tmp_path, content):
+    path = tmp_path / "operations.jsonl.gz"
+    path.write_bytes(content)
+    with pytest.raises(LabError, match="not a valid gzip file"):
+        list(file_lines(path))
+
+
+def test_a_restarted_broker_is_no_leader_until_it_serves():
+    changes = [
+        "cluster/profile=kafka",
+        "duration=15s",
+        "clients={}",
+        "steps=[{at: 1s, id: off, kill: brokers, for: 1s}]",
+    ]
+    result = run_in_simulation(make_plan(read_document(SCENARIO), None, changes), 1, "").result
+    assert result.leaderless_s > 5
+    assert result.leaderless_s == pytest.approx(result.topics[0].unreadable_s, abs=0.1)
