@@ -3,19 +3,29 @@
 import dataclasses
 import pickle
 
+import pytest
+
+from fencepost.base.trace import selection
 from fencepost.base.trace.events import PhaseBegan, RecordSent, StepEnded, Traced
 from fencepost.base.trace.selection import Trace, select
 
 EVENTS = [Traced(at, "p1", RecordSent("t", 0, f"v{at}") if at % 3 else PhaseBegan("faults")) for at in range(10)]
 
 
-def test_the_index_follows_a_growing_trace():
+@pytest.mark.parametrize(("block_size", "plain_blocks"), [(100, 1), (3, 100), (3, 1), (1, 0)])
+def test_a_growing_trace_reads_like_a_list(monkeypatch, block_size, plain_blocks):
+    monkeypatch.setattr(selection, "_BLOCK_SIZE", block_size)
+    monkeypatch.setattr(selection, "_PLAIN_BLOCKS_MAX", plain_blocks)
     trace = Trace()
     for traced in EVENTS:
         trace.append(traced)
+        assert trace[-1] == traced and trace == EVENTS[: traced.time_us + 1]
         for kinds in ((), (StepEnded,), (RecordSent,), (PhaseBegan,), (RecordSent, PhaseBegan)):
             expected = [one for one in trace if isinstance(one.event, kinds)]
             assert list(select(trace, *kinds)) == list(select(iter(trace), *kinds)) == expected
+    assert trace[2:9:2] == EVENTS[2:9:2] and list(reversed(trace)) == EVENTS[::-1]
+    with pytest.raises(IndexError):
+        trace[len(EVENTS)]
     assert list(select(pickle.loads(pickle.dumps(trace)), PhaseBegan)) == EVENTS[::3]
 
 

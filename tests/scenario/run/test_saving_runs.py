@@ -131,3 +131,12 @@ def test_a_restarted_broker_is_no_leader_until_it_serves():
     result = run_in_simulation(make_plan(read_document(SCENARIO), None, changes), 1, "").result
     assert result.leaderless_s > 5
     assert result.leaderless_s == pytest.approx(result.topics[0].unreadable_s, abs=0.1)
+
+
+def test_a_compressed_trace_gives_the_same_result_and_report(finished, monkeypatch):
+    plan, run, _ = finished
+    events, report = list(run.trace), boil_down(run.result, plan.document, run.trace)
+    monkeypatch.setattr("fencepost.base.trace.selection._BLOCK_SIZE", 100)
+    again = run_in_simulation(plan, 1, "")
+    assert again.trace == events and again.trace[0] is not next(iter(again.trace))
+    assert boil_down(replace(again.result, wall_s=run.result.wall_s), plan.document, again.trace) == report

@@ -22,6 +22,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import OffsetListed
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.groups import OffsetCommitAsked, OffsetCommitted, OffsetFetched, OffsetRemoved
+from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided
 
 _OFFSETS = "__consumer_offsets"
@@ -126,7 +127,9 @@ class Causes:
         marker, client = self._ledger.marker(batch), batch.event.client
         if marker is None or marker.event.producer_epoch != batch.event.producer_epoch:
             return None  # a timeout, a successor and protocol version 2 all raise the epoch
-        past = [one for one in self._evidence.trace if one.time_us <= marker.time_us]
+        past = [
+            one for one in select(self._evidence.trace, TransactionDecided, FaultHits) if one.time_us <= marker.time_us
+        ]
         requests = [
             (one.time_us, one.event) for one in past if isinstance(one.event, TransactionDecided) and one.node == client
         ]

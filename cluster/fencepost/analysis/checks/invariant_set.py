@@ -22,6 +22,7 @@ from fencepost.analysis.checks.timeline import Timeline
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.trace.events import Traced
+from fencepost.base.trace.selection import Trace
 
 
 class InvariantSet:
@@ -33,7 +34,7 @@ class InvariantSet:
         self.by_name: dict[str, Invariant] = {invariant.name: invariant for invariant in invariants}
         self.listeners: dict[str, list[Callable[[Traced], None]]] = {}
         """The handlers of each kind of event, in order."""
-        self.trace: list[Traced] = []
+        self.trace = Trace()
         self.timeline = Timeline(setting, self.model)
         self.ledger = Ledger(self.timeline)
         self.availability = Availability(self.timeline)
@@ -48,7 +49,7 @@ class InvariantSet:
             invariant.begin(setting, self.model)
             self._listen(invariant)
 
-    def share(self, model: ClusterState, trace: list[Traced]) -> None:
+    def share(self, model: ClusterState, trace: Trace) -> None:
         """Use the caller's model and trace, which it updates before it calls `listeners`."""
         self.model, self.trace = model, trace
         self.timeline.model = model

@@ -14,12 +14,13 @@ from dataclasses import replace
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt, Finding
 from fencepost.analysis.model.wording import span
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetResolved
+from fencepost.base.trace.selection import select
 
 Fetches = list[tuple[int, RecordsFetched]]
 
@@ -57,9 +58,9 @@ def check_group_ends(evidence: Evidence) -> None:
     """
     groups = {name: client.group for name, client in evidence.setting.clients.items() if client.group}
     processed: dict[tuple[str, TopicPartition], list[int]] = {}
-    for traced in evidence.trace if groups else ():
+    for traced in select(evidence.trace, RecordConsumed) if groups else ():
         if type(event := traced.event) is RecordConsumed and traced.node in groups:
-            key = groups[traced.node], TopicPartition(event.topic, event.partition)
+            key = groups[traced.node], partition_key(event.topic, event.partition)
             processed.setdefault(key, []).append(event.offset)
     for (group, partition), events in evidence.ledger.commits.items():
         fetch = next((one for _, one in evidence.ledger.fetches[partition] if groups.get(one.client) == group), None)
@@ -112,7 +113,8 @@ def _was_resumed(evidence: Evidence, group: str, partition: TopicPartition, firs
     changes_us = [at for at, _ in ledger.owners[group, partition]] or [
         at for at, one in ledger.positions[partition] if isinstance(one, OffsetFetched) and one.group == group
     ]
-    faults = ((one.time_us, one.event) for one in evidence.trace if type(one.event) is ClientFaulted)
+    faulted = select(evidence.trace, ClientFaulted)
+    faults = ((one.time_us, one.event) for one in faulted if type(one.event) is ClientFaulted)
     changes_us += [at for at, one in faults if one.state == "killed" and one.client not in evidence.setting.clients]
     return any(first_fetch_us < at < max(changes_us, default=0) for at in commits_us)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
@@ -166,8 +167,10 @@ class Client:
     owned: tuple[TopicPartition, ...] | None = None
     """Of a consumer: its partitions; None when it never said."""
 
-    ack_times_us: list[int] = field(default_factory=list)
-    consume_times_us: list[int] = field(default_factory=list)
+    topics: set[str] = field(default_factory=set)
+    """The topics that it has sent records to."""
+    ack_times_us: array[int] = field(default_factory=lambda: array("q"))
+    consume_times_us: array[int] = field(default_factory=lambda: array("q"))
     size_bytes: int = 0
     sent_at_us: dict[str, int] = field(default_factory=dict)
     """Records that await their outcome, by value."""

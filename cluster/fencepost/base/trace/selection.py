@@ -1,38 +1,118 @@
-"""Selects events of some kinds from a trace without visiting the others."""
+"""Stores a run's events compactly, and selects those of some kinds without visiting the others."""
 
 from __future__ import annotations
 
+import pickle
+import zlib
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
-from itertools import compress, count
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from itertools import chain, compress, starmap
 from operator import attrgetter
+from typing import overload
+
+from msgspec.structs import astuple
 
 from fencepost.base.trace.event import Traced, TraceEvent
 
+_BLOCK_SIZE = 8192
+_PLAIN_BLOCKS_MAX = 8
+"""A longer trace is compressed. That makes reading it slower, so the usual runs stay below this size."""
 
-class Trace(list[Traced]):
-    """A list of events that is only appended to, with an index of their kinds: one byte for each event."""
+_Kinds = Collection[type[TraceEvent]]
+
+
+class _Block:
+    """Consecutive events, with one byte for the kind of each."""
+
+    def __init__(self, events: list[Traced]) -> None:
+        types = list(map(type, map(attrgetter("event"), events)))
+        self.kinds = {kind: code for code, kind in enumerate(dict.fromkeys(types))}
+        self._codes = bytes(map(self.kinds.__getitem__, types))
+        self._events = events
+        self._packed: dict[int, bytes] = {}
+
+    def __len__(self) -> int:
+        return len(self._codes)
+
+    def pack(self) -> None:
+        """Compress each kind separately."""
+        rows = defaultdict(list)
+        for code, traced in zip(self._codes, self._events, strict=False):
+            rows[code].append(astuple(traced))
+        for code, of_kind in rows.items():
+            times, nodes, events = zip(*of_kind, strict=True)
+            self._packed[code] = zlib.compress(pickle.dumps((times, nodes, list(map(astuple, events)))), 1)
+        self._events = []
+
+    def select(self, kinds: _Kinds) -> Iterable[Traced]:
+        wanted = {code: kind for kind, code in self.kinds.items() if kind in kinds}
+        if not wanted:
+            return ()
+        mask = self._codes.translate(bytes(code in wanted for code in self.kinds.values()).ljust(256))
+        if self._events:
+            return compress(self._events, mask)
+        by_code: dict[int, Iterator[Traced]] = {}
+        for code, kind in wanted.items():
+            times, nodes, fields = pickle.loads(zlib.decompress(self._packed[code]))
+            by_code[code] = map(Traced, times, nodes, starmap(kind, fields))
+        return map(next, map(by_code.__getitem__, compress(self._codes, mask)))
+
+
+class Trace(Sequence[Traced]):
+    """An append-only sequence of events. Reading a long one returns equal events, not the same objects."""
 
     def __init__(self) -> None:
-        super().__init__()
-        self._codes: dict[type, int] = defaultdict(count().__next__)
-        self._index = bytearray()
+        self._blocks: list[_Block] = []
+        self._tail: list[Traced] = []
+        self._indexed_tail = _Block([])
+        self._last_read: tuple[int, list[Traced]] = -1, []
 
-    def mask(self, kinds: Iterable[type[TraceEvent]]) -> bytearray:
-        """Return a byte for each event, which is 1 if the event is of one of the kinds."""
-        added = map(attrgetter("event"), self[len(self._index) :])
-        self._index.extend(map(self._codes.__getitem__, map(type, added)))
-        table = bytearray(256)
-        for kind in kinds:
-            table[self._codes[kind]] = 1
-        return self._index.translate(table)
+    def append(self, traced: Traced) -> None:
+        """Add an event."""
+        self._tail.append(traced)
+        if len(self._tail) == _BLOCK_SIZE:
+            self._blocks.append(_Block(self._tail))
+            self._tail, self._indexed_tail = [], _Block([])
+            if len(self._blocks) > _PLAIN_BLOCKS_MAX:
+                for block in self._blocks[-_PLAIN_BLOCKS_MAX - 1 :]:
+                    block.pack()
 
-    def __reduce__(self) -> tuple[object, ...]:
-        return Trace, (), None, iter(self)  # a copy builds its own index
+    def select(self, kinds: _Kinds) -> Iterator[Traced]:
+        """Return the events of some kinds, in order."""
+        if len(self._indexed_tail) != len(self._tail):
+            self._indexed_tail = _Block(self._tail)
+        return chain.from_iterable(block.select(kinds) for block in (*self._blocks, self._indexed_tail))
+
+    def __len__(self) -> int:
+        return len(self._blocks) * _BLOCK_SIZE + len(self._tail)
+
+    def __iter__(self) -> Iterator[Traced]:
+        return chain(chain.from_iterable(block.select(block.kinds) for block in self._blocks[:]), self._tail)
+
+    @overload
+    def __getitem__(self, index: int) -> Traced: ...
+
+    @overload
+    def __getitem__(self, index: slice) -> list[Traced]: ...
+
+    def __getitem__(self, index: int | slice) -> Traced | list[Traced]:
+        if isinstance(index, slice):
+            return [self[at] for at in range(len(self))[index]]
+        number, position = divmod(range(len(self))[index], _BLOCK_SIZE)
+        if number == len(self._blocks):
+            return self._tail[position]
+        if self._last_read[0] != number:
+            self._last_read = number, list(self._blocks[number].select(self._blocks[number].kinds))
+        return self._last_read[1][position]
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Sequence) and list(self) == list(other)
+
+    __hash__ = None  # type: ignore[assignment]
 
 
 def select(trace: Iterable[Traced], *kinds: type[TraceEvent]) -> Iterator[Traced]:
     """Return the events of some kinds, in order."""
     if isinstance(trace, Trace):
-        return compress(trace, trace.mask(kinds).rstrip(b"\0"))
+        return trace.select(kinds)
     return (traced for traced in trace if type(traced.event) in kinds)

@@ -41,6 +41,7 @@ class TraceRecorder:
     """All trace events of a run in order, told to subscribers as they happen."""
 
     def __init__(self, now_us: Callable[[], int]) -> None:
+        self.keeps_events = True
         self.events: list[Traced] = []
         self._now_us = now_us
         self._subscribers: list[Callable[[Traced], None]] = []
@@ -52,7 +53,8 @@ class TraceRecorder:
     def emit(self, node: str, event: TraceEvent) -> None:
         """Enter an event, now."""
         traced = Traced(self._now_us(), node, event)
-        self.events.append(traced)
+        if self.keeps_events:
+            self.events.append(traced)
         for on_event in self._subscribers:
             on_event(traced)
 

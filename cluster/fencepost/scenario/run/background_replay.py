@@ -24,6 +24,9 @@ _BATCH_SIZE = 2000
 _EVENTS_MIN = 12_000
 """Folding fewer events takes less time than starting the worker."""
 
+_UNDECIDED_EVENTS_MAX = 50_000
+"""Starting a cluster emits a burst of events, so the first estimates of a run's length may be too high."""
+
 _WORKER = (sys.executable, "-P", "-m", "fencepost.analysis.report.html.replay_worker")
 
 
@@ -60,7 +63,7 @@ class BackgroundReplay:
 
     def _flush(self, now_us: int) -> None:
         self._next_batch = self._count + _BATCH_SIZE
-        if self._count > PLAYED_EVENTS_MAX:
+        if self._count > (PLAYED_EVENTS_MAX if self._is_started else _UNDECIDED_EVENTS_MAX):
             self.close()
         elif self._is_started or self._is_worth_starting(now_us):
             if not self._is_started:

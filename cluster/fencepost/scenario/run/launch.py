@@ -112,6 +112,7 @@ def run_in_simulation(
     """
 
     async def main(simulation: Simulation) -> Run:
+        simulation.trace.keeps_events = False  # the runner has its own, more compact trace
         if on_event is not None:
             simulation.subscribe(on_event)
         if on_message is not None:

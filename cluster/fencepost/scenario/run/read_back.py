@@ -26,10 +26,8 @@ from fencepost.base.trace.events import (
     NodeStarted,
     PartitionMetadataApplied,
     PartitionRoleChanged,
-    RecordSent,
     TopicDeleted,
 )
-from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import StoredReplica, Target
 from fencepost.scenario.language.keyed_records import consumed
@@ -81,9 +79,8 @@ class ReadBack:
     def _own(self) -> list[TopicPartition]:
         """Return the partitions of the topics that the scenario declares or its workloads wrote to."""
         topics = {topic.name for topic in self._target.spec.topics}
-        topics.update(
-            one.event.topic for one in select(self._observer.trace, RecordSent) if type(one.event) is RecordSent
-        )
+        view = self._observer.view
+        topics.update(*(client.topics for client in (view.workloads | view.visitors).values()))
         return [key for key in self._existing() if key.topic in topics]
 
     def _checked(self) -> list[TopicPartition]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from sys import intern
 
 from fencepost.analysis.checks.history.judge import HistoryReport, check_history
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation, Value
@@ -92,7 +93,7 @@ class _Fold:
             return  # a record that no workload sent
         sent.outcome, sent.ended_us = _OUTCOMES[event.kind], traced.time_us
         if isinstance(event, RecordAcknowledged):
-            sent.sends = ((key, event.value, event.offset),)
+            sent.sends = ((key, intern(event.value), event.offset),)
         self._done.append(sent)
 
     def _consumed(self, traced: Traced, event: RecordConsumed) -> None:
@@ -100,7 +101,7 @@ class _Fold:
         if poll is None or poll.time_us != traced.time_us or poll.final != event.final:
             self._flush(traced.node)
             poll = self._polls[traced.node] = _Poll(traced.time_us, event.final)
-        poll.records.setdefault(self._key(event.topic, event.partition), []).append((event.offset, event.value))
+        poll.records.setdefault(self._key(event.topic, event.partition), []).append((event.offset, intern(event.value)))
 
     def _flush(self, node: str) -> None:
         poll = self._polls.pop(node, None)

@@ -38,6 +38,7 @@ from fencepost.base.trace.faults import ClientFaulted
 def _on_sent(cluster: ClusterView, traced: Traced, event: RecordSent) -> None:
     client = cluster.client(traced.node)
     client.sent += 1
+    client.topics.add(event.topic)
     client.size_bytes += event.size
     client.sent_at_us[event.value] = traced.time_us
 

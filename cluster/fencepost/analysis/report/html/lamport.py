@@ -121,10 +121,11 @@ def draw_second(
     """Return the diagram of the second around a moment, and of what became of its record later."""
     chosen = _Chooser(subject, names)
     first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
-    end = bisect_right(trace, subject.time_us + HALF_US, key=lambda traced: traced.time_us)
-    later = (one for one in select(trace[end:], *_LATER) if _may_concern(subject, one.event))
+    end_us = subject.time_us + HALF_US
+    end = bisect_right(trace, end_us, key=lambda traced: traced.time_us)
+    later = (one for one in select(trace, *_LATER) if one.time_us > end_us and _may_concern(subject, one.event))
     for traced in chain(trace[first:end], later):
-        if not chosen.take(traced, is_later=traced.time_us > subject.time_us + HALF_US):
+        if not chosen.take(traced, is_later=traced.time_us > end_us):
             break
     events = chosen.events
     arrows = _Joiner(events, names).arrows()

@@ -47,6 +47,7 @@ from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, Si
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.terminal import summary, told_anomalies
 from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import (
     FollowerProgressed,
     NodeStarted,
@@ -125,7 +126,7 @@ def boil_down(
         if len(trace) <= PLAYED_EVENTS_MAX:
             builder.add(merged(trace, messages))
         else:
-            builder.skim(traced for traced in trace if type(traced.event) not in _ONLY_IN_FRAMES)
+            builder.skim(select(trace, *(kind for kind in TraceEvent.__subclasses__() if kind not in _ONLY_IN_FRAMES)))
         replay = builder.finish(result.to_json(), clock.end_us)
     clients = client_points(trace, clock)
     subjects = _subjects(result, bands)
