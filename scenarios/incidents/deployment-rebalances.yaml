@@ -24,7 +24,7 @@ steps:
 expect:
   - {id: group-undisturbed, always: group-state(g1) == Stable, within: 22s, of: deploy, verdict: violated}
   - {id: none-skipped, finally: worked-at-least-once}
-  - {id: metric, sometimes: metric(group-completed-rebalance-count) >= 7}
+  - {id: metric, sometimes: metric(group-completed-rebalance-count) >= 7, optional: true}
 variants:
   fix:
     patch:

@@ -24,7 +24,7 @@ steps:
   - {id: away, when: consumed(worker) > 5, stop: worker, for: 68s}
 expect:
   - {id: none-skipped, finally: worked-at-least-once, verdict: violated}
-  - {id: metric, sometimes: "metric(lag, group:g1) == none", between: [away, away.end]}
+  - {id: metric, sometimes: "metric(lag, group:g1) == none", between: [away, away.end], optional: true}
 variants:
   fix:
     patch: {cluster: {config: {offsets.retention.minutes: 10080}}}

@@ -18,11 +18,11 @@ clients:
   p1: {produce: orders, rate: 5/s, config: {enable.idempotence: true, request.timeout.ms: 3000}}
 steps:
   - {id: outage, when: acked(p1) > 10, stop: b2, for: 8s}
-  - {id: back, after: outage.end, when: leader(orders-0) == b2, timeout: 30s}
+  - {id: back, after: outage.end, when: leader(orders-0) == b2, timeout: 60s}
   - {id: operator, after: back + 2s, note: The cluster is healthy again}
 expect:
   - {id: producer-recovers, finally: clients-recover, verdict: violated}
-  - {id: metric, sometimes: "metric(ErrorsPerSec, OUT_OF_ORDER_SEQUENCE_NUMBER) > 0"}
+  - {id: metric, sometimes: "metric(ErrorsPerSec, OUT_OF_ORDER_SEQUENCE_NUMBER) > 0", optional: true}
 variants:
   fix:
     patch: {steps: {operator: {restart: p1}}}

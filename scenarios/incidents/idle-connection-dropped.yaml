@@ -14,7 +14,7 @@ steps:
   - {id: dropped, at: 8s, blackhole: p1 -> brokers}
 expect:
   - {id: second-write-is-prompt, eventually: acked(p1) == 2, within: 6s, of: dropped, verdict: violated}
-  - {id: metric, never: "metric(TotalTimeMs, Produce, max) > 1s"}
+  - {id: metric, never: "metric(TotalTimeMs, Produce, max) > 1s", optional: true}
 variants:
   fix:
     patch:

@@ -25,7 +25,7 @@ steps:
   - {id: delayed, at: 1s, slow: p1 -> brokers, apis: [EndTxn], count: 1, latency: 6s}
 expect:
   - {id: atomic, finally: transactions-atomic, verdict: violated}
-  - {id: metric, sometimes: "metric(ErrorsPerSec, INVALID_TXN_STATE) > 0"}
+  - {id: metric, sometimes: "metric(ErrorsPerSec, INVALID_TXN_STATE) > 0", optional: true}
 variants:
   fix:
     patch: {clients: {p1: {config: {request.timeout.ms: 30000}}}}

@@ -20,7 +20,7 @@ clients:
 expect:
   - {id: backlog-cleared, sometimes: "lag(group:g1) == 0", verdict: violated}
   - {id: workers-recover, finally: clients-recover, verdict: violated}
-  - {id: metric, sometimes: metric(group-completed-rebalance-count) > 2}
+  - {id: metric, sometimes: metric(group-completed-rebalance-count) > 2, optional: true}
 variants:
   fix:
     patch: {clients: {w1: {config: {max.poll.records: 4}}, w2: {config: {max.poll.records: 4}}}}

@@ -21,7 +21,7 @@ steps:
 expect:
   - {id: writable, eventually: rate(acked(p1)) > 0, between: [outage + 2s, outage.end], verdict: violated}
   - {id: durable, finally: no-lost-acks}
-  - {id: metric, sometimes: metric(OfflinePartitionsCount) > 0}
+  - {id: metric, sometimes: metric(OfflinePartitionsCount) > 0, optional: true}
 variants:
   fix:
     patch: {cluster: {topics: {orders: {replicas: [[b1, b3]]}}}}

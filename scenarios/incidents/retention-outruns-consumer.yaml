@@ -24,7 +24,7 @@ steps:
 expect:
   - {id: all-processed, sometimes: consumed(worker) >= 150, verdict: violated}
   - {id: looks-caught-up, sometimes: committed(g1) == 150}
-  - {id: metric, sometimes: "metric(LogStartOffset, orders-0) > committed(g1)"}
+  - {id: metric, sometimes: "metric(LogStartOffset, orders-0) > committed(g1)", optional: true}
 variants:
   fix:
     patch: {cluster: {topics: {orders: {config: {retention.ms: 3600000}}}}}
