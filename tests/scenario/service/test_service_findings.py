@@ -5,13 +5,21 @@ import zlib
 
 import pytest
 
-from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import PartitionRoleChanged, StepFired, Traced
+from fencepost.base.trace.clients import (
+    ClientConnected,
+    OffsetListed,
+    ProduceAppended,
+    ProduceCompleted,
+    RecordsFetched,
+    RequestFailed,
+)
+from fencepost.base.trace.events import BrokerStateChanged, PartitionRoleChanged, StepFired, Traced
 from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.programs import ProgramExited
-from fencepost.base.trace.transactions import TransactionEnded
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service.activity import Activity
+from fencepost.scenario.service.causes import explain_stall
 from fencepost.scenario.service.findings import Comparison, producer_findings
 from fencepost.scenario.service.ledger import Entry, Ledger, learn_yields
 from fencepost.scenario.service.records import Record
@@ -190,3 +198,25 @@ def test_order_needs_two_records_of_a_key_in_one_partition():
 
 def test_a_skipped_backlog_is_not_a_filter():
     assert set(learn_yields([0] * 70 + [1] * 60, 60)) == {1}
+
+
+MOVED = RequestFailed("app", "OffsetFetch", "NOT_COORDINATOR", 1)
+SENT_OFFSETS = TxnOffsetCommitted("g", 1, "in", 0, 3, 7, "t", "app")
+BEGUN = TransactionStateChanged("t", "Ongoing", 7, 0)
+FENCED = BrokerStateChanged(1, 1, "fenced", 9)
+
+
+@pytest.mark.parametrize(
+    ("software", "events", "code"),
+    [
+        ("librdkafka", [MOVED], "client-bug"),
+        ("librdkafka", [MOVED, FETCH], "unknown"),
+        ("apache-kafka-java", [MOVED], "unknown"),
+        ("librdkafka", [SENT_OFFSETS, FENCED, BEGUN], "client-bug"),
+        ("librdkafka", [SENT_OFFSETS, BEGUN], "unknown"),
+        ("librdkafka", [FENCED, BEGUN, SENT_OFFSETS], "unknown"),
+    ],
+)
+def test_a_stall_is_blamed_on_the_library_only_with_its_signature(software, events, code):
+    activity = activity_of([ClientConnected("app", 1, "host", "user", software), *events])
+    assert explain_stall(activity, 0, 99, first_broker_down=False).code == code

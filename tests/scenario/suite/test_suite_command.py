@@ -100,12 +100,31 @@ def test_the_filter_of_an_avro_service_is_learned(shell, tmp_path):
     assert json.loads(done.stdout)["schedules"][0]["profile"]["yields"] == [1, 0, 1]
 
 
+def test_a_protobuf_service_is_fed_and_its_output_decoded(shell, tmp_path):
+    (tmp_path / "orders.json").write_text(json.dumps([{"order_number": "1", "amount": each} for each in (5, 0, 7)]))
+    options = '--schema "$SERVICES/billing.proto" --message Order --sample orders.json --id field:order_number'
+    done = shell(f'{TEST} --json {options} --only baseline -- python "$SERVICES/protobuf_billing.py"')
+    assert json.loads(done.stdout)["schedules"][0]["profile"]["yields"] == [1, 0, 1]
+
+
+def test_a_service_that_keeps_its_own_offsets_is_killed_too(shell):
+    options = "--input orders --results 'cat {dir}/orders' --guarantee exactly-once --only sigkill-working"
+    done = shell(f'fencepost test --json {options} -- python "$SERVICES/checkpointer.py"', 1)
+    assert ("duplicated", "reprocessed") in causes(done, "sigkill-working")
+
+
+def test_output_in_a_secondary_topic_alone_is_no_pass(shell):
+    done = shell('fencepost test --input orders --output paid,invoices --json -- python "$SERVICES/copier.py"', 3)
+    assert "nothing reached paid" in json.loads(done.stdout)["schedules"][0]["summary"]
+
+
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
         ("-- ./missing", "Cannot execute './missing'"),
         ("-- sh -c 'echo no config; exit 3'", "status 3 before it connected. The end of its log:\n  | no config"),
         ("--start-timeout 1s -- sleep 600", "did not connect"),
+        ("-- sh -c 'echo trying kafka:9092; sleep 600'", "its log names kafka:9092"),
     ],
 )
 def test_a_program_that_does_not_start_gets_a_specific_error(shell, arguments, message):

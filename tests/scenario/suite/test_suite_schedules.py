@@ -4,14 +4,16 @@ from xml.etree import ElementTree
 
 import pytest
 
-from fencepost.base.trace.events import StepEnded, StepFired, Traced
+from fencepost.base.trace.events import PartitionMetadataApplied, StepEnded, StepFired, Traced
 from fencepost.base.trace.faults import FaultHits
+from fencepost.cli.scenarios.test import _list, _Screen
 from fencepost.lab.errors import LabError
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.run.launch import run_in
 from fencepost.scenario.service.result import Cause, Finding, Profile, ServiceResult
+from fencepost.scenario.service.startup import foreign_address
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.suite.options import make_service, read_samples
 from fencepost.scenario.suite.report import Outcome, SuiteReport
@@ -85,6 +87,79 @@ def test_bad_options_are_named(suite, verify, message):
 def test_samples_are_lines_or_an_array(tmp_path, text, encoding):
     (tmp_path / "sample").write_bytes(text.encode(encoding))
     assert read_samples(tmp_path / "sample") == ['{"a": "é"}', '{"a": 2}']
+
+
+@pytest.mark.parametrize(
+    ("text", "samples"),
+    [
+        ('{\n  "a": 1.10\n}\n{\n  "a": 2\n}\n', ['{"a": 1.10}', '{"a": 2}']),
+        ('[\n{"id": {id}},\n{"id": "{uuid}", "n": {n}}\n]', ['{"id": {id}}', '{"id": "{uuid}", "n": {n}}']),
+        ('["a {id}", "b"]', ["a {id}", "b"]),
+        ("{id},tea\n[INFO] {id}", ["{id},tea", "[INFO] {id}"]),
+        ("[2024-01-01] {id}", ["[2024-01-01] {id}"]),
+    ],
+)
+def test_samples_keep_their_text(tmp_path, text, samples):
+    (tmp_path / "sample").write_text(text)
+    assert read_samples(tmp_path / "sample") == samples
+
+
+@pytest.mark.parametrize(
+    "text", ['[\n{"a": 1},\n{"a": 2', '[\n{"a": 1},\n{a: 2}]', '{"a": 1}\n{"a": 2}\n{"a"', '\n\n// note\n[{"a": 1}]']
+)
+def test_broken_json_is_not_read_as_lines(tmp_path, text):
+    (tmp_path / "sample").write_text(text)
+    with pytest.raises(LabError, match="line 3"):
+        read_samples(tmp_path / "sample")
+
+
+@pytest.mark.parametrize(
+    ("log", "address"),
+    [
+        (["kafka:29092/bootstrap: failed"], "kafka:29092"),
+        (["default kafka:9092", "using localhost:21000"], ""),
+        (["listening on localhost:8080"], ""),
+    ],
+)
+def test_a_wrong_broker_address_is_found_in_the_log(log, address):
+    assert foreign_address(log, "127.0.0.1:21000,127.0.0.1:21001") == address
+
+
+def test_the_service_starts_only_after_the_first_topics_exist(suite):
+    steps = StepProgress(make_plan(suite["leader-loss"].document).steps)
+    for name in ("offsets", "transactions"):
+        steps.on_event(Traced(1, "lab", StepFired(name, "create-topic", ())))
+    for topic in ("__consumer_offsets", "__transaction_state"):
+        assert not steps.has_begun()
+        steps.on_event(Traced(2, "c1", PartitionMetadataApplied(topic, 0, 1, 0, 0, (1,), (1,), (), 1)))
+    assert steps.has_begun()
+
+
+def test_a_rolling_restart_is_not_cut_short(suite):
+    document = suite["baseline"].bind(service_of(output=["out"]), Profile())
+    steps = StepProgress(
+        make_plan({**document, "steps": [{"id": "r", "at": "1s", "rolling-restart": "brokers"}]}).steps
+    )
+    steps.on_event(Traced(1, "lab", StepFired("r", "rolling-restart", ())))
+    assert not steps.is_over()
+    steps.on_event(Traced(2, "lab", StepEnded("r", "healed")))
+    assert steps.is_over()
+
+
+def test_output_fits_80_columns(suite, capsys, monkeypatch):
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr("fencepost.cli.scenarios.test._HEARTBEAT_S", -1)
+    text = "word " * 40
+    screen = _Screen(list(suite), as_json=False)
+    screen.show(
+        Outcome("baseline", "", ServiceResult((Finding("lost", "fail", 1, text, Cause("", text, text), text),)))
+    )
+    screen.note(text)
+    screen.running(list(suite))
+    _list(list(suite.values()), as_json=False)
+    printed = "".join(capsys.readouterr())
+    assert printed.count("word") == 200
+    assert max(map(len, printed.splitlines())) <= 80
 
 
 def test_runs_that_would_share_state_take_turns():

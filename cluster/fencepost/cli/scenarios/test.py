@@ -7,6 +7,7 @@ import shlex
 import shutil
 import signal
 import sys
+import textwrap
 import time
 from collections.abc import Sequence
 from contextlib import closing
@@ -110,7 +111,7 @@ def test(
     if copy_example is not None:
         _copy(sorted(schedules.EXAMPLE.glob("*.py")), copy_example)
         example = shlex.join([sys.executable, str(copy_example / "billing.py")])
-        say(f"Try: fencepost test --input orders --output invoices --only leader-loss -- {example}")
+        say(f"Try: fencepost test --input orders --output invoices --only leader-loss \\\n       -- {example}")
     if copy_suite or copy_example:
         return
     available = schedules.load_suite(suite or schedules.STANDARD_SUITE)
@@ -124,6 +125,8 @@ def test(
     if port and jobs not in (None, 1):
         raise LabError("Only one cluster at a time can use --port.", "Remove --jobs.", USAGE)
     format_ = format_ or options.format_of(schema)
+    if format_ in ("avro", "protobuf") and input_ and schema is None:
+        raise LabError(f"Input in the format {format_} needs a schema.", "Name its file with --schema.", USAGE)
     verify = {
         "input": next(iter(_names(input_)), None),
         "output": _names(output),
@@ -175,7 +178,7 @@ def _run(
     directory.mkdir(parents=True, exist_ok=True)
     verify = Verify.model_validate(service.client["verify"])
     screen = _Screen([schedule.name for schedule in selected], as_json=as_json)
-    say(f"Testing {service.name} for {verify.guarantee} delivery with {counted(len(selected), 'schedule')}.")
+    say(fitted(f"Testing {service.name} for {verify.guarantee} delivery with {counted(len(selected), 'schedule')}."))
     unfinished = ServiceResult(inconclusive="the test ended before this schedule did")
     outcomes = {each.name: Outcome(each.name, each.description, unfinished) for each in selected}
     try:
@@ -196,7 +199,7 @@ def _run(
     if as_json:
         show_json(report.to_json())
     else:
-        show_lines(["", *report.footer(directory)])
+        show_lines(["", *map(fitted, report.footer(directory))])
     return report.exit_code
 
 
@@ -217,20 +220,24 @@ class _Screen:
     def show(self, outcome: Outcome) -> None:
         self.clear()
         self._done += 1
-        lines = outcome.lines(max(map(len, self._names)))
-        text = "\n".join(fitted(line, 6) if sys.stdout.isatty() else line for line in lines)
+        width = max(map(len, self._names))
+        head, *details = outcome.lines(width)
+        text = "\n".join([fitted(head, min(width + 8, 40)), *(fitted(line, 6) for line in details)])
         label, _, rest = text.partition(" ")
         typer.echo(f"{typer.style(label, fg=_COLORS.get(outcome.result.status))} {rest}", err=self._as_json)
 
     def note(self, text: str) -> None:
         self.clear()
-        say(f"      {text}")
+        say(fitted(f"      {text}", 6))
 
     def running(self, names: Sequence[str]) -> None:
         line = f"{self._done} of {len(self._names)} done after {self.elapsed_s:.0f} s; running {', '.join(names)}"
+        line = textwrap.shorten(
+            line, max(shutil.get_terminal_size().columns - 6, 20), placeholder=" ...", break_on_hyphens=False
+        )
         if sys.stderr.isatty():
             self.clear()
-            typer.echo(line[: shutil.get_terminal_size().columns - 1], err=True, nl=False)
+            typer.echo(line, err=True, nl=False)
         elif self.elapsed_s - self._printed_s > _HEARTBEAT_S:
             self.note(line)
 
@@ -244,7 +251,7 @@ def _list(schedules: Sequence[Schedule], *, as_json: bool) -> None:
     if as_json:
         show_json([{"name": s.name, "description": s.description, "on_request": s.is_on_request} for s in schedules])
     else:
-        rows = [(s.name, s.description + (" (with --include)" if s.is_on_request else "")) for s in schedules]
+        rows = [(s.name, s.description + (" (--include)" if s.is_on_request else "")) for s in schedules]
         show_table(("SCHEDULE", "WHAT HAPPENS"), rows)
 
 

@@ -100,6 +100,10 @@ class Activity:
         """Return the events of one kind."""
         return [event for _, _, event in self.timed(kind)]
 
+    def latest_us(self, kind: type[TraceEvent]) -> int:
+        """Return the time of the latest event of one kind, or 0."""
+        return max((time_us for time_us, _, _ in self.timed(kind)), default=0)
+
     def exits(self) -> list[tuple[int, ProgramExited]]:
         """Return the exits that the run did not request."""
         return [(time_us, event) for time_us, _, event in self.timed(ProgramExited) if not event.requested]

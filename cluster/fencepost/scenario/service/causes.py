@@ -13,10 +13,10 @@ from fencepost.base.trace.clients import (
     RecordsFetched,
     RequestFailed,
 )
-from fencepost.base.trace.events import StepFired
-from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetCommitted
+from fencepost.base.trace.events import BrokerStateChanged, StepFired
+from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.base.trace.transactions import TransactionEnded
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.ledger import Entry, Ledger
 from fencepost.scenario.service.result import Cause
@@ -173,9 +173,7 @@ def explain_crash(activity: Activity, time_us: int) -> Cause:
 
 def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broker_down: bool) -> Cause:
     """Explain a period without progress."""
-    launched_us, connected_us = (
-        max((t for t, _, _ in activity.timed(kind)), default=0) for kind in (ProgramStarted, ClientConnected)
-    )
+    launched_us, connected_us = activity.latest_us(ProgramStarted), activity.latest_us(ClientConnected)
     exits = [event for time_us, event in activity.exits() if start_us <= time_us <= end_us]
     if first_broker_down and 0 < connected_us < min(launched_us, start_us):
         text = "the service connected to no other broker while the first bootstrap server was down."
@@ -183,12 +181,37 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     if len(exits) > 1:
         text = f"the service exits again after each restart: {exits[-1].last_line}"
         return Cause("crash-loop", text, "handle the error; send unreadable records to a dead-letter topic.")
+    if known := _librdkafka_hang(activity):
+        return known
     failure = _last_failure(activity, 0, end_us)
     if failure is None:
         return UNKNOWN
     libraries = sorted({shown(each.software) for each in activity.events(ClientConnected) if each.software})
     text = f"unknown. The last error that the service received was {failure.error} from {failure.api}."
     return Cause("unknown", text, f"see its log, and look for known hangs in {', '.join(libraries) or 'its client'}.")
+
+
+def _librdkafka_hang(activity: Activity) -> Cause | None:
+    """Recognize two known hangs by the request that the client never sent."""
+    if not any("rdkafka" in each.software for each in activity.events(ClientConnected)):
+        return None
+    fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
+    read_us = max(activity.latest_us(OffsetFetched), activity.latest_us(RecordsFetched))
+    if any(
+        time_us > read_us and (each.api, each.error) == ("OffsetFetch", "NOT_COORDINATOR")
+        for time_us, _, each in activity.timed(RequestFailed)
+    ):
+        text = "OffsetFetch returned NOT_COORDINATOR, and the consumer read nothing afterwards."
+        return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5586")
+    begun_us = max((t for t, _, each in activity.timed(TransactionStateChanged) if each.state == "Ongoing"), default=0)
+    launched_us = activity.latest_us(ProgramStarted)
+    has_lost_broker = any(
+        t > launched_us and each.state == "fenced" for t, _, each in activity.timed(BrokerStateChanged)
+    )
+    if has_lost_broker and launched_us < activity.latest_us(TxnOffsetCommitted) < begun_us:
+        text = "a broker left the cluster, and the producer never added offsets to its last transaction."
+        return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5511")
+    return None
 
 
 def _last_failure(activity: Activity, start_us: int, end_us: int) -> RequestFailed | None:

@@ -73,6 +73,7 @@ class Profile:
     shared_resources: tuple[str, ...] = ()
     start_s: float = 0.0
     memory_bytes: int = 0
+    unused_outputs: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

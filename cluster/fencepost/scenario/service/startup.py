@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ProduceAppended, RecordsFetched
 from fencepost.lab.errors import LabError
@@ -16,6 +18,26 @@ _INPUT_HINT = "If it expects other input, describe that with --template or --sam
 _EXITS_MAX = 2
 _UNMATCHED_MAX = 20
 _AFTER_COMMIT_S = 15.0
+_WRONG_ADDRESS_S = 10.0
+_USUAL_ADDRESS = re.compile(r"[\w.-]+:[1-3]?909[2-4]\b")
+
+
+def foreign_address(log: list[str], bootstrap: str) -> str:
+    """Return a broker address in a log that is not the cluster's, unless the log also has one that is."""
+    ports = [address.rpartition(":")[2] for address in bootstrap.split(",")]
+    text = "\n".join(log)
+    found = _USUAL_ADDRESS.search(text)
+    return "" if found is None or any(f":{port}" in text for port in ports) else found[0]
+
+
+def address_error(verify: Verify, deployment: Deployment, bootstrap: str, waited_s: float) -> LabError | None:
+    """Return an error for a program that has not connected and seems to look for Kafka elsewhere."""
+    if waited_s < _WRONG_ADDRESS_S or "start_timeout" in verify.model_fields_set:
+        return None
+    if not (address := foreign_address(deployment.instances[0].log_tail(), bootstrap)):
+        return None
+    cause = f"The program did not connect, and its log names {address}, which is not the test cluster."
+    return deployment.error(cause, f"{ADDRESS_HINT} To wait longer, set --start-timeout.")
 
 
 def exit_error(deployment: Deployment, activity: Activity) -> LabError | None:

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.base.trace.events import StepEnded, StepFired, Traced
+from fencepost.base.trace.events import PartitionMetadataApplied, StepEnded, StepFired, Traced
 from fencepost.base.trace.faults import FaultHits
 from fencepost.lab.faults.actions import FaultAction
-from fencepost.scenario.language.plan import HealAction, PlannedStep
+from fencepost.lab.operations.models import CreateTopic
+from fencepost.scenario.language.plan import HealAction, OperationAction, PlannedStep
 
 OUTAGE = "outage"
 """The ID of a step that ends an outage, whose length the user can set and the report states."""
@@ -24,6 +25,10 @@ class InjectedFault(NamedTuple):
     end_us: int | None
 
 
+def _ends_later(step: PlannedStep) -> bool:
+    return step.lasts_us is not None or step.verb == "rolling-restart"
+
+
 class StepProgress:
     """Tracks which steps have fired and ended."""
 
@@ -32,6 +37,7 @@ class StepProgress:
         self._fired: dict[str, tuple[int, StepFired]] = {}
         self._ended: dict[str, tuple[int, str]] = {}
         self._hits: dict[str, int] = {}
+        self._topics: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
         """Take in one event."""
@@ -40,20 +46,27 @@ class StepProgress:
                 self._fired.setdefault(fired.step, (traced.time_us, fired))
             case StepEnded(step, outcome):
                 self._ended.setdefault(step, (traced.time_us, outcome))
+            case PartitionMetadataApplied(topic):
+                self._topics.add(topic)
             case FaultHits(step, hits):
                 name = step.partition("/")[0]
                 self._hits[name] = max(hits, self._hits.get(name, 0))
 
     def has_begun(self) -> bool:
-        """Whether the unconditional steps at 0s have fired."""
-        first = (step.id for step in self._steps.values() if step.at_us == 0 and step.when is None)
-        return all(name in self._fired or name in self._ended for name in first)
+        """Whether the unconditional steps at 0s have taken effect."""
+        first = (step for step in self._steps.values() if step.at_us == 0 and step.when is None)
+        return all(step.id in self._ended or self._has_taken_effect(step) for step in first)
+
+    def _has_taken_effect(self, step: PlannedStep) -> bool:
+        if isinstance(step.action, OperationAction) and isinstance(step.action.operation, CreateTopic):
+            return step.action.operation.topic in self._topics  # or the program could create it first
+        return step.id in self._fired
 
     def is_over(self) -> bool:
         """Whether nothing is left to wait for: all steps are done, or a required one has failed."""
         steps = self._steps.values()
         return any(self._has_failed(step) and not step.is_optional for step in steps) or all(
-            step.every is None and (step.id in self._ended or (step.id in self._fired and step.lasts_us is None))
+            step.every is None and (step.id in self._ended or (step.id in self._fired and not _ends_later(step)))
             for step in steps
         )
 

@@ -38,11 +38,15 @@ async def _connected(kind: Callable[..., Any], target: Target, name: str, **conf
         yield client
     finally:
         if isinstance(client, AIOKafkaProducer):
-            # Stopping flushes, which never ends while brokers are down.
-            await asyncio.gather(asyncio.wait_for(client.stop(), 1), return_exceptions=True)
+            await asyncio.gather(_stop_soon(client), return_exceptions=True)
             await client.client.close()
         else:
             await asyncio.gather(client.stop(), return_exceptions=True)  # it may raise its own CancelledError
+
+
+async def _stop_soon(producer: AIOKafkaProducer) -> None:
+    async with asyncio.timeout(1):  # stopping flushes, which never ends while brokers are down
+        await producer.stop()
 
 
 async def _send(producer: AIOKafkaProducer, topic: str, records: Sequence[Record]) -> list[Any]:

@@ -143,6 +143,8 @@ class Verifier:
         is_late = waited_s > self._verify.start_timeout / US_PER_SECOND
         has_worked = activity.timed(ProduceAppended) or activity.commits
         error = None if has_worked else startup.exit_error(deployment, activity)
+        if not activity.client_ids and self._target.sees_inside:
+            error = error or startup.address_error(self._verify, deployment, self._target.bootstrap, waited_s)
         error = error or startup.silence_error(
             self._verify, deployment, activity, self.traffic, waited_s=waited_s, is_late=is_late
         )
@@ -197,7 +199,7 @@ class Verifier:
         return _STALL_S + max(sessions_s, default=_SESSION_S) + transaction_s + 2 * self._start_s()
 
     def _start_s(self) -> float:
-        progress_us = self.traffic.progress_us
+        progress_us = self.traffic.progress_us or [time_us for time_us, _, _ in self._activity.timed(JoinRequested)]
         return self._seconds(progress_us[0]) if progress_us else self._verify.start_timeout / US_PER_SECOND
 
     def _has_waiting_input(self) -> bool:
@@ -295,8 +297,12 @@ class Verifier:
             crash_times_s=tuple(self._seconds(time_us) for time_us, _ in self._activity.exits()),
             duration_s=self._seconds(now_us),
             log_tail=tuple(self._deployment.instances[0].log_tail()),
-            profile=replace(profile, yields=tuple(ledger.yields)),
+            profile=replace(profile, yields=tuple(ledger.yields), unused_outputs=self._unused_outputs()),
         )
+
+    def _unused_outputs(self) -> tuple[str, ...]:
+        used = {output.topic for output in self._ledger.outputs}
+        return tuple(topic for topic in self._verify.output if topic not in used)
 
     def _missing_evidence(self, findings: list[Finding]) -> str:
         lost = sum(finding.count for finding in findings if finding.kind == "lost")
@@ -304,6 +310,11 @@ class Verifier:
             return f"{counted(undecided, 'record')} without output may be late or lost"
         if not self._ledger.outputs:
             return "the service has no output to check"
+        if (unused := self._unused_outputs()) and unused[0] == self._verify.output[0] and self._verify.backlog:
+            return (  # for example, every input went to a dead-letter topic
+                f"nothing reached {unused[0]}, the first output topic. "
+                "If the service rejects the input, describe it with --template or --sample"
+            )
         if self._comparison is None and not self._activity.timed(ProduceAppended):
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
         if self._comparison is None and not all(

@@ -20,6 +20,10 @@ from fencepost.scenario.language.validation_errors import what_is_wrong
 from fencepost.scenario.suite.schedules import Schedule, Service
 
 _SAMPLES_MAX = 1_000
+_JSON_START = re.compile(r"""\s*((//|#|```).*\n\s*)*(\{\s*["'}/]|\[\s*["'{\[\]/]|[{\[] *\n|\[[-\d.,\s]+\]\s*\Z)""")
+"""Does not match text such as `{id},tea` or `[INFO] order {id}`."""
+
+_VALUE_START = re.compile(r"[^\s,]")
 _FORMATS = {".avsc": "avro", ".proto": "protobuf", ".json": "json"}
 _PROGRAM_SUFFIXES = (".py", ".jar", ".java", ".js", ".mjs", ".ts", ".go", ".rb", ".sh", ".dll")
 _FLAGS = {"input-encoding": "format", "output-encoding": "output-format"}
@@ -65,18 +69,38 @@ def format_of(schema: Path | None) -> str | None:
 
 
 def read_samples(path: Path) -> list[str]:
-    """Read input values: one per line, or a JSON array, or a single JSON object. Raises LabError (usage)."""
+    """Read input values: one per line, or a JSON array, or a series of JSON objects. Raises LabError (usage)."""
     text = read_text(path)
-    try:
-        document = json.loads(text)
-    except (ValueError, RecursionError):
-        samples = [line for line in re.split(r"\r\n|\r|\n", text) if line.strip()]
+    if _JSON_START.match(text):
+        samples = _json_samples(path, text)
     else:
-        values = document if isinstance(document, list) else [document]
-        samples = [value if isinstance(value, str) else json.dumps(value, ensure_ascii=False) for value in values]
+        samples = [line for line in text.split("\n") if line.strip()]
     if not 0 < len(samples) <= _SAMPLES_MAX:
         raise LabError(f"{path} has {len(samples):,} records.", f"Use a sample of 1 to {_SAMPLES_MAX:,}.", USAGE)
     return samples
+
+
+def _json_samples(path: Path, text: str) -> list[str]:
+    """Broken JSON is an error: read as lines, its fragments would pass for records that the service filters."""
+    # A bare placeholder is not JSON, so a number of the same length stands in for it.
+    masked = re.sub(r"\{(id|n)\}", lambda match: "1" * len(match[0]), text)
+    try:
+        spans = _json_spans(masked, 0, len(masked))
+        if len(spans) == 1 and masked[spans[0][0]] == "[":
+            spans = _json_spans(masked, spans[0][0] + 1, spans[0][1] - 1)
+    except (ValueError, RecursionError) as error:
+        remedy = "Correct it, or pass input that is not JSON with --template."
+        raise LabError(f"{path} is not valid JSON: {error}.", remedy, USAGE) from None
+    values = [text[start:end] for start, end in spans]  # the original text keeps the digits of decimals
+    return [json.loads(value) if value.startswith('"') else re.sub(r"\n\s*", "", value) for value in values]
+
+
+def _json_spans(text: str, position: int, end: int) -> list[tuple[int, int]]:
+    spans = []
+    while value := _VALUE_START.search(text, position, end):
+        _, position = json.JSONDecoder().raw_decode(text, value.start())
+        spans.append((value.start(), position))
+    return spans
 
 
 def _without_unset(keys: Document) -> Document:

@@ -22,6 +22,7 @@ LABELS: dict[Status, str] = {"fail": "FAIL", "inconclusive": "????", "warn": "WA
 
 _JUNIT_TAGS = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
 _LINE_MAX = 10_000
+_NAMES_MAX = 70  # a list without spaces cannot be wrapped
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +96,9 @@ class SuiteReport:
     def footer(self, directory: Path) -> list[str]:
         """Return the lines that follow the schedules in a terminal."""
         again = self.named("fail") or self.named("inconclusive")
-        lines = [self.headline + (f" Rerun with --only {','.join(again)}." if again else "")]
+        names = ",".join(again)
+        names = names if len(names) <= _NAMES_MAX else f"{again[0]}, for example"
+        lines = [self.headline + (f" Rerun with --only {names}." if again else "")]
         if self.longest_outage_s >= 1:
             lines.append(f"Longest outage tried: {self.longest_outage_s:.0f} s. Use --outage to try a longer one.")
         return [*lines, f"Report: {directory / 'report.html'}"]

@@ -71,6 +71,9 @@ class SuiteRunner:
             )
         if (most := max(profile.yields)) > 1:
             self._progress.note(f"Up to {most} outputs per input count as normal. If that is wrong, use --no-filter.")
+        if profile.unused_outputs and not blocker:
+            unused = ", ".join(profile.unused_outputs)
+            self._progress.note(f"No input led to output in {unused}, so the code that writes there is not tested.")
         for schedule in schedules[1:]:
             if reason := blocker or schedule.skip_reason(profile):
                 yield Outcome(schedule.name, schedule.description, ServiceResult(skipped=reason))

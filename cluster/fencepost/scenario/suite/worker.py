@@ -76,7 +76,9 @@ def run_schedule(document: Document, seed: int, directory: Path, port: int = 0) 
 
 
 def _main(connection: Connection, document: Document, seed: int, directory: Path, port: int) -> None:
-    os.setpgid(0, 0)  # Ctrl-C goes to the parent only, which then interrupts each worker exactly once
+    # Ctrl-C goes to the parent only, which then interrupts each worker exactly once. Linux may also share the CPU by
+    # session: in a common one, the workers would fall behind their clusters, which have one each.
+    os.setsid()
     signal.signal(signal.SIGINT, signal.default_int_handler)
     logging.disable(logging.CRITICAL)  # clients log every connection that a fault breaks
     threading.Thread(target=_interrupt_on_close, args=(connection,), daemon=True).start()
