@@ -198,7 +198,7 @@ class ReadBack:
         try:
             await asyncio.wait_for(handle.wait(), timeout_us / US_PER_SECOND)
         except TimeoutError:
-            await handle.stop()
+            handle.kill()  # closing a producer would wait for the write that timed out
             return False
         return True
 
