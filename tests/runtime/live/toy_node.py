@@ -19,6 +19,9 @@ class ToyNode(inspect_pb2_grpc.InspectServicer):
         self._runtime = runtime
         self._stop = asyncio.Event()
 
+    def expect_cluster_stop(self) -> None:
+        """A toy has no partitions to take over."""
+
     def request_stop(self) -> None:
         self._stop.set()
 

@@ -13,7 +13,6 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.home import cluster_home, last_data_directory, remove_cluster_home
 from fencepost.lab.supervisor.client import ask, is_running
 from fencepost.lab.supervisor.lifetime import await_process_end
-from fencepost.lab.targets.local.data_directory import remove_data
 
 _WAIT_S = 45.0
 
@@ -42,6 +41,8 @@ def down(
     elif not purge or not directory.exists():
         ask(name, "down")  # says that it is not running, and what is
     if purge:
+        from fencepost.lab.targets.local.data_directory import remove_data  # slow to import
+
         remove_data(data, name)
         remove_cluster_home(name)
     if as_json:

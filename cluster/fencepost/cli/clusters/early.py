@@ -6,6 +6,7 @@ and never loads anything. Standard library only, and little of it: each module c
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from pathlib import Path
 from fencepost.runtime.live.zygote_start import StartedZygote, start_zygote
 
 _COULD_NOT_START = 4
+_COLLECTOR_THRESHOLD = 50_000  # imports create many objects and little garbage
 
 _started: list[StartedZygote] = []
 _waiting: list[int] = []  # the pipe to the process that waits
@@ -24,6 +26,7 @@ def start() -> None:
     """Start the nodes' parent process."""
     if hasattr(os, "fork"):
         _started.append(start_zygote())
+    gc.set_threshold(_COLLECTOR_THRESHOLD)
 
 
 def take() -> StartedZygote | None:

@@ -5,6 +5,7 @@ By the time this module is imported, `early` has detached the process and begun 
 
 from __future__ import annotations
 
+import gc
 import shlex
 import sys
 from collections.abc import Callable, Mapping, Sequence
@@ -158,6 +159,7 @@ def up(
     image, trace = image if on == "docker" else "", trace or http is not None
     start = _Start(name, spec, data_dir, port, several, trace, ui, lifetime, image, users, server, published)
     was_ready = _run(start, on_ready)
+    gc.freeze()  # `down` waits for this process, and the collection at exit is slow
     if not was_ready:
         say(f"Interrupted before the cluster was ready; the data is {kept}.")
         raise typer.Exit(_INTERRUPTED)

@@ -1,4 +1,7 @@
-"""The main function of a node process. SIGTERM and Ctrl-C start a controlled shutdown."""
+"""The main function of a node process. SIGTERM and Ctrl-C start a controlled shutdown.
+
+SIGUSR1 announces that the whole cluster is about to stop.
+"""
 
 from __future__ import annotations
 
@@ -29,6 +32,9 @@ class RunningNode(Protocol):
 
     def request_stop(self) -> None:
         """Ask for that stop."""
+
+    def expect_cluster_stop(self) -> None:
+        """Note that all brokers are about to stop."""
 
 
 _CALLS_END_S = 0.1
@@ -105,6 +111,7 @@ async def _serve(order: NodeOrder, factory: NodeFactory) -> None:
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM):
             loop.add_signal_handler(number, node.request_stop)
+        loop.add_signal_handler(signal.SIGUSR1, node.expect_cluster_stop)
         await node.run()
         await _let_calls_end()
     finally:

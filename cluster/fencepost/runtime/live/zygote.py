@@ -44,6 +44,7 @@ class Zygote:
         module, _, attribute = factory.partition(":")
         # kio registers strategies with Hypothesis wherever that is installed: half of a cluster's time to start.
         sys.modules.setdefault("hypothesis", cast(ModuleType, None))
+        gc.disable()  # imports create many objects and little garbage
         self._factory = getattr(importlib.import_module(module), attribute)
         self._node_process = importlib.import_module("fencepost.runtime.live.node_process")
         self._order = importlib.import_module("fencepost.runtime.live.order")
@@ -51,8 +52,8 @@ class Zygote:
         os.set_blocking(wake, False)
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
-        gc.collect()
         gc.freeze()  # what is loaded now stays shared: the collector touches no page of it in the children
+        gc.enable()
 
     def run(self) -> None:
         """Serve until the launcher closes its end."""
@@ -156,6 +157,7 @@ def main() -> None:
     # The launcher may go at any time; the kernel ends the nodes with this process.
     with socket.socket(fileno=int(descriptor)) as orders, suppress(BrokenPipeError, ConnectionResetError):
         Zygote(orders, factory).run()
+    os._exit(0)  # `down` waits for this process, and unloading its modules is slow
 
 
 if __name__ == "__main__":

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
+from functools import cache
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NodeId, TopicPartition
@@ -51,6 +52,11 @@ def take_broker_out(
     def may_lead(node: NodeId) -> bool:
         return node != broker_id and image.is_active(node)
 
+    @cache  # a topic's partitions have only a few distinct states
+    def change(topic: str, partition: PartitionState, lost: Nodes) -> pb.MetadataRecord | None:
+        isr = tuple(node for node in partition.isr if node != broker_id)
+        return change_partition(0, partition, rules_for(image, configs, topic, may_lead, lost=lost), isr=isr)
+
     records = []
     for key, partition in image.partitions():
         if broker_id not in partition.isr and broker_id not in partition.eligible_leader_replicas:
@@ -58,12 +64,17 @@ def take_broker_out(
         lost = (broker_id,) if has_lost(key) else ()
         if broker_id not in partition.isr and not lost:
             continue
-        rules = rules_for(image, configs, key.topic, may_lead, lost=lost)
-        isr = tuple(node for node in partition.isr if node != broker_id)
-        record = change_partition(key.partition, partition, rules, isr=isr)
+        record = change(key.topic, partition, lost)
         if record is not None:
-            records.append(record)
+            records.append(_for_partition(record, key.partition))
     return tuple(records)
+
+
+def _for_partition(template: pb.MetadataRecord, number: int) -> pb.MetadataRecord:
+    record = pb.MetadataRecord()
+    record.CopyFrom(template)
+    record.partition_change.partition_id = number
+    return record
 
 
 def replace_damaged(image: MetadataImage, configs: Configs, broker_id: NodeId, damaged: Iterable[LostLog]) -> Records:
@@ -99,14 +110,15 @@ def bring_broker_in(image: MetadataImage, configs: Configs, broker_id: NodeId) -
     def may_lead(node: NodeId) -> bool:
         return node == broker_id or image.is_active(node)
 
-    def leaderless() -> Iterator[tuple[TopicPartition, PartitionState]]:
-        return (item for item in image.partitions() if not item[1].has_leader)
+    @cache
+    def change(topic: str, partition: PartitionState) -> pb.MetadataRecord | None:
+        return change_partition(0, partition, rules_for(image, configs, topic, may_lead))
 
-    changes = [
-        change_partition(number, partition, rules_for(image, configs, topic, may_lead))
-        for (topic, number), partition in leaderless()
-    ]
-    return tuple(record for record in changes if record is not None)
+    return tuple(
+        _for_partition(record, number)
+        for (topic, number), partition in image.partitions()
+        if not partition.has_leader and (record := change(topic, partition)) is not None
+    )
 
 
 def balance_leaders(image: MetadataImage, configs: Configs) -> Records:

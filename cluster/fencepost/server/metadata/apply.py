@@ -9,6 +9,8 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from uuid import UUID
 
+from google.protobuf.message import Message
+
 from fencepost.base.ids import TopicId
 from fencepost.base.security.acls import Acl
 from fencepost.base.security.scram import ScramCredential, ScramMechanism
@@ -63,7 +65,10 @@ class _Draft:
         self._image = image
         self._topics: dict[str, TopicState] | None = None
         self._names: dict[TopicId, str] | None = None
-        self._partitions: dict[TopicId, list[PartitionState]] = {}
+        self._partitions: dict[bytes, list[PartitionState]] = {}
+        # A topic's partitions have only a few distinct states. Each is decoded once, and shared.
+        self._created: dict[bytes, PartitionState] = {}
+        self._changed: dict[tuple[bytes, int], PartitionState] = {}
         self._brokers: dict[int, BrokerRegistration] | None = None
         self._configs: dict[tuple[int, str], Mapping[str, str]] | None = None
         self._features: dict[str, int] | None = None
@@ -100,8 +105,8 @@ class _Draft:
     def _finish_topics(self) -> tuple[Mapping[str, TopicState], Mapping[TopicId, str]]:
         if self._topics is None or self._names is None:
             return self._image.topics, self._image.topic_names
-        for topic_id, partitions in self._partitions.items():
-            name = self._names.get(topic_id)
+        for raw_id, partitions in self._partitions.items():
+            name = self._names.get(topic_id := UUID(bytes=raw_id))
             if name is not None:
                 self._topics[name] = TopicState(name, topic_id, tuple(partitions))
         return dict(sorted(self._topics.items())), self._names
@@ -112,12 +117,13 @@ class _Draft:
             self._names = dict(self._image.topic_names)
         return self._topics, self._names
 
-    def _open_partitions(self, topic_id: TopicId) -> list[PartitionState]:
-        topics, names = self._open_topics()
-        assert topic_id in names, f"a record for topic id {topic_id}, which does not exist"
-        if topic_id not in self._partitions:
-            self._partitions[topic_id] = list(topics[names[topic_id]].partitions)
-        return self._partitions[topic_id]
+    def _open_partitions(self, raw_id: bytes) -> list[PartitionState]:
+        if raw_id not in self._partitions:
+            topic_id = UUID(bytes=raw_id)
+            topics, names = self._open_topics()
+            assert topic_id in names, f"a record for topic id {topic_id}, which does not exist"
+            self._partitions[raw_id] = list(topics[names[topic_id]].partitions)
+        return self._partitions[raw_id]
 
     def _open_brokers(self) -> dict[int, BrokerRegistration]:
         if self._brokers is None:
@@ -139,16 +145,20 @@ class _Draft:
         names[topic_id] = name
 
     def partition(self, record: pb.MetadataRecord) -> None:
-        partition = read_partition(record.partition)
-        partitions = self._open_partitions(partition.topic_id)
+        key = _without_number(record.partition)
+        partition = self._created.get(key) or self._created.setdefault(key, read_partition(record.partition))
+        partitions = self._open_partitions(record.partition.topic_id)
         assert record.partition.partition_id == len(partitions), "partitions are created in order"
         partitions.append(partition)
 
     def partition_change(self, record: pb.MetadataRecord) -> None:
         change = record.partition_change
-        partitions = self._open_partitions(UUID(bytes=change.topic_id))
+        partitions = self._open_partitions(change.topic_id)
         assert change.partition_id < len(partitions), f"no partition {change.partition_id}"
-        partitions[change.partition_id] = merge_change(partitions[change.partition_id], change)
+        before = partitions[change.partition_id]
+        key = _without_number(change), id(before)  # the image or these dicts keep `before` alive
+        after = self._changed.get(key) or self._changed.setdefault(key, merge_change(before, change))
+        partitions[change.partition_id] = after
 
     def remove_topic(self, record: pb.MetadataRecord) -> None:
         topic_id = UUID(bytes=record.remove_topic.topic_id)
@@ -156,7 +166,7 @@ class _Draft:
         assert topic_id in names, f"topic id {topic_id} does not exist"
         name = names.pop(topic_id)
         del topics[name]
-        self._partitions.pop(topic_id, None)
+        self._partitions.pop(topic_id.bytes, None)
         if (TOPIC_RESOURCE, name) in self._open_configs():
             del self._open_configs()[TOPIC_RESOURCE, name]
 
@@ -245,6 +255,13 @@ class _Draft:
 
     def nothing(self, record: pb.MetadataRecord) -> None:
         """Records that change no part of the image: no-ops."""
+
+
+def _without_number(record: Message) -> bytes:
+    copy = type(record)()
+    copy.CopyFrom(record)
+    copy.ClearField("partition_id")
+    return copy.SerializeToString()
 
 
 _APPLIERS: Mapping[str, Callable[[_Draft, pb.MetadataRecord], None]] = {

@@ -76,7 +76,7 @@ def _changed_partitions(old: TopicState | None, new: TopicState) -> list[tuple[T
     return [
         (TopicPartition(new.name, number), partition)
         for number, partition in enumerate(new.partitions)
-        if number >= len(known) or known[number] != partition
+        if number >= len(known) or (known[number] is not partition and known[number] != partition)
     ]
 
 

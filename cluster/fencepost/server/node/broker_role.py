@@ -75,6 +75,8 @@ class BrokerRole:
         self._hands_over = configs.flag("controlled.shutdown.enable")
         self._session_timeout_ms = configs.integer("broker.session.timeout.ms")
         self._running: asyncio.Task[None] | None = None
+        self._following: asyncio.Task[None] | None = None
+        self.stops_with_cluster = False
 
     def register(self, server: grpc.aio.Server) -> None:
         """Add the services of this half to the node's gRPC server."""
@@ -87,7 +89,7 @@ class BrokerRole:
         self._running = asyncio.current_task()
         self.replicas.open_logs(self._runtime.clock.wall_ms())
         async with asyncio.TaskGroup() as tasks:
-            following = tasks.create_task(self.follower.run(), name="metadata-follower")
+            following = self._following = tasks.create_task(self.follower.run(), name="metadata-follower")
             replicating = tasks.create_task(self._replication.run(), name="replication")
             while not await self.follower.when(lambda image: image.offset > 0, timeout_ms=self._session_timeout_ms):
                 voters = ",".join(f"{voter.node_id}@{voter.host}:{voter.rpc_port}" for voter in self._config.voters)
@@ -108,6 +110,10 @@ class BrokerRole:
         """
         if not self._hands_over:
             self.lifecycle.hurry()
+        if self.stops_with_cluster and self._following is not None:
+            # Each broker that leaves changes every partition. Without clients, there is no need to take those roles.
+            await self._listener.stop()
+            self._following.cancel()
         await self.lifecycle.controlled_shutdown()
         await self._listener.stop()
         if self._running is not None:

@@ -65,8 +65,8 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
             controller_epoch=node.controller_epoch,
             broker_epoch=node.broker_epoch,
             fenced=registration is None or registration.fenced,
-            partitions=[_held(replica, image) for replica in node.replicas or ()],
-            known=_known(image),
+            partitions=[] if request.brief else [_held(replica, image) for replica in node.replicas or ()],
+            known=_least_healthy(image) if request.brief else _known(image),
         )
 
     async def TraceState(
@@ -103,6 +103,15 @@ def _known(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
         for name in sorted(image.topics)
         for number, state in enumerate(image.topics[name].partitions)
     ]
+
+
+def _least_healthy(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
+    found = []
+    for name, topic in image.topics.items():
+        health = [(state.leader != NO_NODE, len(state.isr) - len(state.replicas)) for state in topic.partitions]
+        number = health.index(min(health))
+        found.append(_believed(TopicPartition(name, number), topic.partitions[number]))
+    return found
 
 
 def _believed(partition: TopicPartition, state: PartitionState) -> inspect_pb2.ReplicaState:

@@ -75,6 +75,11 @@ class Node:
                 role.hurry()
         self._stop_requested.set()
 
+    def expect_cluster_stop(self) -> None:
+        """Note that all brokers are about to stop, so that this one does not take over from the others."""
+        if self.broker_role is not None:
+            self.broker_role.stops_with_cluster = True
+
     # --- what is shown of it ----------------------------------------------------------------------
 
     def trace_state(self) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 from fencepost.base.config.configs import Configs
 
@@ -24,6 +25,7 @@ class Legacy:
     """Before KIP-497: a replica that was proposed for the ISR does not hold the high watermark back until it is in."""
 
     @classmethod
+    @lru_cache(maxsize=64)  # shared by the partitions of a topic
     def of(cls, configs: Configs) -> Legacy:
         """Read the switches."""
         return cls(

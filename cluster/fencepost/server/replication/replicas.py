@@ -57,6 +57,8 @@ class Replicas:
         self.leader_throttle = Throttle("leader.replication.throttled.rate", configs)
         self.follower_throttle = Throttle("follower.replication.throttled.rate", configs)
         self._partitions: dict[TopicPartition, Partition] = {}
+        self._sorted: list[Partition] | None = None
+        self._last_configs: tuple[Configs, Mapping[str, str], Configs] = (configs, {}, configs)
         self._by_id: dict[tuple[TopicId, int], Partition] = {}
         self._isr_changes: dict[TopicPartition, Partition] = {}
         self._role_changes: dict[tuple[TopicId, int], Partition] = {}
@@ -82,7 +84,9 @@ class Replicas:
 
     def __iter__(self) -> Iterator[Partition]:
         """Go through the replicas by topic name and number."""
-        return iter([self._partitions[key] for key in sorted(self._partitions)])
+        if self._sorted is None:
+            self._sorted = [self._partitions[key] for key in sorted(self._partitions)]
+        return iter(self._sorted)
 
     def __len__(self) -> int:
         return len(self._partitions)
@@ -153,7 +157,7 @@ class Replicas:
         for number, (key, topic_id) in enumerate(new):
             if number and number % _LOGS_PER_TURN == 0:
                 yield
-            configs = self.configs.for_topic(delta.image_after.topic_configs(key.topic))
+            configs = self._topic_configs(key.topic, delta.image_after)
             try:
                 log = self._found[key] = Log.open(self._disk, str(key), configs, wall_ms)
                 log.assign_topic_id(topic_id)
@@ -253,7 +257,7 @@ class Replicas:
 
     def _open(self, topic_partition: TopicPartition, topic_id: TopicId, wall_ms: int) -> Partition | None:
         directory = str(topic_partition)
-        configs = self._topic_configs(topic_partition.topic)
+        configs = self._topic_configs(topic_partition.topic, self.image)
         high_watermark = self._high_watermarks.get(topic_partition, 0)
         log = self._found.pop(topic_partition, None)
         try:
@@ -275,6 +279,7 @@ class Replicas:
             self, topic_partition, topic_id, log=log, configs=configs, high_watermark=high_watermark, wall_ms=wall_ms
         )
         self._partitions[topic_partition] = partition
+        self._sorted = None
         self._by_id[topic_id, topic_partition.partition] = partition
         return partition
 
@@ -286,6 +291,7 @@ class Replicas:
         if partition is None or partition.topic_id != topic_id:
             return
         del self._partitions[topic_partition]
+        self._sorted = None
         del self._by_id[topic_id, topic_partition.partition]
         self._isr_changes.pop(topic_partition, None)
         self._damaged.pop(topic_partition, None)
@@ -312,10 +318,14 @@ class Replicas:
             return
         for partition in affected:
             if partition.is_online:
-                partition.reconfigure(self._topic_configs(partition.topic_partition.topic))
+                partition.reconfigure(self._topic_configs(partition.topic_partition.topic, self.image))
 
-    def _topic_configs(self, topic: str) -> Configs:
-        return self.configs.for_topic(self.image.topic_configs(topic))
+    def _topic_configs(self, topic: str, image: MetadataImage) -> Configs:
+        """Return the same object for consecutive partitions of a topic, so that its settings are parsed once."""
+        overrides = image.topic_configs(topic)
+        if self._last_configs[:2] != (self.configs, overrides):
+            self._last_configs = (self.configs, overrides, self.configs.for_topic(overrides))
+        return self._last_configs[2]
 
     # --- for partitions (PartitionHost) -----------------------------------------------------------
 

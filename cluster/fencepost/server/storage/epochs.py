@@ -38,13 +38,16 @@ class LeaderEpochs:
     Every change is in the file when it returns. It is durable, too, where epochs of records that are gone are
     forgotten. An epoch that is added is as durable as its records, which name it: a broker that takes over a thousand
     partitions would keep its clients waiting for seconds otherwise.
+
+    A log that has never had a record (`is_deferred`) has no file until `persist`: recovery would discard its epochs.
     """
 
-    def __init__(self, disk: Disk, directory: str) -> None:
+    def __init__(self, disk: Disk, directory: str, *, is_deferred: bool = False) -> None:
         self._disk = disk
         self._path = f"{directory}/{_FILE}"
         self._entries: list[EpochStart] = []
-        self.is_known = self._load()
+        self.is_deferred = is_deferred
+        self.is_known = not is_deferred and self._load()
         """False when the file was missing, damaged or without a checksum: the batches must tell the epochs then."""
         self.latest = self._entries[-1].epoch if self._entries else NO_EPOCH
         """The newest epoch, -1 when there is none. An attribute, because every append looks at it."""
@@ -110,7 +113,17 @@ class LeaderEpochs:
             return
         self._entries = entries
         self.latest = entries[-1].epoch if entries else NO_EPOCH
-        lines = [f"{epoch} {start_offset}" for epoch, start_offset in entries]
+        if not self.is_deferred:
+            self._write(with_log)
+
+    def persist(self) -> None:
+        """Write the deferred epochs, and from now on every change. Raises DiskError."""
+        if self._entries:
+            self._write(with_log=True)
+        self.is_deferred = False
+
+    def _write(self, with_log: bool) -> None:
+        lines = [f"{epoch} {start_offset}" for epoch, start_offset in self._entries]
         write_checkpoint(self._disk, self._path, lines, with_log=with_log or not self._disk.exists(self._path))
 
     def _load(self) -> bool:

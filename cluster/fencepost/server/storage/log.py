@@ -242,6 +242,8 @@ class Log:
     def _append(self, chunk: memoryview, headers: list[BatchHeader], now_ms: int) -> None:
         active = self._segments.active
         end_offset = self.log_end_offset
+        if self._epochs.is_deferred:
+            self._epochs.persist()
         self._recovery_point.note_append(end_offset, now_ms)
         active.append(chunk, headers)
         self.log_end_offset = active.next_offset
@@ -517,11 +519,12 @@ class Log:
 
     def close(self) -> None:
         """Write down what makes the next start quick. Flush before: only what is synced needs no scan then."""
+        if self.log_end_offset == 0:
+            return
         self._segments.active.write_indexes(is_final=True)
         delete_snapshots(self._disk, self.directory, lambda offset: offset in self._segments.base_offsets)
         write_snapshot(self._disk, self.directory, self.log_end_offset, self.producers)
-        if self.log_end_offset > 0:
-            self._write_facts()
+        self._write_facts()
 
     def _write_facts(self, *, with_log: bool = False) -> None:
         """Write down what the next start needs, when it has changed; `with_log` as in `write_checkpoint`."""

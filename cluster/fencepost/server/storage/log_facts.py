@@ -103,13 +103,18 @@ def read_facts(disk: Disk, directory: str) -> LogFacts:
         found = load_checkpoint(disk, f"{directory}/{CLEANER_FILE}")
         own_offset = None if found is None else _offset(found.entries)
         cleaned_offset = own_offset if own_offset is not None else cleaned_offset or 0  # unreadable, but there
-    topic_id = _parse_topic_id((read_properties(disk, f"{directory}/{TOPIC_FILE}", ": ") or {}).get("topic_id", ""))
+    topic_id = read_topic_file(disk, directory)
     return LogFacts(copy.recovery_point, start, cleaned_offset, topic_id or copy.topic_id, copy.seals, is_start_certain)
+
+
+def read_topic_file(disk: Disk, directory: str) -> TopicId | None:
+    """Return the ID in `partition.metadata`; None if the file is missing or corrupt."""
+    return _parse_topic_id((read_properties(disk, f"{directory}/{TOPIC_FILE}", ": ") or {}).get("topic_id", ""))
 
 
 def read_topic_id(disk: Disk, directory: str) -> TopicId | None:
     """Return the id of the topic whose partition lies in a log directory; None when nothing there tells."""
-    return read_facts(disk, directory).topic_id
+    return read_topic_file(disk, directory) or _read_copy(disk, directory).topic_id
 
 
 def read_log_start(disk: Disk, directory: str) -> int:

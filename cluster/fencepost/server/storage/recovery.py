@@ -15,7 +15,7 @@ from fencepost.base.ports import Disk
 from fencepost.protocol.records import BatchHeader, read_header, read_marker
 from fencepost.protocol.records.header import HEADER
 from fencepost.server.storage.epochs import LeaderEpochs
-from fencepost.server.storage.log_facts import LogFacts, read_facts, write_log_start
+from fencepost.server.storage.log_facts import TOPIC_FILE, LogFacts, read_facts, read_topic_file, write_log_start
 from fencepost.server.storage.losses import FoundLess, read_loss, write_loss
 from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.segment import RELATIVE_OFFSET_MAX, Segment, SegmentEnd
@@ -45,6 +45,8 @@ def recover_log(
 
     `high_watermark`: all records below were committed once, if the owner knows.
     """
+    if high_watermark == 0 and (unused := _open_unused(disk, directory, settings)):
+        return unused
     finish_swaps(disk, directory)
     facts = read_facts(disk, directory)
     try:
@@ -53,6 +55,18 @@ def recover_log(
         recovered = _recover(disk, directory, settings, replace(facts, seals=()), high_watermark)
     recovered.producers.expire(now_ms, settings.producer_expiration_ms)
     return recovered
+
+
+def _open_unused(disk: Disk, directory: str, settings: LogSettings) -> RecoveredLog | None:
+    """Create a log, or open one that has never had a record. Returns None if there is anything to recover."""
+    segment = Segment(disk, directory, 0, settings.index_interval_bytes)
+    names = disk.list(directory)
+    if not names:
+        segment.create()
+    elif names != [segment.path.rpartition("/")[2], TOPIC_FILE] or disk.size(segment.path):
+        return None
+    facts = LogFacts(topic_id=read_topic_file(disk, directory) if names else None)
+    return RecoveredLog([segment], LeaderEpochs(disk, directory, is_deferred=True), ProducerStates(), facts, 0, 0, None)
 
 
 def _recover(disk: Disk, directory: str, settings: LogSettings, facts: LogFacts, high_watermark: int) -> RecoveredLog:

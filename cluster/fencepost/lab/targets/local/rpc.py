@@ -64,19 +64,21 @@ class NodeCalls:
     def _channel(self, host: str, rpc_port: int) -> grpc.aio.Channel:
         return open_link(f"{host}:{rpc_port}", self._identity, _OPTIONS)
 
-    async def describe(self, name: str, timeout_s: float = _CALL_S) -> inspect_pb2.DescribeReply | None:
+    async def describe(
+        self, name: str, timeout_s: float = _CALL_S, *, brief: bool = False
+    ) -> inspect_pb2.DescribeReply | None:
         """Return what a node knows; None when it does not answer."""
         stub = inspect_pb2_grpc.InspectStub(self._channels[name])
         try:
-            return await stub.Describe(inspect_pb2.DescribeRequest(), timeout=timeout_s)
+            return await stub.Describe(inspect_pb2.DescribeRequest(brief=brief), timeout=timeout_s)
         except grpc.aio.AioRpcError:
             return None
 
     async def describe_all(
-        self, names: Sequence[str], timeout_s: float = _CALL_S
+        self, names: Sequence[str], timeout_s: float = _CALL_S, *, brief: bool = False
     ) -> dict[str, inspect_pb2.DescribeReply]:
         """Return what nodes know, by name; those that do not answer are left out."""
-        replies = await asyncio.gather(*(self.describe(name, timeout_s) for name in names))
+        replies = await asyncio.gather(*(self.describe(name, timeout_s, brief=brief) for name in names))
         return {name: reply for name, reply in zip(names, replies, strict=True) if reply is not None}
 
     async def set_rules(
@@ -183,7 +185,7 @@ class NodeCalls:
 
     async def _believed_active(self, names: Sequence[str]) -> list[str]:
         """Return who is thought to be the active controller; the belief of the highest epoch comes first."""
-        replies = await self.describe_all(names)
+        replies = await self.describe_all(names, brief=True)
         beliefs = sorted(replies.values(), key=lambda reply: reply.controller_epoch, reverse=True)
         found = [self._names[NodeId(reply.active_controller)] for reply in beliefs if reply.active_controller >= 0]
         return list(dict.fromkeys(found))

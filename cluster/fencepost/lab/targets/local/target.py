@@ -195,8 +195,17 @@ class LocalTarget:
         for name in list(self.paused):
             await self.resume(name)
         await self._forget_rules()
-        await self._stop_together([broker.name for broker in self.spec.brokers])
-        await self._stop_together(self.spec.controllers)
+        brokers = [broker.name for broker in self.spec.brokers if self.is_running(broker.name)]
+        self._expected.update(dict.fromkeys(brokers))
+        for name in brokers if self.kind == "local" else ():  # an image may be older, and die of the signal
+            await self._launcher.signal(name, signal.SIGUSR1)
+        await self._stop_together(brokers)
+        voters = [name for name in self.spec.controllers if self.is_running(name)]
+        self._expected.update(dict.fromkeys(voters))
+        for name in voters:
+            # A second request skips the leadership transfer. Two of the same signal could be merged into one.
+            await self._launcher.signal(name, signal.SIGINT)
+        await asyncio.gather(*(self._terminate(name, _STOP_ALL_S) for name in voters))
 
     async def _stop_together(self, names: Sequence[str]) -> None:
         """Stop nodes at the same time. Those that are left without a quorum have nobody to say goodbye to."""
@@ -311,7 +320,10 @@ class LocalTarget:
         await self._calls.delete_topics(self.node_names, topics, _CONTROLLER_S)
 
     async def _until(self, unready: Callable[[Observation], list[str]]) -> None:
-        while unready(await self.observe()):
+        while True:
+            awake = [broker.name for broker in self.spec.brokers if self._is_awake(broker.name)]
+            if not unready(Observation(self.spec, await self._calls.describe_all(awake, brief=True))):
+                return
             self._raise_crash()
             await asyncio.sleep(_POLL_S)
 
