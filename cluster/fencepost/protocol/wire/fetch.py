@@ -8,8 +8,10 @@ endpoints (KIP-951). The directory ID of 17 (KIP-853) and the high watermark of 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
-from struct import Struct
+from dataclasses import dataclass, field
+from functools import lru_cache
+from itertools import repeat
+from struct import Struct, iter_unpack
 from typing import NamedTuple
 
 from fencepost.base.errors import ErrorCode
@@ -21,6 +23,10 @@ FLEXIBLE_FROM = 12
 TOPIC_IDS_FROM = 13
 REPLICA_STATE_FROM = 15
 NODE_ENDPOINTS_FROM = 16
+
+_CACHED_FROM = 4
+_CACHED_PARTITIONS = 8192
+"""A client without a session repeats its idle partitions in every request, and gets the same entries back."""
 
 
 class FetchPartition(NamedTuple):
@@ -66,6 +72,20 @@ class FetchResult:
     """Aborted transactions as producer id and first offset; None for whoever reads uncommitted records."""
     preferred_read_replica: int = -1
     """The follower from which the consumer should read on (KIP-392); -1: from whom it asked."""
+    encoded: bytes = field(default=b"", compare=False, repr=False)
+    """The whole entry, set only by `empty_result`."""
+
+
+@lru_cache(maxsize=_CACHED_PARTITIONS)
+def empty_result(version: int, partition: int, end_offset: int, start_offset: int, read_committed: bool) -> FetchResult:
+    """Return the result for a reader at the end of a log that is wholly stable. It is shared: do not change it."""
+    result = FetchResult(partition, ErrorCode.NONE, end_offset, end_offset, start_offset)
+    result.aborted = () if read_committed else None
+    flexible = version >= FLEXIBLE_FROM
+    head: list[bytes] = []
+    _encode_result(head, version, result)
+    result.encoded = b"".join((*head, length(0, flexible), NO_TAGS if flexible else b""))
+    return result
 
 
 def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
@@ -78,8 +98,7 @@ def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
     topics: list[tuple[TopicKey, list[FetchPartition]]] = []
     for _ in cursor.elements(flexible):
         key = _topic(cursor, version)
-        partitions = [_decode_partition(cursor, version) for _ in cursor.elements(flexible)]
-        topics.append((key, partitions))
+        topics.append((key, _decode_partitions(cursor, version)))
         if flexible:
             cursor.tags()
     forgotten = _decode_forgotten(cursor, version) if version >= 7 else []
@@ -114,6 +133,22 @@ _PARTITION_12 = Struct(">iiqiqi")
 _PARTITION_9 = Struct(">iiqqi")
 _PARTITION_5 = Struct(">iqqi")
 _PARTITION_4 = Struct(">iqi")
+
+
+def _decode_partitions(cursor: Cursor, version: int) -> list[FetchPartition]:
+    flexible = version >= FLEXIBLE_FROM
+    count = len(cursor.elements(flexible))
+    form = _PARTITION_9 if version >= 9 else _PARTITION_5 if version >= 5 else _PARTITION_4
+    size = _PARTITION_12.size + len(NO_TAGS) if flexible else form.size
+    rows = cursor.buffer[cursor.position : cursor.position + count * size]
+    if count < _CACHED_FROM or (flexible and any(rows[size - 1 :: size])):  # tagged fields vary the size
+        return [_decode_partition(cursor, version) for _ in range(count)]
+    return list(map(_decode_row, iter_unpack(f"{size}s", cursor.take(count * size)), repeat(version)))
+
+
+@lru_cache(maxsize=_CACHED_PARTITIONS)
+def _decode_row(row: tuple[bytes], version: int) -> FetchPartition:
+    return _decode_partition(Cursor(row[0]), version)
 
 
 def _decode_partition(cursor: Cursor, version: int) -> FetchPartition:
@@ -166,6 +201,9 @@ def encode_fetch_response(
     for key, results in topics:
         head += (topic_key(key, flexible), length(len(results), flexible))
         for result in results:
+            if result.encoded:
+                head.append(result.encoded)
+                continue
             _encode_result(head, version, result)
             head.append(length(len(result.records), flexible))
             if len(result.records):

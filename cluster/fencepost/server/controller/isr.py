@@ -28,7 +28,7 @@ def alter_partitions(
     check_broker_epoch(image, request.broker_id, request.broker_epoch)
     records: list[pb.MetadataRecord] = []
     results = []
-    seen: list[tuple[bytes, int]] = []
+    seen: set[tuple[bytes, int]] = set()
     for wanted in request.partitions:
         topic = image.topic_by_id(UUID(bytes=wanted.topic_id)) if len(wanted.topic_id) == 16 else None
         key = (wanted.topic_id, wanted.partition)
@@ -39,7 +39,7 @@ def alter_partitions(
         elif key in seen:  # a second change in one request cannot know the partition epoch of the first
             results.append(_refused(wanted, ErrorCode.INVALID_REQUEST))
         else:
-            seen.append(key)
+            seen.add(key)
             partition = topic.partitions[wanted.partition]
             error = check_proposal(image, partition, wanted, NodeId(request.broker_id))
             if error is ErrorCode.NONE:

@@ -57,9 +57,9 @@ class Replicas:
         self.leader_throttle = Throttle("leader.replication.throttled.rate", configs)
         self.follower_throttle = Throttle("follower.replication.throttled.rate", configs)
         self._partitions: dict[TopicPartition, Partition] = {}
+        self._by_topic: dict[str | TopicId, dict[int, Partition]] = {}
         self._sorted: list[Partition] | None = None
         self._last_configs: tuple[Configs, Mapping[str, str], Configs] = (configs, {}, configs)
-        self._by_id: dict[tuple[TopicId, int], Partition] = {}
         self._isr_changes: dict[TopicPartition, Partition] = {}
         self._role_changes: dict[tuple[TopicId, int], Partition] = {}
         self._failed: dict[TopicPartition, TopicId] = {}  # replicas whose log could not even be opened
@@ -80,7 +80,11 @@ class Replicas:
 
     def by_id(self, topic_id: TopicId, partition: int) -> Partition | None:
         """Return the replica of a partition on this broker, by the topic's id."""
-        return self._by_id.get((topic_id, partition))
+        return self.of_topic(topic_id).get(partition)
+
+    def of_topic(self, topic: str | TopicId) -> Mapping[int, Partition]:
+        """Return the local replicas of a topic, given by name or ID."""
+        return self._by_topic.get(topic, {})
 
     def __iter__(self) -> Iterator[Partition]:
         """Go through the replicas by topic name and number."""
@@ -280,7 +284,8 @@ class Replicas:
         )
         self._partitions[topic_partition] = partition
         self._sorted = None
-        self._by_id[topic_id, topic_partition.partition] = partition
+        for topic in (topic_id, topic_partition.topic):
+            self._by_topic.setdefault(topic, {})[topic_partition.partition] = partition
         return partition
 
     def _remove(self, topic_partition: TopicPartition, topic_id: TopicId, answer: ErrorCode) -> None:
@@ -292,7 +297,10 @@ class Replicas:
             return
         del self._partitions[topic_partition]
         self._sorted = None
-        del self._by_id[topic_id, topic_partition.partition]
+        for topic in (topic_id, topic_partition.topic):
+            del self._by_topic[topic][topic_partition.partition]
+            if not self._by_topic[topic]:
+                del self._by_topic[topic]
         self._isr_changes.pop(topic_partition, None)
         self._damaged.pop(topic_partition, None)
         self._leaderless.pop(topic_partition, None)

@@ -8,6 +8,10 @@ from heapq import heappop, heappush
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import TopicPartition
 
+_WIDE_FROM = 16
+_WIDE_WATCHES_MAX = 8
+"""So many watches of many partitions are searched on each change, which is cheaper than indexing them per fetch."""
+
 
 class Waiter:
     """One who waits for an offset. It is called once, unless it is cancelled before."""
@@ -84,17 +88,22 @@ class Watches:
 
     def __init__(self) -> None:
         self._by_partition: dict[TopicPartition, dict[int, Callable[[], None]]] = {}
+        self._wide: dict[int, tuple[frozenset[TopicPartition], Callable[[], None]]] = {}
         self._next_number = 0
 
     def add(self, partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> Watch:
         """Call `on_change` whenever something moves on any of the partitions."""
         number, self._next_number = self._next_number, self._next_number + 1
+        if len(partitions) >= _WIDE_FROM and len(self._wide) < _WIDE_WATCHES_MAX:
+            self._wide[number] = frozenset(partitions), on_change
+            return Watch(self, number, ())
         for partition in partitions:
             self._by_partition.setdefault(partition, {})[number] = on_change
         return Watch(self, number, tuple(partitions))
 
     def forget(self, number: int, partitions: Sequence[TopicPartition]) -> None:
         """Remove one watch; for `Watch.cancel`."""
+        self._wide.pop(number, None)
         for partition in partitions:
             watching = self._by_partition.get(partition)
             if watching is not None and watching.pop(number, None) is not None and not watching:
@@ -103,6 +112,9 @@ class Watches:
     def notify(self, partition: TopicPartition) -> None:
         """Call all who watch the partition, in the order in which they came."""
         watching = self._by_partition.get(partition)
+        if self._wide:
+            wide = [(number, call) for number, (partitions, call) in self._wide.items() if partition in partitions]
+            watching = dict(sorted([*wide, *(watching or {}).items()]))
         if watching:
             for on_change in tuple(watching.values()):  # a callback may cancel its watch
                 on_change()

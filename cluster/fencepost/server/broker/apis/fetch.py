@@ -23,7 +23,7 @@ import asyncio
 from collections.abc import Sequence
 
 from fencepost.base.errors import NO_ERROR, ErrorCode
-from fencepost.base.ids import NO_NODE, NodeId
+from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId
 from fencepost.base.ports import Buffer
 from fencepost.base.security.acls import Operation
 from fencepost.base.trace.clients import RecordsFetched
@@ -36,6 +36,7 @@ from fencepost.protocol.wire import (
     decode_fetch_request,
     encode_fetch_response,
 )
+from fencepost.protocol.wire.fetch import empty_result
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.deadlines import Deadline
@@ -271,7 +272,7 @@ class _Reading:
         self.places: list[Place] = []
         self.with_records: list[tuple[Partition, int, FetchResult]] = []
         self.topics: list[tuple[TopicKey, list[FetchResult]]] = [
-            (key, [self._read(key, asked) for asked in parts]) for key, parts in topics
+            (key, self._read_topic(key, parts)) for key, parts in topics
         ]
 
     @property
@@ -283,6 +284,32 @@ class _Reading:
             or self.bytes_read >= self._message.min_bytes
             or (self._message.min_bytes > 1 and _have_enough(self.places, self._message))
         )
+
+    def _read_topic(self, key: TopicKey, parts: Sequence[FetchPartition]) -> list[FetchResult]:
+        """Skip the read wherever the consumer is at the end of the leader's log, as it is for most partitions."""
+        if self._rack or self._context.access is not None:
+            return [self._read(key, asked) for asked in parts]
+        replicas, leader = self._context.replicas.of_topic(key), PartitionRole.LEADER
+        read_committed = self._message.isolation_level == READ_COMMITTED
+        results = []
+        for asked in parts:
+            number, offset, max_bytes, leader_epoch, fetched_epoch, _ = asked
+            partition = replicas.get(number)
+            if (
+                partition is not None
+                and partition.role is leader
+                and offset == partition.high_watermark == (log := partition.log).log_end_offset
+                and log.producers.all_settled
+                and leader_epoch in (NO_EPOCH, partition.leader_epoch)
+                and (fetched_epoch < 0 or fetched_epoch == log.latest_epoch)
+                and max_bytes <= self._bytes_left
+            ):
+                self._has_found_any = True
+                self.places.append((partition, asked))
+                results.append(empty_result(self._version, number, offset, log.log_start_offset, read_committed))
+            else:
+                results.append(self._read(key, asked))
+        return results
 
     def _read(self, key: TopicKey, asked: FetchPartition) -> FetchResult:
         partition = find_partition(self._context, key, asked.partition, Operation.READ)
