@@ -23,6 +23,7 @@ from fencepost.lab.targets.local.rpc import NodeCalls
 from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.rpc import controller_pb2, controller_pb2_grpc, replication_pb2, replication_pb2_grpc
 from fencepost.runtime.links import LinkRule
+from fencepost.runtime.live.event_loop import NodeLoop
 from fencepost.runtime.live.link_table import LinkTable
 from fencepost.runtime.live.runtime import LiveRuntime
 
@@ -96,7 +97,8 @@ def with_pair(directory: Path, claim: Callable[[Pair], Awaitable[None]]) -> None
         async with asyncio.timeout(30), pair(directory) as two:
             await claim(two)
 
-    asyncio.run(main())
+    with asyncio.Runner(loop_factory=NodeLoop) as runner:
+        runner.run(main())
 
 
 async def heartbeat(two: Pair, deadline_s: float | None = None) -> controller_pb2.BrokerHeartbeatReply:

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 from fencepost.runtime.links import LinkRule
+from fencepost.runtime.live.event_loop import NodeLoop
 from fencepost.runtime.live.link_table import LinkTable
 from fencepost.runtime.live.listener import linked_factory
 
@@ -86,7 +87,8 @@ def with_client(claim: Callable[[Client], Awaitable[None]]) -> None:
             client.writer.close()
             listener.close()
 
-    asyncio.run(main())
+    with asyncio.Runner(loop_factory=NodeLoop) as runner:
+        runner.run(main())
 
 
 def bare_transport(client: Client) -> asyncio.Transport:

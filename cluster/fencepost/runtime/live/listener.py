@@ -234,7 +234,8 @@ class Gate(asyncio.Protocol):
         self._look_again()
 
     async def _deliver_outward(self, content: bytes) -> None:
-        self._bare.write(content)
+        if not self._bare.is_closing():
+            self._bare.write(content)
         self._look_again()
 
     def _look_again(self) -> None:

@@ -15,6 +15,7 @@ from typing import Protocol
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.plain_text import shown
+from fencepost.runtime.live.event_loop import NodeLoop
 from fencepost.runtime.live.order import NodeOrder
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.server.node.config import NodeConfig
@@ -51,7 +52,7 @@ def run_node(order: NodeOrder, factory: NodeFactory, say_cause: Callable[[str], 
     logging.basicConfig(level=logging.INFO, format=form, handlers=[handler], force=True)
     logging.getLogger("grpc._cython.cygrpc").addFilter(_is_no_cancellation)
     try:
-        with asyncio.Runner() as runner:
+        with asyncio.Runner(loop_factory=NodeLoop) as runner:
             runner.run(_serve(order, factory))
     except KeyboardInterrupt:
         raise  # before it could stop gracefully: it had not begun

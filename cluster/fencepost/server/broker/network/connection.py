@@ -333,7 +333,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 _write(transport, chunks)  # this may call pause_writing
                 chunks, chunks_bytes = [], 0
         if chunks:
-            transport.write(b"".join(chunks))
+            _write_if_open(transport, b"".join(chunks))
 
     def _pause_or_resume_reading(self) -> None:
         transport = self._transport
@@ -372,11 +372,17 @@ def _write(transport: asyncio.Transport, chunks: Sequence[Buffer]) -> None:
             small_bytes += len(chunk)
             continue
         if small:
-            transport.write(b"".join(small))
+            _write_if_open(transport, b"".join(small))
             small, small_bytes = [], 0
         if len(chunk) > _JOINED_BYTES_MAX:
-            transport.write(chunk)
+            _write_if_open(transport, chunk)
         else:
             small, small_bytes = [chunk], len(chunk)
     if small:
-        transport.write(small[0] if len(small) == 1 else b"".join(small))
+        _write_if_open(transport, small[0] if len(small) == 1 else b"".join(small))
+
+
+def _write_if_open(transport: asyncio.Transport, content: Buffer) -> None:
+    """After a reset, `connection_lost` follows only in the next iteration. Until then, uvloop raises on a write."""
+    if not transport.is_closing():
+        transport.write(content)
