@@ -181,7 +181,7 @@ class NodeCalls:
                 raise_unless_passing(reply.status)
             await asyncio.sleep(_CONTROLLER_RETRY_S)
         cause = f"No controller was active within {timeout_s:g} s."
-        raise LabError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
+        raise ClusterStateError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
 
     async def _believed_active(self, names: Sequence[str]) -> list[str]:
         """Return who is thought to be the active controller; the belief of the highest epoch comes first."""
@@ -191,7 +191,11 @@ class NodeCalls:
         return list(dict.fromkeys(found))
 
 
-class TooFewBrokers(LabError):
+class ClusterStateError(LabError):
+    """A request failed because of the cluster's current state, which may change."""
+
+
+class TooFewBrokers(ClusterStateError):
     """A topic needs more replicas than there are usable brokers."""
 
 
@@ -200,9 +204,14 @@ def _raise_refusals(results: Sequence[controller_pb2.TopicResult]) -> None:
         ErrorCode.TOPIC_ALREADY_EXISTS: "Look at it with `fencepost topic describe`.",
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "`fencepost topic ls` lists the topics.",
     }
+    kinds: dict[ErrorCode, type[LabError]] = {
+        ErrorCode.INVALID_REPLICATION_FACTOR: TooFewBrokers,
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT: ClusterStateError,
+        ErrorCode.TOPIC_ALREADY_EXISTS: ClusterStateError,
+    }
     for result in results:
         if result.error_code != ErrorCode.NONE:
             error = ErrorCode(result.error_code)
             why = result.error_message or error.name
-            kind = TooFewBrokers if error is ErrorCode.INVALID_REPLICATION_FACTOR else LabError
+            kind = kinds.get(error, LabError)
             raise kind(f"{result.name}: {why} ({error.name}).", remedies.get(error, "Change the request."), USAGE)

@@ -38,7 +38,7 @@ from fencepost.lab.targets.local.node_status import (
     unready_partitions,
 )
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
-from fencepost.lab.targets.local.rpc import NodeCalls
+from fencepost.lab.targets.local.rpc import ClusterStateError, NodeCalls
 from fencepost.lab.targets.node_directory import LiveFiles, NodeDirectory
 from fencepost.lab.targets.node_layout import NodeAddress, layout, new_broker_config
 from fencepost.lab.targets.replica_files import read_stored_batches
@@ -53,10 +53,11 @@ from fencepost.runtime.live.trace_file import TRACE_FILE
 from fencepost.runtime.live.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
 
-START_S = 30.0
+START_S = 60.0
 """How long a cluster may take until it accepts acks=all."""
 
 _CONTROLLER_S = 15.0  # longer than any election takes: without a controller by then there is no quorum
+_DESCRIBE_S = 5.0  # on a busy machine a late response must not pass for a node that is not ready
 _POLL_S = 0.015
 _STOP_S = 20.0  # a controlled shutdown that takes longer is ended by force
 _STOP_ALL_S = 5.0
@@ -185,6 +186,10 @@ class LocalTarget:
             waiting = unready_brokers(await self.observe())
             what = f"{', '.join(waiting)} did not become ready" if waiting else "the topics' replicas are not in sync"
             remedy = f"See the nodes' logs: {self._data.path}/*/{LOG_FILE}."
+            if self._scratch is not None:  # it is about to be deleted
+                remedy = "\n".join(f"The log of {path.parent.name} ends with:\n{_tail(path, 3)}" for path in logs)
+            if self.spec.profile == "fast":
+                remedy += "\nOn a busy machine, use the kafka profile: its timeouts are longer."
             raise LabError("\n".join([f"After {self.start_s:g} s {what}.", *_errors(logs)]), remedy) from None
         except ZygoteGone:
             cause = f"The node launcher exited during startup.\n{self._launcher.last_words()}"
@@ -309,11 +314,26 @@ class LocalTarget:
                 raise LabError(
                     cause, "Leave its --topic out, choose another --data-dir, or `fencepost down --purge --name NAME`."
                 )
-        missing = [topic for topic in self.spec.topics if topic.name not in there]
-        if missing:
-            await self.create_topics(missing)
+        await self._create_first_topics([topic for topic in self.spec.topics if topic.name not in there])
         if there:
             await self._until(leaderless_partitions)
+
+    async def _create_first_topics(self, topics: Sequence[TopicSpec]) -> None:
+        """Retry, because a busy machine fences brokers, deposes controllers and times out requests that succeeded."""
+        names = [topic.name for topic in topics]
+        deadline_s = asyncio.get_running_loop().time() + self.start_s * 0.75  # in time to report the actual error
+        while topics:
+            try:
+                await self._calls.create_topics(self.node_names, topics, _CONTROLLER_S)
+                break
+            except ClusterStateError:
+                if asyncio.get_running_loop().time() > deadline_s:
+                    raise
+            self._raise_crash()
+            await asyncio.sleep(_POLL_S)
+            there = (await self.observe()).topics()
+            topics = [topic for topic in topics if topic.name not in there]
+        await self._until(lambda observation: unready_partitions(observation, names))
 
     async def delete_topics(self, topics: Sequence[str]) -> None:
         """Delete topics. Raises LabError."""
@@ -322,7 +342,7 @@ class LocalTarget:
     async def _until(self, unready: Callable[[Observation], list[str]]) -> None:
         while True:
             awake = [broker.name for broker in self.spec.brokers if self._is_awake(broker.name)]
-            if not unready(Observation(self.spec, await self._calls.describe_all(awake, brief=True))):
+            if not unready(Observation(self.spec, await self._calls.describe_all(awake, _DESCRIBE_S, brief=True))):
                 return
             self._raise_crash()
             await asyncio.sleep(_POLL_S)
@@ -456,6 +476,7 @@ class LocalTarget:
         self._collector.start_polling()
         answers = await asyncio.gather(*(self._calls.set_rules(name, rules, self._rules_about(name)) for name in awake))
         silent = [name for name, answered in zip(awake, answers, strict=True) if not answered and self._is_awake(name)]
+        silent = [name for name in silent if name not in self._expected]  # a stopping node closes its port first
         self._outdated = dict.fromkeys((*(name for name in self._outdated if name not in awake), *silent))
         if silent:
             raise LabError(f"{silent[0]} does not respond.", f"See its log in {self.directory(silent[0])}.")
@@ -601,10 +622,10 @@ def _nodes_of(rules: Sequence[NodeRule]) -> list[str]:
     return list(dict.fromkeys(rule.node for rule in rules))
 
 
-def _tail(path: Path) -> str:
+def _tail(path: Path, lines: int = _LOG_LINES_SHOWN) -> str:
     if not path.exists():
         return ""
-    return "\n".join(path.read_text(errors="replace").splitlines()[-_LOG_LINES_SHOWN:])
+    return "\n".join(path.read_text(errors="replace").splitlines()[-lines:])
 
 
 def _errors(logs: Mapping[Path, int]) -> list[str]:
