@@ -44,8 +44,6 @@ from fencepost.server.storage.transaction_index import find_aborted
 
 DELETED_SUFFIX = "-deleted"
 
-_PRODUCER_EXPIRATION_INTERVAL_MS = 600_000
-
 
 class Appended(NamedTuple):
     """What an append did. A retry of an idempotent producer did nothing: the offsets are the original's."""
@@ -167,6 +165,7 @@ class Log:
         if refusal is not None:
             raise refusal
         self._expect_epoch(leader_epoch)
+        self._expire_producers(now_ms)
         original = self._check_producers(checked)
         if original is not None:
             return Appended(original.first_offset, original.last_offset, original.timestamp, True, ())
@@ -204,6 +203,7 @@ class Log:
             expected = header.next_offset
         appended = Appended(self.log_end_offset, expected - 1, NO_TIMESTAMP, False, tuple(headers))
         if headers:
+            self._expire_producers(now_ms)
             self._write(view, headers, now_ms)
         return appended
 
@@ -211,6 +211,11 @@ class Log:
         """Forget epochs after the leader's own, which never were: the epoch of a batch is not under its checksum."""
         if leader_epoch < self._epochs.latest:
             self._epochs.assign(leader_epoch, self.log_end_offset)
+
+    def _expire_producers(self, now_ms: int) -> None:
+        if now_ms - self._producers_expired_ms >= self._settings.producer_expiration_interval_ms:
+            self.producers.expire(now_ms, self._settings.producer_expiration_ms)
+            self._producers_expired_ms = now_ms
 
     def _check_producers(self, checked: list[tuple[int, BatchHeader]]) -> BatchSequence | None:
         """Return the original of a retried batch, None when the batches are new. Raises KafkaError."""
@@ -223,9 +228,6 @@ class Log:
 
     def _write(self, batches: memoryview, headers: list[BatchHeader], now_ms: int) -> None:
         """Write checked, stamped batches into as many segments as they need, and note what they say."""
-        if now_ms - self._producers_expired_ms >= _PRODUCER_EXPIRATION_INTERVAL_MS:
-            self.producers.expire(now_ms, self._settings.producer_expiration_ms)
-            self._producers_expired_ms = now_ms
         try:
             if self._has_room(headers):
                 self._append(batches, headers, now_ms)

@@ -37,6 +37,7 @@ class LogSettings:
     """The topic's own; None keeps what producers chose."""
     codec_level: int | None
     producer_expiration_ms: int
+    producer_expiration_interval_ms: int
     retention_ms: int
     retention_bytes: int
     is_compacted: bool
@@ -68,6 +69,7 @@ class LogSettings:
             codec=_CODECS.get(codec),
             codec_level=_level(configs, codec),
             producer_expiration_ms=configs.integer("producer.id.expiration.ms"),
+            producer_expiration_interval_ms=configs.integer("producer.id.expiration.check.interval.ms"),
             retention_ms=configs.integer("log.retention.ms"),
             retention_bytes=configs.integer("log.retention.bytes"),
             is_compacted=is_compacted,
