@@ -3,16 +3,19 @@
 The state of the machine decides absolute figures (cold pages and one busy core halve them). The two clusters are
 therefore measured in turn, pages are touched first, and the ratio of the medians is what counts. Kafka is measured
 twice: new JVMs in their first minute, as a test or a laptop meets them, and the same JVMs after five minutes of load.
+
+`--rows TEXT...` runs only the Kafka comparison, and only the rows whose names contain one of the texts.
 """
 
 from __future__ import annotations
 
+import argparse
 import os
 import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 
@@ -84,9 +87,9 @@ class Comparison:
         if is_time:
             self._times.add(figure)
 
-    def measure(self, peers: tuple[Peer, Peer], prefix: str) -> None:
+    def measure(self, peers: tuple[Peer, Peer], rows: Sequence[Row], prefix: str) -> None:
         """Measure every row once, the two clusters in turn."""
-        for number, row in enumerate(ROWS):
+        for number, row in enumerate(rows):
             topic = f"{prefix}-{number}"
             ours, theirs = (_measured(row, peer, topic) for peer in peers)
             for figure, mine, other in zip(row.figures, ours, theirs, strict=True):
@@ -98,12 +101,20 @@ class Comparison:
         for figure, kept in self._seen.items():
             ours, theirs = map(statistics.median, kept)
             ratio = theirs / ours if figure in self._times else ours / theirs
-            lines.append(f"| {figure} | {ours:.3g} | {theirs:.3g} | {ratio:.1f} |")
+            lines.append(f"| {figure} | {ours:.3g} | {theirs:.3g} | {ratio:.2f} |")
         return "\n".join(lines) + "\n"
 
 
 def main() -> None:
     """Run every measurement and print the tables."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rows", nargs="+", metavar="TEXT")
+    parser.add_argument("--repeats", type=int, default=REPEATS)
+    parser.add_argument("--warm-up", type=float, default=WARM_UP_S, metavar="SECONDS")
+    options = parser.parse_args()
+    rows = [row for row in ROWS if any(text in row.figures[0] for text in options.rows or [""])]
+    if not rows:
+        parser.error(f"no such row; there are: {'; '.join(row.figures[0] for row in ROWS)}")
     _say(f"{os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}")
     _touch_pages(1_500_000_000)
     try:
@@ -111,7 +122,9 @@ def main() -> None:
     except LabError as missing:
         _say(f"Apache Kafka is not measured. {missing}")
     else:
-        _compare(distribution)
+        _compare(distribution, rows, options.repeats, options.warm_up)
+    if options.rows:
+        return
     tracing_cost()
     _transport()
     _simulator()
@@ -119,29 +132,29 @@ def main() -> None:
     _say(f"load average {os.getloadavg()[0]:.1f}")
 
 
-def _compare(distribution: KafkaDistribution) -> None:
+def _compare(distribution: KafkaDistribution, rows: Sequence[Row], repeats: int, warm_up_s: float) -> None:
     starts, cold, warm = Comparison(), Comparison(), Comparison()
-    for repeat in range(REPEATS):
+    for repeat in range(repeats):
         with ExitStack() as stack:
             begun = time.perf_counter()
             ours = stack.enter_context(fencepost_cluster())
             mine_s = _until_first_answer(ours, begun)
             begun = time.perf_counter()
             theirs = stack.enter_context(kafka_cluster(distribution))
-            starts.add("first answer with acks=all, s", mine_s, _until_first_answer(theirs, begun), is_time=True)
+            starts.add("first response with acks=all, s", mine_s, _until_first_answer(theirs, begun), is_time=True)
             starts.add("memory once started, MB", resident_mb(ours), resident_mb(theirs), is_time=True)
-            cold.measure((ours, theirs), "cold")
-            if repeat == REPEATS - 1:
-                _warm_up(theirs)
-                for again in range(REPEATS):
-                    warm.measure((ours, theirs), f"warm-{again}")
+            cold.measure((ours, theirs), rows, "cold")
+            if repeat == repeats - 1:
+                _warm_up(theirs, rows, warm_up_s)
+                for again in range(repeats):
+                    warm.measure((ours, theirs), rows, f"warm-{again}")
                 used = [processor_s(peer) for peer in (ours, theirs)]
                 time.sleep(10)
                 mine, other = (processor_s(peer) - before for peer, before in zip((ours, theirs), used, strict=True))
                 starts.add("processor time while idle, % of a core", mine * 10, other * 10, is_time=True)
     print(starts.table("a new cluster"))
     print(cold.table("in the first minute"))
-    print(warm.table("after five minutes of load"))
+    print(warm.table(f"after {warm_up_s:g} s of load"))
 
 
 def _until_first_answer(peer: Peer, begun: float) -> float:
@@ -158,12 +171,12 @@ def _measured(row: Row, peer: Peer, topic: str) -> tuple[float, ...]:
     return figures
 
 
-def _warm_up(peer: Peer) -> None:
+def _warm_up(peer: Peer, rows: Sequence[Row], duration_s: float) -> None:
     """Load a cluster with everything that is measured, so that its JVMs have compiled what they need."""
     begun = time.perf_counter()
     rounds = 0
-    while time.perf_counter() - begun < WARM_UP_S:
-        for number, row in enumerate(ROWS):
+    while time.perf_counter() - begun < duration_s:
+        for number, row in enumerate(rows):
             _measured(row, peer, f"load-{rounds}-{number}")
         rounds += 1
 

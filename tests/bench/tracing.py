@@ -1,7 +1,7 @@
 """What observing a cluster costs: `python -m tests.bench.tracing`.
 
-The same load runs in turn against a cluster without and with `--trace`. CPU time per record is compared, because it
-depends far less on what else the machine does than throughput does.
+Two clusters run side by side, one with `--trace`. Short bursts of the same load alternate between them, so that changes
+in the machine's speed affect both alike.
 """
 
 from __future__ import annotations
@@ -13,12 +13,14 @@ import psutil
 from confluent_kafka import Producer
 from tests.bench.clusters import PARTITIONS, Peer, create_topic, delete_topic, fencepost_cluster
 
-ROUNDS = 5
-LOADS = {  # records, batch.size, records between flushes
-    "1 MB batches": (90_000, 1_000_000, 15_000),
-    "16 KiB batches, idempotent": (15_000, 16_384, 15_000),
-    "one record at a time": (400, 16_384, 1),
+ROUNDS = 12
+LOADS = {  # records in a burst, batch.size, records between flushes
+    "1 MB batches": (12_000, 1_000_000, 12_000),
+    "16 KiB batches": (2_400, 16_384, 2_400),
+    "one record at a time": (250, 16_384, 1),
 }
+_TRACE_DELAY_S = 0.2
+_IDLE_PERCENT = 8
 
 
 def _cpu_s(peer: Peer) -> tuple[float, float]:
@@ -27,42 +29,49 @@ def _cpu_s(peer: Peer) -> tuple[float, float]:
     return sum(nodes), supervisor
 
 
-def _measure(peer: Peer, topic: str, records: int, batch_bytes: int, at_once: int) -> tuple[float, float, float]:
-    """Return the nodes' CPU time, the supervisor's, and the elapsed time."""
-    create_topic(peer, topic)
-    settings = {"batch.size": batch_bytes, "enable.idempotence": True, "linger.ms": 5}
-    producer = Producer({"bootstrap.servers": peer.bootstrap, "log_level": 0, **settings})
-    for partition in range(PARTITIONS):
-        producer.produce(topic, b"connect", partition=partition)
-    producer.flush(30)
-    before, began = _cpu_s(peer), time.perf_counter()
+def _burst_s(producer: Producer, topic: str, records: int, at_once: int) -> float:
+    began = time.perf_counter()
     for number in range(1, records + 1):
         producer.produce(topic, bytes(1024), partition=number % PARTITIONS)
         if number % at_once == 0 and producer.flush(60):
             raise TimeoutError(f"{topic}: records were not acknowledged in 60 s")
-    elapsed = time.perf_counter() - began
-    time.sleep(0.2)  # the supervisor reads the traces with a delay
-    after = _cpu_s(peer)
-    delete_topic(peer, topic)
-    return after[0] - before[0], after[1] - before[1], elapsed
+    return time.perf_counter() - began
 
 
-def _measure_all(*options: str) -> list[tuple[float, float, float]]:
-    with fencepost_cluster(*options) as peer:
-        _measure(peer, "warm-up", 30_000, 1_000_000, 15_000)
-        return [_measure(peer, f"load-{index}", *load) for index, load in enumerate(LOADS.values())]
+def _compare(peers: tuple[Peer, Peer], topic: str, records: int, batch_bytes: int, at_once: int) -> str:
+    settings = {"batch.size": batch_bytes, "enable.idempotence": True, "linger.ms": 5, "log_level": 0}
+    producers = [Producer({"bootstrap.servers": peer.bootstrap, **settings}) for peer in peers]
+    for peer, producer in zip(peers, producers, strict=True):
+        create_topic(peer, topic)
+        _burst_s(producer, topic, records, at_once)
+    before = [_cpu_s(peer) for peer in peers]
+    changes = []
+    for _ in range(ROUNDS):
+        times = []
+        for producer in producers:
+            times.append(_burst_s(producer, topic, records, at_once))
+            time.sleep(_TRACE_DELAY_S)  # the supervisor must not slow down the other cluster's burst
+        changes.append(times[0] / times[1] - 1)
+    plain, traced = (
+        [end - start for start, end in zip(used, _cpu_s(peer), strict=True)]
+        for peer, used in zip(peers, before, strict=True)
+    )
+    for peer in peers:
+        delete_topic(peer, topic)
+    low, median, high = statistics.quantiles(changes)
+    nodes, supervisor = ((on - off) / plain[0] for off, on in zip(plain, traced, strict=True))
+    return f"{median:+.0%} ({low:+.0%} to {high:+.0%}) | {nodes:+.0%} | {supervisor:+.0%}"
 
 
 def tracing_cost() -> None:
-    """Print the extra cost of each load: the median of the rounds, and their range."""
-    rounds = [(_measure_all(), _measure_all("--trace")) for _ in range(ROUNDS)]
-    print("| traced, 1 KiB records, acks=all | CPU of the nodes | CPU of the supervisor | elapsed time |")
-    print("| --- | ---: | ---: | ---: |")
-    for index, name in enumerate(LOADS):
-        pairs = [(plain[index], traced[index]) for plain, traced in rounds]
-        extra = [(on[0] / off[0] - 1, (on[1] - off[1]) / off[0], on[2] / off[2] - 1) for off, on in pairs]
-        cells = (f"{statistics.median(x):+.0%} ({min(x):+.0%} to {max(x):+.0%})" for x in zip(*extra, strict=True))
-        print(f"| {name} | {' | '.join(cells)} |")
+    """Print the change in throughput, and the extra CPU time as a share of the untraced nodes' time."""
+    with fencepost_cluster() as plain, fencepost_cluster("--trace") as traced:
+        while psutil.Process(traced.pids[0]).cpu_percent(0.5) > _IDLE_PERCENT:
+            pass  # it imports the scenario language once, after the start
+        print("| traced, idempotent, 1 KiB records | throughput (quartiles) | CPU of nodes | CPU of supervisor |")
+        print("| --- | ---: | ---: | ---: |")
+        for index, (name, load) in enumerate(LOADS.items()):
+            print(f"| {name} | {_compare((plain, traced), f'load-{index}', *load)} |", flush=True)
     print()
 
 

@@ -11,7 +11,6 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.trace_lines import decode_line, encode_lines
 from fencepost.lab.targets.local.target import LocalTarget
 
-_WRITTEN_EVERY_S = 0.03
 _READ_BYTES = 1 << 20
 
 
@@ -23,7 +22,7 @@ class EventLog:
         self._target = target
         self._path = path
         self._events: list[Traced] = []
-        self._writing: asyncio.TimerHandle | None = None
+        self._writing: asyncio.Handle | None = None
         path.write_bytes(b"")
         target.subscribe(self._on_event)
 
@@ -37,7 +36,7 @@ class EventLog:
     def _on_event(self, traced: Traced) -> None:
         self._events.append(traced)
         if self._writing is None:
-            self._writing = asyncio.get_running_loop().call_later(_WRITTEN_EVERY_S, self._write)
+            self._writing = asyncio.get_running_loop().call_soon(self._write)  # events arrive in batches
 
     def _write(self) -> None:
         self._writing = None

@@ -21,6 +21,8 @@ from fencepost.base.trace_lines import decode_line
 from fencepost.runtime.live.trace_file import monotonic_us
 
 _POLL_S = 0.02
+_BUSY_POLL_S = 0.1
+_BUSY_EVENTS_PER_S = 1000
 _LAG_US = 60_000
 _TIME = attrgetter("time_us")
 _READ_BYTES = 1 << 20
@@ -35,6 +37,9 @@ class TraceMerge:
         self._pending: list[Traced] = []
         self._delivered_until_us = 0
         self._delivered = asyncio.Event()
+        self._has_work = asyncio.Event()
+        self.batches_under_load = False
+        """Read a busy trace less often, which takes much less CPU time. Not for triggers that must fire promptly."""
         self._subscribers: list[Callable[[Traced], None]] = []
         self._task: asyncio.Task[None] | None = None
 
@@ -53,16 +58,19 @@ class TraceMerge:
     def emit(self, node: str, event: TraceEvent) -> None:
         """Enter an event of the lab or a client, now."""
         self._pending.append(Traced(self.now_us(), node, event))
+        self._has_work.set()
 
     def follow(self, paths: Sequence[Path]) -> None:
         """Follow other files from their beginnings, in place of those before."""
         for file in self._files:
             file.close()
         self._files = [_FollowedFile(path) for path in paths]
+        self._has_work.set()
 
     def follow_also(self, path: Path) -> None:
         """Follow one more file."""
         self._files.append(_FollowedFile(path))
+        self._has_work.set()
 
     def start(self) -> None:
         """Begin to follow."""
@@ -76,6 +84,7 @@ class TraceMerge:
             if self._task is not None and self._task.done():
                 self._task.result()
             self._delivered.clear()
+            self._has_work.set()
             await self._delivered.wait()
 
     async def close(self) -> None:
@@ -95,10 +104,17 @@ class TraceMerge:
                 file.close()
 
     async def _follow(self) -> None:
+        pause_s = _POLL_S
         while True:
-            await asyncio.sleep(_POLL_S)
+            if not self._files and not self._pending:
+                await self._has_work.wait()
+            self._has_work.clear()
+            await asyncio.sleep(pause_s)
             until_us = self.now_us() - _LAG_US  # before reading: what led to anything older is in the files now
+            before = len(self._pending)
             self._read()
+            is_busy = self.batches_under_load and len(self._pending) - before > _BUSY_EVENTS_PER_S * pause_s
+            pause_s = _BUSY_POLL_S if is_busy else _POLL_S
             self._deliver(until_us)
 
     def _read(self) -> None:

@@ -519,6 +519,7 @@ class LocalTarget:
 
         Raises LabError where their traces cannot be read.
         """
+        self._trace.batches_under_load = True
         if self._watched is None and not self._tracing:
             self._watched = {}
             paths = [self.directory(name) / TRACE_FILE for name in self.node_names]

@@ -384,5 +384,8 @@ def _write(transport: asyncio.Transport, chunks: Sequence[Buffer]) -> None:
 
 def _write_if_open(transport: asyncio.Transport, content: Buffer) -> None:
     """After a reset, `connection_lost` follows only in the next iteration. Until then, uvloop raises on a write."""
-    if not transport.is_closing():
+    try:
         transport.write(content)
+    except RuntimeError:
+        if not transport.is_closing():
+            raise
