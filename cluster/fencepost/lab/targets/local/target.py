@@ -474,6 +474,7 @@ class LocalTarget:
         awake = [name for name in dict.fromkeys(names) if self._is_awake(name)]
         rules = self._all_rules()
         self._collector.start_polling()
+        self._outdated |= dict.fromkeys(awake)  # if this call is cancelled, the next one must reach them
         answers = await asyncio.gather(*(self._calls.set_rules(name, rules, self._rules_about(name)) for name in awake))
         silent = [name for name, answered in zip(awake, answers, strict=True) if not answered and self._is_awake(name)]
         silent = [name for name in silent if name not in self._expected]  # a stopping node closes its port first
