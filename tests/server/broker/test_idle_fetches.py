@@ -1,0 +1,62 @@
+"""The shortcuts for idle partitions give the same responses as reading each one."""
+
+from __future__ import annotations
+
+from itertools import product
+from typing import Any
+
+import pytest
+from lone_broker import LoneBroker, on_broker
+from test_fetch import FETCH, append, fetch, parts, values
+
+from fencepost.protocol.wire import MalformedMessage, decode_fetch_request
+from fencepost.server.broker.apis.fetch import _Reading
+
+
+@pytest.mark.parametrize("version", [4, 5, 9, 11, 12, 18])
+@pytest.mark.parametrize("isolation_level", [0, 1])
+def test_responses_equal_those_of_the_full_read(version: int, isolation_level: int, monkeypatch: Any) -> None:
+    async def run(broker: LoneBroker) -> None:
+        topic_id = broker.add_topic("orders")
+        append(broker, "orders", b"a", b"b")
+        request = fetch((topic_id if version >= 13 else "orders", 0), isolation_level=isolation_level)
+        request["topics"][0]["partitions"] = [
+            {"partition": number, "fetch_offset": offset, "partition_max_bytes": 1000}
+            | ({"current_leader_epoch": epoch} if version >= 9 else {})
+            | ({"last_fetched_epoch": fetched_epoch} if version >= 12 else {})
+            for number, offset, epoch, fetched_epoch in product((0, 7), (0, 2, 3), (-1, 0, 1), (-1, 0, 1))
+        ]
+        quick = await broker.client().ask(FETCH, version, request)
+        monkeypatch.setattr("fencepost.protocol.wire.fetch._CACHED_FROM", 1000)
+        monkeypatch.setattr(_Reading, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows])
+        assert len(parts(quick)) == 54
+        assert quick == await broker.client().ask(FETCH, version, request)
+
+    on_broker(run)
+
+
+def test_tagged_and_truncated_partitions_of_a_long_request() -> None:
+    rows = [number.to_bytes(4, "big") + bytes(28) + (b"\1\x09\2ab" if number == 2 else b"\0") for number in range(5)]
+    body = bytes(25) + b"\2\2t\6" + b"".join(rows) + b"\0\1\1\0"
+    ((_, partitions),) = decode_fetch_request(12, memoryview(body)).topics
+    assert [each.partition for each in partitions] == [0, 1, 2, 3, 4]
+    for size in range(len(body)):
+        with pytest.raises(MalformedMessage):
+            decode_fetch_request(12, memoryview(body[:size]))
+
+
+def test_one_record_wakes_every_fetch_of_many_partitions() -> None:
+    async def run(broker: LoneBroker) -> None:
+        topics = [f"t{number}" for number in range(20)]
+        for topic in topics:
+            broker.add_topic(topic)
+        clients = [broker.client() for _ in range(10)]
+        for client in clients:
+            client.send(FETCH, 12, fetch(*((topic, 0) for topic in topics), max_wait_ms=5000))
+        before = broker.loop.time()
+        broker.loop.call_later(0.3, append, broker, "t19", b"a")
+        for client in clients:
+            assert [values(part) for part in parts(await client.reply())] == [[]] * 19 + [[b"a"]]
+        assert broker.loop.time() - before < 1, "virtual time"
+
+    on_broker(run)

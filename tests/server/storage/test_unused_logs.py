@@ -1,0 +1,33 @@
+"""A log without records writes as little as possible, and catches up with its first record."""
+
+from __future__ import annotations
+
+from uuid import UUID
+
+from log_histories import DIRECTORY, NOW_MS, batch_of, configs, open_log
+
+from fencepost.server.storage import Log
+from fencepost.server.storage.epochs import LeaderEpochs
+from memory_disk import MemoryDisk
+
+
+def test_elections_and_restarts_write_nothing_until_the_first_record() -> None:
+    disk = MemoryDisk()
+    log = open_log(disk)
+    log.assign_topic_id(UUID(int=8))
+    for epoch in (1, 2, 3):
+        log.close()
+        log = open_log(disk)
+        log.assign_epoch(epoch)
+    assert (log.topic_id, disk.list(DIRECTORY)) == (UUID(int=8), [f"{0:020}.log", "partition.metadata"])
+    log.append_as_leader(memoryview(bytearray(batch_of(2))), 3, NOW_MS)
+    assert LeaderEpochs(disk, DIRECTORY).entries == ((3, 0),)
+    disk.delete(f"{DIRECTORY}/leader-epoch-checkpoint")
+    assert open_log(disk).log_end_offset == 2
+
+
+def test_an_empty_log_that_had_committed_records_reports_the_loss() -> None:
+    disk = MemoryDisk()
+    open_log(disk).assign_topic_id(UUID(int=8))
+    assert Log.open(disk, DIRECTORY, configs(), NOW_MS, high_watermark=5).found_less is not None
+    assert open_log(disk).found_less is not None
