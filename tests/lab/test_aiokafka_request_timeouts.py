@@ -1,0 +1,29 @@
+"""A request that times out on a dropped connection raises a Kafka error, which clients retry."""
+
+from __future__ import annotations
+
+import asyncio
+from unittest.mock import Mock
+
+import pytest
+from aiokafka.client import AIOKafkaClient, ConnectionGroup
+from aiokafka.errors import RequestTimedOutError
+
+from fencepost.lab.client.request_timeouts import report_timeouts
+
+
+@pytest.mark.parametrize(("cause", "raised"), [(TimeoutError, RequestTimedOutError), (KeyError, KeyError)])
+def test_only_a_timeout_is_reported_as_one(cause: type[Exception], raised: type[Exception]) -> None:
+    async def request() -> None:
+        client = AIOKafkaClient()
+
+        async def drop_and_fail(*_: object, **__: object) -> None:
+            client._conns.clear()
+            raise cause
+
+        client._conns[1, ConnectionGroup.DEFAULT] = Mock(send=drop_and_fail)
+        report_timeouts(client)
+        await client.send(1, object())
+
+    with pytest.raises(raised):
+        asyncio.run(request())
