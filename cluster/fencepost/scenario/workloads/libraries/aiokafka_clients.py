@@ -15,6 +15,7 @@ from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitio
 
 from fencepost.lab import Target
 from fencepost.lab.client.metadata_backoff import back_off_without_leader
+from fencepost.lab.client.request_timeouts import report_timeouts
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.lab.targets.admin_client import client_security
@@ -49,6 +50,7 @@ def make_consumer(target: Target, name: str, group: str | None = None, **options
     }
     consumer = AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
     back_off_without_leader(consumer._client, options.get("retry_backoff_ms", 100))
+    report_timeouts(consumer._client)
     return consumer
 
 
