@@ -1,4 +1,4 @@
-# Everything a newcomer needs: `make demo`, `make test`. Each target sets up what it uses.
+# Start with `make demo` or `make test`. Each target installs its dependencies.
 
 PYTHON ?= python3
 VENV := .venv
@@ -6,15 +6,14 @@ BIN := $(VENV)/bin
 READY := $(VENV)/.ready
 LOCK := tests/requirements.lock
 
-# Images of Python often forbid to keep compiled code. Each process would then compile all that it loads.
+# Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
 .PHONY: demo test thorough check parity bench explore soak lessons format proto coverage lock docs clean
 
-demo: $(READY) ## Kill a leader under load: in the simulator with each variant, then briefly on real processes
-	$(BIN)/fencepost run leader-crash-acks-all --set duration=35s --all-variants
-	$(BIN)/fencepost run leader-crash-acks-all --on local --set cluster/profile=fast --set duration=7s \
-		--set steps/lag/at=1s --set steps/lag/for=2s --set steps/crash/at=2s --set 'steps/back/after=crash + 2s'
+demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
+	$(BIN)/fencepost run demo --all-variants
+	$(BIN)/fencepost run demo --on local
 
 test: $(READY) ## The quick tests: first in-process tests on all cores, then those that start clusters
 	$(BIN)/python -m pytest -m "not live and not thorough" -n auto --dist worksteal
@@ -46,7 +45,7 @@ explore: $(READY) ## Random faults, from where the last `make explore` stopped
 	$(BIN)/fencepost explore scenarios/group-survives-its-coordinator.yaml --continue --seeds $(SEEDS)
 
 MINUTES ?= 10
-soak: $(READY) ## New examples for property-based tests, then a live cluster under kills and careless clients
+soak: $(READY) ## New examples for property-based tests, then a live cluster under kills and misbehaving clients
 	FENCEPOST_SOAK=1 $(BIN)/python -m pytest -m "not live" -n auto $$(grep -rl hypothesis tests --include='test_*.py')
 	$(BIN)/python -m tests.soak $(MINUTES)
 
@@ -74,7 +73,7 @@ lock: ## Update the lock file after a change to pyproject.toml; UPGRADE=--upgrad
 		--group dev --output-file $(LOCK) pyproject.toml
 
 $(READY): pyproject.toml $(LOCK)
-	@echo "Setting up $(VENV) with Fencepost and what its tests need: a minute or two, once."
+	@echo "Installing Fencepost and its test dependencies into $(VENV) (first time only)."
 	$(PYTHON) -m venv $(VENV)
 	$(BIN)/python -m pip install --quiet --upgrade "pip>=25.1"
 	$(BIN)/python -m pip install -qq --editable . --group dev --constraint $(LOCK)

@@ -1,13 +1,13 @@
 # Three brokers and three controllers, one container each:
 #   docker compose up -d --build --wait
 # Clients on this machine use 127.0.0.1:9092, :9093 and :9094, those in the same network b1:9092, b2:9092 and b3:9092.
-# A client is sent on to the advertised host, as with any Kafka. For clients on other machines or in other networks:
+# Clients reconnect to the advertised host, as with any Kafka. For clients on other machines or in other networks:
 #   FENCEPOST_ADVERTISED_HOST=this-machine FENCEPOST_PUBLISH=0.0.0.0 docker compose up -d
 
 x-node: &node
   image: fencepost
-  pull_policy: never # c1 builds it, for all: six builds at once fail over the name
-  init: true # while it starts, a node has no handler for SIGTERM, and a first process without one ignores it
+  pull_policy: never # only c1 builds it: parallel builds conflict over the image name
+  init: true # a starting node has no SIGTERM handler yet, so as PID 1 it would ignore the signal
   stop_grace_period: 20s
   networks: [cluster]
 
@@ -17,13 +17,13 @@ x-broker: &broker
   healthcheck: # for `--wait`, and for applications that depend on a broker
     test: [CMD, bash, -c, "exec 3<>/dev/tcp/127.0.0.1/9092"]
     interval: 3s
-    start_period: 5m # on a busy machine a broker takes a minute; one that is ready is healthy at once
+    start_period: 5m # an upper limit for busy machines; a ready broker is healthy immediately
 
 x-environment: &environment
   FENCEPOST_CLUSTER_ID: ZmVuY2Vwb3N0LWNvbXBvcw
   FENCEPOST_VOTERS: 101@c1:19092,102@c2:19092,103@c3:19092
   FENCEPOST_NAMES: 1=b1,2=b2,3=b3,101=c1,102=c2,103=c3
-  FENCEPOST_CONFIG: default.replication.factor=3 # and more, with spaces between them
+  FENCEPOST_CONFIG: default.replication.factor=3 # separate several configs with spaces
   FENCEPOST_LISTENERS: NETWORK://:9092,HOST://:29092
 
 services:

@@ -1,6 +1,6 @@
 lab: v1
 name: power-loss-last-replica
-# A process cannot lose its page cache while its machine runs: power loss is for the simulation.
+# A process cannot lose its page cache while its machine runs: this scenario runs only in the simulator.
 only: [sim]
 duration: 120s
 lesson:

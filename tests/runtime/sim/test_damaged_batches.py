@@ -16,7 +16,7 @@ from fencepost.runtime.sim import Simulation
 LOG = "orders-0/00000000000000000000.log"
 
 
-async def read_all(target: SimTarget, count: int) -> list[str]:
+async def read_all(target: SimTarget, count: int, timeout_s: float = 60) -> list[str]:
     """Read the topic from its start with a fresh client; a damaged batch may be refused for a while."""
     values: list[str] = []
 
@@ -33,7 +33,7 @@ async def read_all(target: SimTarget, count: int) -> list[str]:
                 await asyncio.sleep(0.1)
 
     client = target.spawn_client("r1", consume)
-    await asyncio.wait_for(client.wait(), 60)
+    await asyncio.wait_for(client.wait(), timeout_s)
     return values
 
 
@@ -65,10 +65,13 @@ def test_a_sole_replica_goes_on_leading() -> None:
     async def main(simulation: Simulation, target: SimTarget) -> None:
         load = Load(target)
         await asyncio.sleep(3)
+        await read_all(target, len(load.acknowledged), timeout_s=1)
         disk = simulation.machine("b1").disk
         disk.flip(LOG, disk.size(LOG) // 2, 1)
-        with pytest.raises(TimeoutError):
-            await read_all(target, len(load.acknowledged))
+        with pytest.raises(TimeoutError):  # aiokafka refetches without a backoff, so a long wait is expensive
+            await read_all(target, len(load.acknowledged), timeout_s=1)
+        await target.kill("r1")
+        await asyncio.sleep(15)  # longer than a broker session
         before = len(load.acknowledged)
         await asyncio.sleep(3)
         assert len(load.acknowledged) > before
