@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 import pty
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
-from fencepost.cli.scenarios.screen import Progress
+from fencepost.cli.scenarios.screen import Progress, shown
 
 SHORT = """
 lab: v1
@@ -53,6 +54,16 @@ def test_lines_are_coloured_and_broken_between_words_at_a_terminal_only(tmp_path
     assert "\033[32m  ✔ 4 checks hold" in text
     plain = re.sub(r"\033\[[0-9;]*[mK]", "", text.split("AS EXPECTED")[1])
     assert all(len(line) <= 60 or " " not in line.strip() for line in plain.splitlines())
+
+
+def test_a_long_replay_command_fits_the_terminal_and_can_be_pasted(monkeypatch) -> None:
+    words = ["fencepost", "run", "Ann's  outage.yaml", *["--set", "steps/back/after=crash + 2s"] * 4]
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setattr(sys.stdout, "isatty", lambda: True)
+    text = shown(f"  replay: {shlex.join(words)}")
+    assert max(map(len, text.splitlines())) <= 80
+    pasted = subprocess.check_output(text.replace("replay:", r"printf '%s\n'"), shell=True, text=True)
+    assert pasted.splitlines() == words
 
 
 def test_words_of_other_tools_lead_to_ours() -> None:

@@ -12,6 +12,7 @@ from fencepost.analysis.model.wording import count, listed
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult
 
 WIDTH = 80
+REPLAY_PREFIX = "  replay: "
 
 _TITLES = {"as-expected": "AS EXPECTED", "different": "DIFFERENT", "inconclusive": "INCONCLUSIVE"}
 _MARKS = {"holds": "✔", "violated": "✖", "unknown": "?"}
@@ -47,7 +48,7 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
         lines += wrapped(f"Cause: {anomaly.event}", 4, 6) if anomaly.event else []
     lines += _history_lines(result, verbose)
     if result.replay:
-        lines.append(f"  replay: {result.replay}")  # on one line, so that it can be copied
+        lines.append(REPLAY_PREFIX + result.replay)  # on one line, for scripts
     return "\n".join(lines)
 
 

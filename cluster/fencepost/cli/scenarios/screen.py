@@ -6,16 +6,19 @@ A pipe gets the plain lines, and no progress.
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import sys
 import time
 from collections.abc import Callable
 
+from fencepost.analysis.report.terminal import REPLAY_PREFIX
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, StepEnded, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.show import fitted
 
-_TOLD_EVERY_S = 0.2
+_REDRAW_INTERVAL_S = 0.2
+_SHELL_WORD = re.compile(r"""(?:'[^']*'|"[^"]*"|\S)+""")
 _COLOURS = {"✔": "32", "✖": "31", "?": "33"}
 
 
@@ -28,8 +31,21 @@ def shown(text: str) -> str:
 
 def _shown_line(line: str) -> str:
     colour = _COLOURS.get(line.strip()[:1])
-    text = fitted(line)
+    text = _continued(line) if line.startswith(REPLAY_PREFIX) else fitted(line)
     return text if colour is None or os.environ.get("NO_COLOR") else f"\033[{colour}m{text}\033[0m"
+
+
+def _continued(line: str) -> str:
+    """Break a command between arguments, with backslashes, so that it can still be pasted into a shell."""
+    width = shutil.get_terminal_size().columns
+    if len(line) <= width:
+        return line
+    lines = [REPLAY_PREFIX.rstrip()]
+    for word in _SHELL_WORD.findall(line.removeprefix(REPLAY_PREFIX)):
+        if len(f"{lines[-1]} {word} \\") > width:
+            lines.append("   ")
+        lines[-1] += f" {word}"
+    return " \\\n".join(lines)
 
 
 class Progress:
@@ -39,9 +55,9 @@ class Progress:
         self._duration_s = duration_us / US_PER_SECOND
         self._is_shown = sys.stderr.isatty()
         self._phase, self._phase_us = "start", 0
-        self._in_force: dict[str, str] = {}
+        self._active_faults: dict[str, str] = {}
         self._acked = 0
-        self._told_s = 0.0
+        self._drawn_s = 0.0
 
     @property
     def listener(self) -> Callable[[Traced], None] | None:
@@ -54,13 +70,13 @@ class Progress:
             case PhaseBegan(phase=phase):
                 self._phase, self._phase_us = phase, traced.time_us
             case StepFired(step=step, action=action, targets=targets) if action not in ("when", "note"):
-                self._in_force[step] = f"{action} {', '.join(targets)}".strip()
+                self._active_faults[step] = f"{action} {', '.join(targets)}".strip()
             case StepEnded(step=step):
-                self._in_force.pop(step, None)
+                self._active_faults.pop(step, None)
             case RecordAcknowledged():
                 self._acked += 1
-        if self._is_shown and time.monotonic() - self._told_s >= _TOLD_EVERY_S:
-            self._told_s = time.monotonic()
+        if self._is_shown and time.monotonic() - self._drawn_s >= _REDRAW_INTERVAL_S:
+            self._drawn_s = time.monotonic()
             line = self.line(traced.time_us)[: shutil.get_terminal_size().columns - 1]
             sys.stderr.write(f"\r\033[K{line}")
             sys.stderr.flush()
@@ -69,7 +85,7 @@ class Progress:
         """Return the line: the time line, faults in effect, and what was acknowledged so far."""
         passed_s = (now_us - self._phase_us) / US_PER_SECOND
         where = f"{passed_s:.0f} of {self._duration_s:.0f} s" if self._phase == "faults" else self._phase
-        faults = "; ".join(self._in_force.values()) or "nothing broken"
+        faults = "; ".join(self._active_faults.values()) or "nothing broken"
         return f"{where} · {faults} · {self._acked} acknowledged"
 
     def clear(self) -> None:

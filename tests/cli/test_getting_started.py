@@ -1,0 +1,79 @@
+"""Runs the commands of `make demo`, the README and docs/cluster.md, on free ports."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = [pytest.mark.live, pytest.mark.thorough]
+
+ROOT = Path(__file__).resolve().parents[2]
+README = (ROOT / "README.md").read_text()
+SETUP, CLUSTER, SERVICE, IMPORT, LEARN = re.findall(r"```console\n(.*?)```", README, re.DOTALL)
+
+
+def session(text):
+    """Return each command of a console example, without its comment, and the output shown for it."""
+    return re.findall(r"^\$ (.*?)(?: +#.*)?\n(?:\.\.\.\n)?([^$`]*)", text, re.MULTILINE)
+
+
+def normalized(output):
+    """Mask the elected broker and measured durations, which depend on timing."""
+    return re.sub(r"\bb\d\b|\d+\.\ds", "N", " ".join(output.split()))
+
+
+@pytest.fixture
+def run(tmp_path):
+    path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path), "PATH": path}
+
+    def run(command):
+        return subprocess.check_output(command, shell=True, cwd=tmp_path, env=environment, text=True, timeout=600)
+
+    return run
+
+
+@pytest.mark.parametrize("text", [CLUSTER, (ROOT / "docs/cluster.md").read_text()], ids=["README", "guide"])
+def test_the_local_cluster_example(run, text):
+    (up, _), *steps, (down, _) = session(text)
+    bootstrap = json.loads(run(f"{up} --port 0 --json"))["bootstrap"]
+    try:
+        for command, shown in steps:
+            output = run(re.sub(r"localhost:\S+", bootstrap, command) + " 2>&1")
+            assert normalized(shown) in normalized(output)
+    finally:
+        run(down)
+
+
+def test_the_service_example_is_the_one_that_test_suite_command_runs():
+    guide = session((ROOT / "docs/testing-a-service.md").read_text())
+    assert [command for command, _ in session(SERVICE)] == [command for command, _ in guide[:2]]
+
+
+def test_the_import_example(run, tmp_path):
+    shutil.copy(ROOT / re.search(r"\[this sample\]\((.*?)\)", README)[1], tmp_path)
+    (import_command, _), (run_command, shown) = session(IMPORT)
+    run(import_command)
+    output = normalized(run(f"{run_command} --no-report"))
+    header, topic, *rows = shown.splitlines()
+    assert normalized(header) in output
+    assert normalized(" ".join(rows)) in output.rpartition(topic)[2]
+
+
+def test_the_lesson_example(run):
+    ((command, shown),) = session(LEARN)
+    assert shown in run(f"echo q | {command}")
+
+
+def test_the_demo_shows_a_loss_within_80_columns(run):
+    assert session(SETUP)[0][0] == "make demo"
+    recipe = re.search(r"^demo:.*\n((?:\t.*\n)+)", (ROOT / "Makefile").read_text(), re.MULTILINE)[1]
+    simulated, real = (run(line.replace("$(BIN)/", "")) for line in recipe.splitlines())
+    assert "is killed before any follower has fetched it" in simulated
+    assert "lost acked 0 · duplicates 0" in real
+    assert max(map(len, (simulated + real).splitlines())) <= 80
