@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import re
 from pathlib import Path
@@ -17,13 +18,21 @@ settings.load_profile("soak" if os.environ.get("FENCEPOST_SOAK") else "repeatabl
 THOROUGH = yaml.safe_load((Path(__file__).parent / "thorough.yaml").read_text())
 
 
+def selects(entry: dict, node_id: str) -> bool:
+    if not node_id.startswith(entry["tests"]):
+        return False
+    name = node_id.partition("::")[2]
+    is_named = any(part in name for part in entry.get("named", [""]))
+    return is_named and not ("keeps" in entry and re.search(entry["keeps"], name))
+
+
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if "fencepost_cluster" in getattr(item, "fixturenames", ()):
             item.add_marker(pytest.mark.live)
-        entry = next((entry for entry in THOROUGH if item.nodeid.startswith(entry["tests"])), None)
-        if entry is not None and not ("keeps" in entry and re.search(entry["keeps"], item.nodeid.partition("::")[2])):
+        if any(selects(entry, item.nodeid) for entry in THOROUGH):
             item.add_marker(pytest.mark.thorough)
+    gc.freeze()  # otherwise every full garbage collection traverses all collected tests and their modules
 
 
 ALLOWED_SKIPS = {

@@ -1,68 +1,103 @@
-# Tests that `make thorough` runs and `make test` leaves out, because they repeat what it covers at less cost: other
-# seeds, other clients, real processes after the simulation. `tests` begins their names. `keeps` is a pattern for cases
-# that `make test` runs all the same. `instead` says what covers the behaviour there.
+# Slow tests, which `make thorough` runs instead of `make test`: more seeds, other clients, more real processes.
+#   tests:   a prefix of their test IDs
+#   named:   optional; only the tests whose names contain one of these
+#   keeps:   optional; a regular expression for the cases that stay in `make test`
+#   instead: what covers the feature in `make test`
 
-# --- without real time -------------------------------------------------------------------------------------------------
+# --- no live cluster ---------------------------------------------------------------------------------------------------
 
-- {tests: tests/scenario/course/test_lessons.py::test_a_lesson_keeps_its_word, keeps: 01-|13-|16-, instead: three lessons}
+- {tests: tests/scenario/course/test_lessons.py::test_a_lesson_keeps_its_word, keeps: 13-|28-, instead: two lessons}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_shipped_scenario, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_same_seed_gives, instead: tests/runtime/sim/test_determinism.py}
-- {tests: tests/scenario/run/test_run_command.py::test_every_scenario_gives, keeps: standard-cluster, instead: one scenario}
+- {tests: tests/scenario/run/test_run_command.py::test_every_scenario_gives, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/scenario/run/test_run_command.py::test_a_failure_that_exploring_finds, instead: tests/scenario/explore/test_shrinking.py}
 - {tests: tests/scenario/explore/test_shrinking.py::test_a_real_loss_is_shrunk, instead: the other tests of that file}
 - {tests: tests/scenario/run/test_legacy_switches.py::test_the_mistake_does_harm, instead: tests/server/replication has the rules that these switches break}
 - {tests: tests/scenario/course/test_exercises.py, keeps: 3-each, instead: one exercise}
-- {tests: tests/mutants/test_mutants.py, keeps: acknowledge-|campaign-|commit-what|give-|skip-|vote-|win-|lose-a, instead: a bug or more of each room}
-- {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants plants the like}
+- {tests: tests/mutants/test_mutants.py, keeps: vote-twice|acknowledge-before-the-isr|give-a, instead: 'one mutant each in Raft, replication and groups'}
+- {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_the_last_value, keeps: '\[1\]', instead: one seed}
-- {tests: tests/server/controller/test_controller_in_simulation.py::test_a_deposed_controller, instead: tests/server/raft/test_raft_schedules.py holds it of the log}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transactions_end, keeps: 'leader-kill|\[1\]', instead: one fault and one seed}
+- {tests: tests/server/controller/test_controller_in_simulation.py::test_a_deposed_controller, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transactions_end, keeps: leader-kill, instead: one fault}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_coordinator_that_was_replaced, keeps: '\[1\]', instead: one seed}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_transaction_coordinator, instead: tests/mutants plants the like}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_transaction_coordinator, instead: tests/mutants has similar bugs}
 - {tests: tests/protocol/records/test_record_pieces.py::test_what_is_cut_short, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_a_copy_of_an_exercise, instead: tests/ui/test_exported_course.py}
 - {tests: tests/server/broker/test_client_quotas.py::test_a_batch_that_is_larger, instead: the other tests of that file}
-- {tests: tests/server/raft/test_raft_schedules.py, keeps: '\[[0-9]\]|\[[0-9]-', instead: ten seeds}
+- {tests: tests/server/raft/test_raft_schedules.py, keeps: '\[[0-9]\]', instead: ten seeds}
 - {tests: tests/cli/test_learn_command.py::test_an_exercise_is_set, instead: tests/scenario/course/test_exercises.py}
 - {tests: tests/cli/test_learn_command.py::test_whoever_cannot_be_asked, instead: the other tests of that file}
 - {tests: tests/application/test_orders.py::test_an_hour_with_a_broker_down, instead: tests/testing/test_simulated_application.py}
-- {tests: tests/testing/test_simulated_application.py::test_a_seed_repeats_in_pytest, instead: the same in a program}
-- {tests: tests/analysis/report/test_report_in_browser.py, keeps: 1280-light, instead: one size and colour scheme}
+- {tests: tests/testing/test_simulated_application.py::test_a_seed_repeats_in_pytest, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/analysis/report/test_run_folder.py::test_the_report_of_three_thousand, instead: smaller runs in that file}
-- {tests: tests/lab/faults/test_catalogue.py::test_each_example_is_a_step, instead: tests/lab/faults/test_faults_in_simulation.py}
 - {tests: tests/scenario/run/test_run_command.py::test_exploring_finds_nothing, instead: tests/scenario/explore/test_exploring.py}
 - {tests: tests/server/controller/test_reassignments_in_simulation.py::test_no_acknowledged_record, instead: tests/server/replication has the rules}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_produce, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_fetch, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
+- {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, a_bad_scenario, kept_under_its_name, kept_run_that_cannot, report_that_cannot, without_topics, variant_that_is_named], instead: exit codes and one replay}
+- {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_leaves_nobody, uniform_moves_nothing_when], instead: the other tests of that file}
+- {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|loss_of_a_member', instead: one coordinator crash and one member crash}
+- {tests: tests/server/groups/test_consumer_protocol_in_simulation.py, keeps: 'coordinator\[kill|member_that_dies', instead: one coordinator crash and one member crash}
+- {tests: tests/server/groups/test_group_records.py, named: [a_successor_knows], instead: the other tests of that file}
+- {tests: tests/server/groups/test_consumer_group_invariants.py, named: [hold_after_every_step], keeps: '\[\d\]', instead: ten seeds}
+- {tests: tests/server/groups/test_offsets_topic_compaction.py, instead: tests/server/storage/test_compaction.py}
+- {tests: tests/server/storage/test_damaged_files.py, keeps: 'killed-missing|stopped-empty', instead: two kinds of damage}
+- {tests: tests/server/storage/test_compaction_crashes.py, named: [crash_at_any_step], instead: the other tests of that file}
+- {tests: tests/server/storage/test_compaction_of_transactions.py, named: [whatever_happens], instead: the other tests of that file}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [the_next_transaction_may, a_transaction_ends_once], instead: tests/server/broker/test_transaction_apis.py}
+- {tests: tests/server/share/test_shares_in_simulation.py, keeps: '1-kill', instead: one fault and one seed}
+- {tests: tests/server/broker/test_group_apis.py, named: [may_have_been_replaced], keeps: '\[10\]', instead: the newest version}
+- {tests: tests/server/broker/test_cluster_apis.py, named: [producer_ids_are_unique], keeps: '\[5\]', instead: the newest version}
+- {tests: tests/server/broker/test_connection.py, named: [no_frame_makes], instead: the test with random bytes}
+- {tests: tests/server/broker/test_refusals.py, named: [the_one_that_kafka_has], instead: the other tests of that file}
+- {tests: tests/server/broker/test_large_decisions.py, named: [expire_than_a_batch], instead: the other tests of that file}
+- {tests: tests/server/broker/test_share_coordination.py, named: [who_acknowledges_in_time, do_not_wait_for_each_other], instead: the other tests of that file}
+- {tests: tests/cli/test_known_scenarios.py, named: [the_list_says, runs_by_name, a_file_of_that_name, a_name_that_nothing_has], keeps: 'arguments0', instead: the other tests of that file}
+- {tests: tests/cli/test_learn_command.py, named: [the_list_has, a_file_of_ones_own, at_a_terminal], instead: one lesson with --answer}
+- {tests: tests/cli/test_command_line.py, named: [the_schema_and_the_catalogue, a_sign_that, a_reader_that], instead: tests/lab/faults/test_catalogue.py}
+- {tests: tests/cli/test_check_command.py, named: [an_option_speaks, what_is_no_history], instead: tests/analysis/checks/test_history_format.py}
+- {tests: tests/lab/faults/test_faults_in_simulation.py, named: [a_damaged_log, takes_no_writes, a_wrong_clock, controllers_that_are_wiped], keeps: '\[cut|options0', instead: one case of each fault}
+- {tests: tests/analysis/checks/test_generated_runs.py, named: [seeds_that_exposed], instead: the sample of generated runs}
+- {tests: tests/analysis/report/test_report_in_browser.py, instead: tests/analysis/report/test_run_folder.py}
+- {tests: tests/runtime/sim/test_determinism.py, named: [in_two_processes], keeps: 'cluster', instead: one program}
+- {tests: tests/runtime/sim/test_simulated_cluster.py, named: [a_leader_may_go], keeps: 'kill', instead: one fault}
+- {tests: tests/runtime/sim/test_compaction_in_simulation.py, named: [drops_last_values], instead: tests/analysis/checks/test_compaction_invariant.py}
+- {tests: tests/scenario/run/test_metrics_manual.py, named: [an_outage_shows, an_observed_client], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_lab_in_python.py, named: [lost_connections_are_no_news], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_recovery.py, named: [what_is_changed_while], instead: the other tests of that file}
+- {tests: tests/scenario/explore/test_exploring.py, named: [every_kind_of_fault_is_drawn], instead: the other tests of that file}
+- {tests: tests/scenario/workloads/test_copying_workloads.py, named: [round_trips_of, a_plain_producer], instead: the other tests of that file}
+- {tests: tests/testing/test_python_page.py, instead: tests/application}
+- {tests: tests/testing/test_simulated_application.py, named: [repeats_in_a_program], instead: tests/runtime/sim/test_determinism.py}
 
-# --- live: in `make test` one client of each kind writes, reads, and sees a leader die ------------------------------------
+# --- live clusters --------------------------------------------------------------------------------------------------------
 
 - {tests: tests/testing/test_installed.py, instead: the other tests run from the checkout}
 - {tests: tests/testing/test_pytest_fixtures.py, instead: tests/application uses the fixtures}
-- {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one way to end}
-- {tests: tests/parity, instead: 'tests/server/broker, tests/server/groups and tests/server/transactions hold what Kafka answered'}
+- {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one kind of exit}
+- {tests: tests/parity, instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
 - {tests: tests/ui/test_page_in_browser.py, keeps: stays_text|link_opens, instead: tests/ui/test_page_server.py}
 - {tests: tests/lab/faults/test_faults_on_processes.py, instead: tests/lab/faults/test_faults_in_simulation.py}
 - {tests: tests/scenario/run/test_interrupted_runs.py, instead: tests/runtime/live/test_live_processes.py ends whole clusters}
 - {tests: tests/scenario/explore/test_explore_on_workers.py, instead: tests/scenario/explore/test_exploring.py}
 - {tests: tests/scenario/run/test_lab_in_python.py::test_the_example_of_the_readme, instead: the same in the simulation}
-- {tests: tests/cli/test_live_cluster.py, keeps: killed_leader, instead: tests/lab/faults/test_faults_in_simulation.py breaks and heals}
+- {tests: tests/cli/test_live_cluster.py, keeps: killed_leader, instead: one leader crash}
 - {tests: tests/cli/test_stop_and_start_again.py, instead: tests/server/storage/test_log_recovery.py}
 - {tests: tests/cli/test_kept_clusters.py, instead: tests/cli/test_purging.py}
 - {tests: tests/cli/test_detaching.py, instead: every live test detaches a cluster}
-- {tests: tests/cli/test_command_line.py::test_a_users_error, keeps: nonsense|bootstrap, instead: some mistakes}
+- {tests: tests/cli/test_command_line.py::test_a_users_error, keeps: nonsense, instead: some mistakes}
 - {tests: tests/cli/test_bad_starts.py, keeps: taken_port, instead: one reason that a cluster cannot start}
 - {tests: tests/clients/test_java, instead: librdkafka and aiokafka}
-- {tests: tests/clients/test_transactions.py, instead: tests/server/transactions and tests/clients/test_transactions_tool.py}
-- {tests: tests/clients/test_aiokafka_transactions.py, instead: the same}
-- {tests: tests/clients/test_transaction_admins_under_faults.py, instead: the same}
-- {tests: tests/clients/test_leader_changes.py, keeps: 'nothing_acknowledged_is_lost.*confluent', instead: one client and one way to go}
-- {tests: tests/clients/test_requests_cut_short.py, instead: tests/clients/test_leader_changes.py}
+- {tests: tests/clients/test_transactions.py, instead: tests/server/transactions}
+- {tests: tests/clients/test_aiokafka_transactions.py, instead: tests/server/transactions}
+- {tests: tests/clients/test_transaction_admins_under_faults.py, instead: tests/server/transactions}
+- {tests: tests/clients/test_leader_changes.py, instead: tests/testing/test_cluster_in_python.py kills a leader}
+- {tests: tests/clients/test_requests_cut_short.py, instead: tests/server/broker/test_connection.py}
 - {tests: tests/clients/test_quotas_under_faults.py, instead: tests/server/broker/test_client_quotas.py}
 - {tests: tests/clients/test_admin_under_faults.py, instead: tests/clients/test_admin_clients.py}
 - {tests: tests/clients/test_group_admins_under_faults.py, instead: tests/server/groups}
@@ -73,5 +108,21 @@
 - {tests: tests/server/groups/test_group_clients.py, instead: tests/server/groups/test_groups_in_simulation.py}
 - {tests: tests/server/groups/test_consumer_protocol_clients.py, instead: tests/server/groups/test_consumer_protocol_in_simulation.py}
 - {tests: tests/server/broker/test_real_clients.py::test_librdkafka_reads, keeps: 'False-none|True-zstd', instead: two codecs}
-- {tests: tests/tools/test_console_tools_live.py::test_performance_and_dump, instead: tests/tools has their lines}
+- {tests: tests/tools/test_console_tools_live.py::test_performance_and_dump, instead: tests/tools checks their output}
 - {tests: tests/runtime/live/test_watched_trace.py::test_a_running_cluster, instead: the other test of that file}
+- {tests: tests/tools/test_console_tools_live.py, named: [ctrl_c, an_error_has_a_remedy], keeps: 'words0', instead: the other tests of that file}
+- {tests: tests/clients/test_transactions_tool.py, keeps: 'shut_out', instead: one command}
+- {tests: tests/clients/test_codecs_and_positions.py, named: [in_a_codec, every_kind_of_ack, nulls_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}
+- {tests: tests/clients/test_tls_clients.py, named: [java_reads, no_mapping_rule, to_plain_text], instead: the other tests of that file}
+- {tests: tests/clients/test_injected_errors.py, instead: tests/server/broker/test_refusals.py}
+- {tests: tests/clients/test_admin_clients.py, named: [created_grown, written_to_comes], keeps: 'confluent', instead: one client}
+- {tests: tests/clients/test_acls_tool.py, named: [added_listed], instead: tests/server/broker/test_acls.py}
+- {tests: tests/clients/test_raw_connections.py, instead: tests/server/broker/test_connection.py}
+- {tests: tests/clients/test_internal_topic_formats.py, named: [an_earlier_release_continues], instead: tests/server/storage/test_released_data.py}
+- {tests: tests/cli/test_one_node.py, named: [a_node_advertises, share_a_folder], keeps: 'SIGTERM', instead: one node and one signal}
+- {tests: tests/cli/test_purging.py, named: [a_cluster_that_is_down], instead: the other tests of that file}
+- {tests: tests/cli/test_several_listeners.py, named: [clients_of_each_listener], instead: tests/server/broker/test_listeners.py}
+- {tests: tests/cli/test_command_line.py, named: [a_taken_port], instead: tests/cli/test_bad_starts.py}
+- {tests: tests/runtime/live/test_live_processes.py, named: [outlives_a_killed_parent], instead: tests/testing/test_cluster_in_python.py}
+- {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced], instead: the other tests of that file}
+- {tests: tests/scenario/importer/test_import_command.py, named: [a_running_cluster], instead: imports from files}

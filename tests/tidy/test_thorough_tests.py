@@ -1,4 +1,4 @@
-"""The list of thorough tests names tests that there are, and files that cover their behaviour in `make test`."""
+"""Every test and file that tests/thorough.yaml names exists."""
 
 from __future__ import annotations
 
@@ -18,5 +18,7 @@ def test_an_entry_is_about_tests_that_exist(entry: dict[str, str]) -> None:
     files = list(ROOT.glob(f"{path}*"))
     assert files, path
     assert not test or re.search(rf"def {test}", files[0].read_text()), test
+    for part in entry.get("named", []):
+        assert re.search(rf"def test\w*{part}", files[0].read_text()), part
     for named in re.findall(r"tests/[a-z_/]+(?:\.py)?", entry["instead"]):
         assert (ROOT / named).exists(), named

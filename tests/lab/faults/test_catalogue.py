@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from functools import cache
 from pathlib import Path
 
 import jsonschema
@@ -29,6 +30,13 @@ steps:
 """
 
 
+@cache
+def validator() -> jsonschema.Draft202012Validator:
+    schema = json.loads(json.dumps(json_schema()))
+    jsonschema.Draft202012Validator.check_schema(schema)
+    return jsonschema.Draft202012Validator(schema)
+
+
 def example_of(kind: FaultKind) -> Document:
     return read_document(HEAD % kind.example.removeprefix("{").removesuffix("}" if kind.example[0] == "{" else ""))
 
@@ -38,7 +46,7 @@ def test_each_example_is_a_step_of_the_language(kind: FaultKind) -> None:
     document = example_of(kind)
     step = make_plan(document).steps[1]
     assert step.verb == kind.verb
-    jsonschema.validate(document, json_schema())
+    validator().validate(document)
 
 
 @pytest.mark.parametrize("kind", [kind for kind in CATALOGUE if kind.needs], ids=lambda kind: kind.verb)
@@ -93,12 +101,12 @@ def test_the_command_of_a_fault_has_its_options(kind: FaultKind) -> None:
 @pytest.mark.parametrize("path", sorted((ROOT / "scenarios").glob("*.yaml")), ids=lambda path: path.stem)
 def test_shipped_scenarios_are_valid_by_the_json_schema(path: Path) -> None:
     document = yaml.safe_load(path.read_text())
-    jsonschema.validate(document, json.loads(json.dumps(json_schema())))
+    validator().validate(document)
 
 
 def test_the_json_schema_refuses_unknown_keys() -> None:
     with pytest.raises(jsonschema.ValidationError):
-        jsonschema.validate({"lab": "v1", "name": "x", "stepps": []}, json_schema())
+        validator().validate({"lab": "v1", "name": "x", "stepps": []})
 
 
 def test_a_fault_can_name_every_call_between_nodes_and_none_of_the_labs_own() -> None:

@@ -61,7 +61,7 @@ class JumpingLoop(asyncio.SelectorEventLoop):
             def select(self, timeout: float | None = None) -> Any:
                 assert timeout is not None, "everybody waits and nobody set a timer"
                 loop.now += max(timeout, 0.0)
-                return super().select(0)
+                return []  # there are no real sockets to poll
 
         super().__init__(Selector())
         self.set_exception_handler(lambda _, context: self.problems.append(context))

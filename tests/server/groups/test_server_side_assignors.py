@@ -16,6 +16,11 @@ from fencepost.server.groups.assignors import Subscriber, assign_range, assign_u
 A, B, C = (UUID(int=number) for number in (1, 2, 3))
 NOTHING: Partitions = frozenset()
 
+# Built once: constructing a strategy costs more than drawing from it.
+SIZES = st.dictionaries(st.sampled_from([A, B, C]), st.integers(0, 9))
+SUBSCRIPTIONS = st.frozensets(st.sampled_from([A, B, C]))
+TARGETS = st.frozensets(st.sampled_from([TopicIdPartition(t, n) for t in (A, B, C) for n in range(10)]), max_size=6)
+
 
 def member(name: str, *topics: UUID, instance: str | None = None, target: Partitions = NOTHING) -> Subscriber:
     return Subscriber(name, instance, frozenset(topics), target)
@@ -27,15 +32,13 @@ def numbers(partitions: Partitions, topic: UUID) -> list[int]:
 
 @st.composite
 def groups(draw: st.DrawFn) -> tuple[list[Subscriber], dict[UUID, int]]:
-    sizes = draw(st.dictionaries(st.sampled_from([A, B, C]), st.integers(0, 9)))
-    subsets = st.frozensets(st.sampled_from([A, B, C]), max_size=3)
+    sizes = draw(SIZES)
     count = draw(st.integers(1, 6))
-    shared = draw(st.none() | subsets)
+    shared = draw(st.none() | SUBSCRIPTIONS)
     found = []
     for number in range(count):
-        topics = draw(subsets) if shared is None else shared
-        anything = st.builds(TopicIdPartition, st.sampled_from([A, B, C]), st.integers(0, 9))
-        found.append(Subscriber(f"m{number}", None, topics, draw(st.frozensets(anything, max_size=6))))
+        topics = draw(SUBSCRIPTIONS) if shared is None else shared
+        found.append(Subscriber(f"m{number}", None, topics, draw(TARGETS)))
     return found, sizes
 
 

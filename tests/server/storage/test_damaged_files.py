@@ -153,7 +153,7 @@ def test_in_a_closed_log_a_damaged_segment_costs_at_most_its_own_records() -> No
     found = history(is_stopped=True)
     expected = batches_of(read_all(open_log(found.disk.copy(), CONFIGS)))
     for path in log_files(found.disk):
-        others = {batch for batch in expected if batch not in batches_of(bytes(found.disk.files[path]))}
+        others = expected - batches_of(bytes(found.disk.files[path]))
         for damage in DAMAGES:
             for disk in damaged(found, path, damage, Random(2)):
                 log = open_log(disk, CONFIGS)
