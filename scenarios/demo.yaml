@@ -6,7 +6,7 @@ lesson:
   teaches: When a leader crashes, acks=all loses nothing, and acks=1 loses acknowledged records.
 cluster:
   brokers: 3
-  controllers: 3
+  controllers: 1
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:

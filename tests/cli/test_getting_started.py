@@ -67,7 +67,7 @@ def test_the_import_example(run, tmp_path):
 
 def test_the_lesson_example(run):
     ((command, shown),) = session(LEARN)
-    assert shown in run(f"echo q | {command}")
+    assert shown in run(f"echo 2 | {command} --no-report")
 
 
 def test_the_demo_shows_a_loss_within_80_columns(run):
