@@ -19,6 +19,7 @@ from fencepost.base.trace.events import Traced
 from fencepost.lab import LAB, Target
 from fencepost.lab.faults.clients import ANY_CLIENT
 from fencepost.lab.faults.injector import FaultInjector
+from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.plan import OperationAction, Plan
 from fencepost.scenario.service import startup
@@ -93,15 +94,8 @@ class Programs:
             return
         await self._prepare()
         tasks = [asyncio.ensure_future(schedule), asyncio.create_task(self._supervise())]
-        try:
+        async with cancel_on_exit(*tasks):
             await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            for task in tasks:
-                task.cancel()
-            outcomes = await asyncio.gather(*tasks, return_exceptions=True)
-        for outcome in outcomes:
-            if isinstance(outcome, Exception):
-                raise outcome
 
     async def finish(self, recovery_failure: str) -> None:
         """Let the programs catch up with the healed cluster, stop them, and fill `results`."""

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestVerdict
+from fencepost.lab.tasks import cancel_on_exit
 from fencepost.protocol.wire import (
     ApiKey,
     MalformedMessage,
@@ -185,17 +186,10 @@ class _Connection:
                 _read_all(self._answer(outward), outward),
             )
         ]
-        try:
+        async with cancel_on_exit(*tasks):
             await asyncio.wait(tasks[:2], return_when=asyncio.FIRST_COMPLETED)
             if connection.silenced_by:  # the client must not see the broker close the connection
                 await tasks[0]
-        finally:
-            for task in tasks:
-                task.cancel()
-            outcomes = await asyncio.gather(*tasks, return_exceptions=True)
-        for outcome in outcomes:
-            if isinstance(outcome, Exception):
-                raise outcome
 
     async def _ask(self, frame: bytes, lane: _Pipe, client: str | None) -> None:
         is_controller = self._proxy.listener.is_controller
