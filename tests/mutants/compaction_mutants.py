@@ -8,7 +8,7 @@ import pytest
 
 from fencepost.protocol.records import BatchHeader, Record
 from fencepost.server.node import log_cleaner
-from fencepost.server.storage import Dirt, Log, compaction
+from fencepost.server.storage import DirtyRange, Log, compaction
 from fencepost.server.storage.log_cleaning import LogCleaning
 from fencepost.server.storage.log_segments import LogSegments
 from fencepost.server.storage.segment import Segment
@@ -46,10 +46,10 @@ def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
 def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """Every closed segment is compacted, including records that may still be truncated."""
 
-    def dirt_of(log: Log, stable_offset: int, now_ms: int) -> Dirt:
+    def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
         return log.cleaning.measure_dirt(log.settings, log.log_end_offset, now_ms)
 
-    patch.setattr(log_cleaner, "dirt_of", dirt_of)
+    patch.setattr(log_cleaner, "dirty_range", dirty_range)
 
 
 def compact_the_active_segment(patch: pytest.MonkeyPatch) -> None:

@@ -13,7 +13,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller import brokers, isr, partition_change
-from fencepost.server.controller.elections import Elected, Election, Electorate
+from fencepost.server.controller.elections import Elected, Election, ElectionState
 from fencepost.server.controller.leadership import Records
 from fencepost.server.metadata import MetadataImage, PartitionState, merge_change
 from fencepost.server.node.active_controller import ActiveController
@@ -43,7 +43,7 @@ def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:
     """Any running replica can be elected, regardless of `unclean.leader.election.enable`."""
     original = partition_change.elect
 
-    def elect(electorate: Electorate, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
+    def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
         return original(electorate, Election.UNCLEAN, may_lead)
 
     patch.setattr(partition_change, "elect", elect)

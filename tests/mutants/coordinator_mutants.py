@@ -15,7 +15,7 @@ from fencepost.server.broker.coordinator import CONSUMER_OFFSETS, TRANSACTION_ST
 from fencepost.server.broker.transaction_coordinator import TransactionCoordinator
 from fencepost.server.groups import ClassicGroup, SyncRequest
 from fencepost.server.groups import shard as group_shard
-from fencepost.server.groups.classic.turn import ClassicTurn
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.replication import Partition
 from fencepost.server.storage import Log
 from fencepost.server.transactions import rules
@@ -48,7 +48,7 @@ def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:
     """Every member receives the first member's assignment."""
     original = group_shard.sync
 
-    def sync(turn: ClassicTurn, token: int, request: SyncRequest) -> Decision:
+    def sync(turn: ClassicOperation, token: int, request: SyncRequest) -> Decision:
         shares = [share for share in request.assignments.values() if share]
         same = dict.fromkeys(request.assignments, shares[0] if shares else b"")
         return original(turn, token, replace(request, assignments=same))

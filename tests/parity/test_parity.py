@@ -1,4 +1,4 @@
-"""Apache Kafka is the referee: both are asked the same, and every difference stands in the list of departures."""
+"""Sends the same requests to Apache Kafka and Fencepost. Every difference must be in kafka_differences.yaml."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from conversation import CONVERSATIONS, Ask, Conversation, Step
 from normal_form import ABSENT, Difference, NormalForm, differences
 from two_clusters import RunningCluster
 
-from fencepost.server.broker.departures import departures
+from fencepost.server.broker.kafka_differences import kafka_differences
 
 for _talk in sorted(Path(__file__).parent.glob("talk_*.py")):
     importlib.import_module(_talk.stem)
@@ -54,8 +54,8 @@ def test_both_answer_alike(held: Conversation, request: pytest.FixtureRequest) -
 def test_every_departure_that_is_listed_is_there() -> None:
     if _held != set(CONVERSATIONS):
         pytest.skip("some conversations were not held: `make parity` holds all")
-    gone = [entry.fencepost for at, entry in enumerate(departures()) if entry.seen and at not in _seen]
-    assert not gone, "departures.yaml lists what is no longer so:\n" + "\n".join(gone)
+    gone = [entry.fencepost for at, entry in enumerate(kafka_differences()) if entry.seen and at not in _seen]
+    assert not gone, "kafka_differences.yaml lists what is no longer so:\n" + "\n".join(gone)
 
 
 def _hold(held: Conversation, cluster: Any, own: str) -> Sequence[tuple[Step, Any]]:
@@ -98,7 +98,7 @@ def _told(found: Sequence[Difference]) -> str:
 
 
 def _is_listed(found: Difference) -> bool:
-    for at, entry in enumerate(departures()):
+    for at, entry in enumerate(kafka_differences()):
         if any(
             each.covers(found.conversation, found.api, found.field, found.kafka, found.fencepost) for each in entry.seen
         ):

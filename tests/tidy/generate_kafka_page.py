@@ -10,7 +10,7 @@ from fencepost.base import limits
 from fencepost.base.config.configs import DEFINITIONS, OWN_NAMES, PROFILES, TOPIC_DEFINITIONS
 from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.server.broker import api_table
-from fencepost.server.broker.departures import departures
+from fencepost.server.broker.kafka_differences import kafka_differences
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "kafka.md"
 
@@ -90,7 +90,7 @@ _CONFIGS = sorted({*DEFINITIONS.values(), *TOPIC_DEFINITIONS.values()}, key=lamb
 
 def page() -> str:
     """Return the expected content of the page."""
-    differences = [(each.kafka, each.fencepost, each.why) for each in departures()]
+    differences = [(each.kafka, each.fencepost, each.why) for each in kafka_differences()]
     supported = [_supported(each) for each in _CONFIGS if each.basis is Basis.EFFECTIVE]
     return _TEXT.format(
         apis=api_table(),

@@ -66,11 +66,11 @@ def _begin(arguments: list[str]) -> int:
         sys.pycache_prefix = sys.pycache_prefix or str(start.compiled_code_directory())
         sys.dont_write_bytecode = False
     if arguments[:1] == ["up"] and "--help" not in arguments:
-        early = importlib.import_module("fencepost.cli.clusters.early")
+        prestart = importlib.import_module("fencepost.cli.clusters.prestart")
         if {"-d", "--detach"} & {*arguments}:
-            early.detach()
+            prestart.detach()
         # The nodes' code loads in another process while this one still loads its own.
-        early.start()
+        prestart.start()
     return _run(arguments)
 
 

@@ -85,8 +85,8 @@ _ELSEWHERE: Mapping[str, str] = {
 """What other tools call our commands."""
 
 
-class WholeSentences(TyperGroup):
-    """A command with commands of its own, whose help says of each what it does, and breaks no sentence off."""
+class FullHelpGroup(TyperGroup):
+    """A command group whose help does not truncate the descriptions of its subcommands."""
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Write them, in the order in which they were added."""

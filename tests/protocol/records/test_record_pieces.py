@@ -17,8 +17,8 @@ from fencepost.protocol.records import (
     read_header,
     rebuild_batch,
 )
-from fencepost.protocol.records.compression import Packer
-from fencepost.protocol.records.pieces import AT_ONCE_BYTES, PIECE_BYTES, PIECE_RECORDS, record_pieces, unpack
+from fencepost.protocol.records.chunks import AT_ONCE_BYTES, PIECE_BYTES, PIECE_RECORDS, record_pieces, unpack
+from fencepost.protocol.records.compression import StreamCompressor
 
 CODECS = pytest.mark.parametrize("codec", list(Compression), ids=lambda codec: codec.name)
 PACKED = pytest.mark.parametrize("codec", [codec for codec in Compression if codec], ids=lambda codec: codec.name)
@@ -71,7 +71,7 @@ def test_what_is_cut_short_or_damaged_is_corrupt(codec: Compression) -> None:
 
 @CODECS
 def test_what_is_packed_bit_by_bit_unpacks_in_pieces(codec: Compression) -> None:
-    packer = Packer(codec)
+    packer = StreamCompressor(codec)
     parts = [bytes([number]) * 77_777 for number in range(40)]
     for part in parts:
         packer.add(part)

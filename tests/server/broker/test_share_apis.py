@@ -24,7 +24,7 @@ from fencepost.base.ids import NodeId
 from fencepost.protocol.records import EndMarker, build_batch
 from fencepost.server.metadata import GROUP_RESOURCE
 from fencepost.server.share import ACCEPT, REJECT, RELEASE, RENEW
-from fencepost.server.storage import EpochEndOffset, compact, dirt_of
+from fencepost.server.storage import EpochEndOffset, compact, dirty_range
 
 
 def test_records_go_to_one_member_and_are_done_when_it_says_so() -> None:
@@ -194,7 +194,7 @@ def test_members_read_on_where_compaction_has_taken_what_they_released() -> None
         assert await member.acknowledge(0, 0, RELEASE) == "NONE"
         log.roll()
         log.finish_flush(log.begin_flush(), 0)
-        for _ in compact(log, dirt_of(log, 3, 0), 0):
+        for _ in compact(log, dirty_range(log, 3, 0), 0):
             pass
         assert log.read(0, 1, 3, True)[:8] == bytes(7) + b"\x01", "the first record is gone"
         write_key(b"c")

@@ -11,7 +11,7 @@ import pytest
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.server.broker import share_partitions
-from fencepost.server.broker.share_partitions import LedShare, SharePartitions
+from fencepost.server.broker.share_partitions import HostedSharePartition, SharePartitions
 from fencepost.server.share import SharePartitionKey
 
 TOPIC = UUID(int=1)
@@ -24,7 +24,7 @@ def test_one_that_could_not_be_loaded_does_not_take_its_successor_along(monkeypa
     key = SharePartitionKey("g", TOPIC, 0)
     may_fail = asyncio.Event()
 
-    async def load(led: LedShare) -> None:
+    async def load(led: HostedSharePartition) -> None:
         if led.leader_epoch == 0:
             await may_fail.wait()
             raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
@@ -39,5 +39,5 @@ def test_one_that_could_not_be_loaded_does_not_take_its_successor_along(monkeypa
         assert await older is ErrorCode.COORDINATOR_NOT_AVAILABLE
         assert await shares.find(key) is newer
 
-    monkeypatch.setattr(share_partitions.LedShare, "load", load)
+    monkeypatch.setattr(share_partitions.HostedSharePartition, "load", load)
     asyncio.run(test())

@@ -11,7 +11,7 @@ from test_transaction_apis import PROPERTIES, Transactor
 from fencepost.base.ids import NO_EPOCH
 from fencepost.server.broker.coordinator import TRANSACTION_STATE, HostedShard
 from fencepost.server.broker.transaction_coordinator import settings_of
-from fencepost.server.storage import compact, dirt_of
+from fencepost.server.storage import compact, dirty_range
 from fencepost.server.transactions import TransactionShard
 
 ROUNDS = 40
@@ -39,7 +39,7 @@ def test_a_coordinator_that_loads_a_compacted_log_knows_every_transaction() -> N
         for path in log.begin_flush().paths:
             await broker.disk.sync(path)
         log.finish_flush(log.begin_flush(), 0)
-        for path in compact(log, dirt_of(log, partition.last_stable_offset, 0), 0):
+        for path in compact(log, dirty_range(log, partition.last_stable_offset, 0), 0):
             if path is not None:
                 await broker.disk.sync(path)
             await asyncio.sleep(0)

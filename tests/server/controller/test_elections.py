@@ -9,7 +9,7 @@ from itertools import combinations, permutations
 from cluster_images import partition
 
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.server.controller.elections import Election, Electorate, Nodes, elect, eligible_leader_replicas
+from fencepost.server.controller.elections import Election, ElectionState, Nodes, elect, eligible_leader_replicas
 from fencepost.server.controller.partition_change import ChangeRules, change_partition
 from fencepost.server.metadata import RECOVERED, RECOVERING, PartitionState, merge_change
 
@@ -20,14 +20,14 @@ def subsets(nodes: Nodes) -> Iterator[Nodes]:
     return (part for size in range(len(nodes) + 1) for part in combinations(nodes, size))
 
 
-def electorates() -> Iterator[tuple[Electorate, Nodes]]:
+def electorates() -> Iterator[tuple[ElectionState, Nodes]]:
     """Every ISR, disjoint ELR, leader, last leader, and set of running brokers."""
     for isr in subsets(REPLICAS):
         for elr in subsets(tuple(node for node in REPLICAS if node not in isr)):
             for leader in (NO_NODE, *isr):
                 for last_known in ((), (NodeId(2),)):
                     for running in subsets(REPLICAS):
-                        yield Electorate(REPLICAS, isr, elr, last_known, leader), running
+                        yield ElectionState(REPLICAS, isr, elr, last_known, leader), running
 
 
 def test_a_clean_leader_runs_and_is_in_the_isr_or_when_that_is_empty_in_the_elr() -> None:

@@ -21,7 +21,7 @@ from fencepost.server.groups import (
 from fencepost.server.groups import modern_records as common
 from fencepost.server.groups.consumer import record_codec as codec
 from fencepost.server.groups.consumer.group import ResolvedRegex
-from fencepost.server.groups.consumer.member import ClassicSide
+from fencepost.server.groups.consumer.member import ClassicMemberMetadata
 from fencepost.server.groups.consumer.record_codec import LAYOUT, difference
 from fencepost.server.groups.modern_records import ReplayedGroups
 from fencepost.server.groups.record_codec import write_key
@@ -38,7 +38,7 @@ MEMBER = ConsumerMember(
     rebalance_timeout_ms=60_000,
     assignor="range",
 )
-CLASSIC = replace(MEMBER, classic=ClassicSide(45_000, (("range", b"\1\2\3"),)))
+CLASSIC = replace(MEMBER, classic=ClassicMemberMetadata(45_000, (("range", b"\1\2\3"),)))
 CURRENT = replace(
     ConsumerMember("m1"),
     epoch=7,

@@ -6,7 +6,7 @@ from replica_cluster import ReplicaCluster
 
 from fencepost.base.ids import NodeId
 from fencepost.protocol.records import build_batch
-from fencepost.server.storage import compact, dirt_of
+from fencepost.server.storage import compact, dirty_range
 
 
 def put(cluster: ReplicaCluster, node: int, key: str, value: str) -> None:
@@ -19,7 +19,7 @@ def compact_fully(cluster: ReplicaCluster, node: int) -> None:
     log.roll()
     flush = log.begin_flush()
     log.finish_flush(flush, cluster.wall_ms)
-    for path in compact(log, dirt_of(log, cluster[node].last_stable_offset, cluster.wall_ms), cluster.wall_ms):
+    for path in compact(log, dirty_range(log, cluster[node].last_stable_offset, cluster.wall_ms), cluster.wall_ms):
         if path is not None:
             disk.sync_now(path)
 

@@ -24,7 +24,7 @@ from fencepost.lab.targets.sim import SimTarget
 from fencepost.protocol.wire import decode_response, encode_request
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.sim import Simulation, run_simulation
-from fencepost.server.broker.share_partitions import LedShare
+from fencepost.server.broker.share_partitions import HostedSharePartition
 from fencepost.server.share import ACCEPT
 
 METADATA, FETCH, ACKNOWLEDGE = 3, 78, 79
@@ -199,8 +199,8 @@ def test_what_was_accepted_never_comes_again_and_everything_is_processed(fault: 
 def test_a_leader_that_answers_before_the_state_is_kept_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
     """The planted bug: an acknowledgement is answered, and kept by nobody. The next leader delivers again."""
 
-    async def forget(self: LedShare) -> ErrorCode:
+    async def forget(self: HostedSharePartition) -> ErrorCode:
         return ErrorCode.NONE
 
-    monkeypatch.setattr(LedShare, "_save", forget)
+    monkeypatch.setattr(HostedSharePartition, "_save", forget)
     assert lived_through("kill", 1)

@@ -9,7 +9,7 @@ from log_histories import NOW_MS, SMALL_SEGMENTS, append, headers_of, read_all
 
 from fencepost.base.config.configs import Configs
 from fencepost.protocol.records import Record, build_batch, read_records
-from fencepost.server.storage import Log, compact, dirt_of
+from fencepost.server.storage import Log, compact, dirty_range
 from memory_disk import MemoryDisk
 
 COMPACTED = SMALL_SEGMENTS.for_topic({"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0"})
@@ -51,7 +51,7 @@ def write(log: Log, *records: Written, sequences: dict[int, int] | None = None, 
 
 def compact_fully(log: Log, disk: MemoryDisk, now_ms: int = NOW_MS) -> bool:
     """Compact what may be, syncing as the shell does; return whether there was anything to do."""
-    dirt = dirt_of(log, log.log_end_offset, now_ms)
+    dirt = dirty_range(log, log.log_end_offset, now_ms)
     if not dirt.is_due(log.settings.cleaning):
         return False
     for path in compact(log, dirt, now_ms):

@@ -12,7 +12,7 @@ from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import finish
 from fencepost.protocol.records import build_batch, read_records
-from fencepost.server.storage import EpochStart, Log, compact, dirt_of
+from fencepost.server.storage import EpochStart, Log, compact, dirty_range
 from fencepost.server.storage.compaction import STEP_BYTES
 from memory_disk import MemoryDisk
 
@@ -93,26 +93,26 @@ def test_the_active_segment_and_what_is_not_synced_are_left_alone() -> None:
 def test_what_is_not_stable_is_left_alone() -> None:
     log, _, _ = log_of(keyed(100))
     second = log.segments[1].base_offset
-    assert dirt_of(log, second, NOW_MS).end_offset == second
-    assert dirt_of(log, second - 1, NOW_MS).end_offset == 0
+    assert dirty_range(log, second, NOW_MS).end_offset == second
+    assert dirty_range(log, second - 1, NOW_MS).end_offset == 0
 
 
 def test_records_younger_than_the_lag_are_left_alone_and_old_ones_are_overdue() -> None:
     log, _, _ = log_of(keyed(100), compacted(min_compaction_lag_ms="1000", min_cleanable_dirty_ratio="1"))
     rules = log.settings.cleaning
-    assert dirt_of(log, log.log_end_offset, NOW_MS + 999).end_offset == 0
-    waiting = dirt_of(log, log.log_end_offset, NOW_MS + 1001)
+    assert dirty_range(log, log.log_end_offset, NOW_MS + 999).end_offset == 0
+    waiting = dirty_range(log, log.log_end_offset, NOW_MS + 1001)
     assert waiting.end_offset == log.segments[-1].base_offset and not waiting.is_due(rules)
     log.reconfigure(compacted(max_compaction_lag_ms="5000", min_cleanable_dirty_ratio="1"))
-    assert not dirt_of(log, log.log_end_offset, NOW_MS + 4999).is_due(log.settings.cleaning)
-    assert dirt_of(log, log.log_end_offset, NOW_MS + 5001).is_due(log.settings.cleaning)
+    assert not dirty_range(log, log.log_end_offset, NOW_MS + 4999).is_due(log.settings.cleaning)
+    assert dirty_range(log, log.log_end_offset, NOW_MS + 5001).is_due(log.settings.cleaning)
 
 
 def test_the_dirty_ratio_counts_what_compaction_has_not_seen() -> None:
     log, disk, _ = log_of(keyed(100), compacted(min_cleanable_dirty_ratio="0.5"))
-    assert dirt_of(log, log.log_end_offset, NOW_MS).ratio == 1.0
+    assert dirty_range(log, log.log_end_offset, NOW_MS).ratio == 1.0
     assert compact_fully(log, disk)
-    assert dirt_of(log, log.log_end_offset, NOW_MS).ratio == 0.0
+    assert dirty_range(log, log.log_end_offset, NOW_MS).ratio == 0.0
 
 
 def test_a_tombstone_stays_for_its_time_and_then_goes() -> None:
@@ -209,7 +209,7 @@ def test_small_segments_become_one() -> None:
 @pytest.mark.parametrize("lost", ["head", "tail"])
 def test_a_log_that_loses_its_head_or_its_tail_meanwhile_keeps_what_is_left(lost: str) -> None:
     log, disk, _ = log_of(keyed(100))
-    steps = compact(log, dirt_of(log, log.log_end_offset, NOW_MS), NOW_MS)
+    steps = compact(log, dirty_range(log, log.log_end_offset, NOW_MS), NOW_MS)
     path = next(path for path in steps if path is not None)
     if lost == "head":
         log.advance_log_start_offset(log.segments[2].base_offset)
@@ -223,7 +223,7 @@ def test_truncation_makes_what_comes_after_it_dirty_again() -> None:
     log, disk, _ = log_of(keyed(100))
     compact_fully(log, disk)
     log.truncate_to(40)
-    assert dirt_of(log, log.log_end_offset, NOW_MS).first_offset <= 40
+    assert dirty_range(log, log.log_end_offset, NOW_MS).first_offset <= 40
 
 
 def test_timestamps_are_found_in_what_is_left() -> None:
@@ -277,7 +277,7 @@ def test_the_work_between_two_pauses_is_bounded_however_little_is_left_of_a_segm
     for _ in range(2000):
         write(log, Written("a", "x" * 1000))
     sync_all(log, disk)
-    steps = compact(log, dirt_of(log, log.log_end_offset, NOW_MS), NOW_MS)
+    steps = compact(log, dirty_range(log, log.log_end_offset, NOW_MS), NOW_MS)
     read_before, most = disk.read_bytes, 0
     for path in steps:
         most = max(most, disk.read_bytes - read_before)

@@ -9,7 +9,7 @@ from log_histories import NOW_MS, headers_of, open_log, sync_all
 
 from fencepost.base.config.configs import Configs
 from fencepost.protocol.records import EndMarker, build_batch, read_marker, read_records
-from fencepost.server.storage import Log, compact, dirt_of
+from fencepost.server.storage import Log, compact, dirty_range
 from memory_disk import MemoryDisk
 
 KEPT = compacted(delete_retention_ms="1000")
@@ -139,7 +139,7 @@ def test_an_undecided_transaction_is_not_touched() -> None:
     before = walk(made.log)
     stable = made.log.producers.stable_offset(made.log.log_end_offset)
     assert stable == 0
-    assert dirt_of(made.log, stable, NOW_MS).end_offset == 0
+    assert dirty_range(made.log, stable, NOW_MS).end_offset == 0
     assert walk(made.log) == before
 
 
@@ -201,7 +201,7 @@ def test_whatever_happens_committed_values_stay_and_aborted_ones_do_not_come_bac
 
 
 def _compact_below(made: Transactions, stable_offset: int, now_ms: int) -> None:
-    dirt = dirt_of(made.log, stable_offset, now_ms)
+    dirt = dirty_range(made.log, stable_offset, now_ms)
     if dirt.is_due(made.log.settings.cleaning):
         for path in compact(made.log, dirt, now_ms):
             if path is not None:

@@ -12,7 +12,7 @@ from log_histories import NOW_MS, configs, headers_of, log_files, open_log, sync
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.records import EndMarker, build_batch
-from fencepost.server.storage import Log, compact, dirt_of
+from fencepost.server.storage import Log, compact, dirty_range
 from memory_disk import MemoryDisk
 
 CONFIGS = configs(segment_bytes=1024, index_interval_bytes=200, cleanup_policy="compact", cleaner_min_cleanable_ratio=0)
@@ -74,7 +74,7 @@ def history(is_stopped: bool) -> History:
     log.assign_topic_id(TOPIC_ID)
     write(log, 1)
     sync_all(log, disk)
-    for path in compact(log, dirt_of(log, log.log_end_offset, NOW_MS), NOW_MS):
+    for path in compact(log, dirty_range(log, log.log_end_offset, NOW_MS), NOW_MS):
         if path is not None:
             disk.sync_now(path)
     log.advance_log_start_offset(3)
@@ -103,7 +103,7 @@ def describe(log: Log) -> dict[str, object]:
         "epochs": [log.epoch_for_offset(header.base_offset) for header in headers_of(content)],
         "aborted": log.aborted_transactions(content),
         "topic": log.topic_id,
-        "found less": log.found_less,
+        "found less": log.data_loss,
         "producers": [(producer_id, state.batches[-1:]) for producer_id, state in log.producers],
         "times": [log.offset_for_timestamp(NOW_MS + number) for number in range(0, 150, 10)],
     }
@@ -159,7 +159,7 @@ def test_in_a_closed_log_a_damaged_segment_costs_at_most_its_own_records() -> No
                 log = open_log(disk, CONFIGS)
                 there = batches_of(read_past_damage(log))
                 assert others <= there <= expected, (path, damage)
-                loss = log.found_less
+                loss = log.data_loss
                 if there == expected:
                     assert loss is None
                     continue
@@ -167,7 +167,7 @@ def test_in_a_closed_log_a_damaged_segment_costs_at_most_its_own_records() -> No
                 first_lost = min(expected - there)
                 assert loss.offset <= first_lost[0]
                 assert {batch for batch in expected if batch[0] < loss.offset} <= there
-                assert open_log(disk, CONFIGS).found_less == loss
+                assert open_log(disk, CONFIGS).data_loss == loss
                 log.truncate_to_loss()
                 assert batches_of(read_all(log)) == {batch for batch in expected if batch[0] < log.log_end_offset}
                 log.append_as_leader(memoryview(keyed(0)), 5, NOW_MS)
@@ -186,7 +186,7 @@ def read_past_damage(log: Log) -> bytes:
             part = log.read(offset, 700, log.log_end_offset, at_least_one=True)
         except KafkaError as error:
             assert error.code is ErrorCode.CORRUPT_MESSAGE
-            assert log.found_less is not None and log.found_less.offset <= offset
+            assert log.data_loss is not None and log.data_loss.offset <= offset
             offset += 1
             continue
         content, offset = content + part, headers_of(part)[-1].next_offset

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from log_histories import DIRECTORY, NOW_MS, SMALL_SEGMENTS, append, batch_of, fill, log_files, open_log, sync_all
 
-from fencepost.server.storage import FoundLess, Log
+from fencepost.server.storage import DataLoss, Log
 from memory_disk import MemoryDisk
 
 
@@ -28,22 +28,22 @@ def test_a_log_that_lost_synced_records_says_so_until_it_is_dealt_with(damage: s
         del disk.files[last][0 if damage == "emptied" else -5 :]
     log = open_log(disk)
     assert log.log_end_offset < 60
-    loss = log.found_less
+    loss = log.data_loss
     assert loss is not None
     assert (loss.offset, loss.promised_offset, loss.was_synced) == (log.log_end_offset, 60, True)
     assert loss.path.startswith(DIRECTORY) and loss.path in str(loss)
     log.close()
     again = open_log(disk)
-    assert again.found_less == loss, "a stop before the controller knows does not make it whole"
+    assert again.data_loss == loss, "a stop before the controller knows does not make it whole"
     again.truncate_to_loss()
-    assert again.found_less is None and again.log_end_offset == loss.offset
-    assert open_log(disk).found_less is None
+    assert again.data_loss is None and again.log_end_offset == loss.offset
+    assert open_log(disk).data_loss is None
 
 
 def test_a_whole_log_found_nothing_less() -> None:
     disk = closed_log()
-    assert open_log(disk).found_less is None
-    assert Log.open(disk, DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=60).found_less is None
+    assert open_log(disk).data_loss is None
+    assert Log.open(disk, DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=60).data_loss is None
 
 
 def test_committed_records_that_were_never_synced_may_have_gone_with_the_power() -> None:
@@ -54,12 +54,12 @@ def test_committed_records_that_were_never_synced_may_have_gone_with_the_power()
     fill(log, 1)
     disk.lose_power(0)
     log = Log.open(disk, DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=9)
-    assert log.found_less == FoundLess(log_files(disk)[0], 6, 9, was_synced=False)
+    assert log.data_loss == DataLoss(log_files(disk)[0], 6, 9, was_synced=False)
     log.accept_loss()
     append(log, batch_of(1))
-    assert open_log(disk).found_less is None
+    assert open_log(disk).data_loss is None
 
 
 def test_a_directory_that_is_gone_is_a_loss_when_the_owner_knows_better() -> None:
     log = Log.open(MemoryDisk(), DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=7)
-    assert log.found_less is not None and (log.found_less.offset, log.found_less.promised_offset) == (0, 7)
+    assert log.data_loss is not None and (log.data_loss.offset, log.data_loss.promised_offset) == (0, 7)

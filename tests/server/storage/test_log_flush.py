@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from log_histories import DIRECTORY, NOW_MS, append, batch_of, configs, fill, log_files, open_log, sync_all
 
-from fencepost.server.storage.log_facts import read_facts
+from fencepost.server.storage.log_checkpoints import read_facts
 from memory_disk import MemoryDisk
 
 CHECKPOINT = f"{DIRECTORY}/recovery-point-offset-checkpoint"
@@ -115,7 +115,7 @@ def test_a_recovery_point_that_was_written_with_something_else_is_lowered_before
     assert read_facts(disk, DIRECTORY).recovery_point == 4
     log.truncate_to(2)
     assert read_facts(disk, DIRECTORY).recovery_point == 2
-    assert open_log(disk).found_less is None, "nothing was lost"
+    assert open_log(disk).data_loss is None, "nothing was lost"
 
 
 def test_what_happens_to_a_thousand_partitions_at_once_is_not_synced_for_each(monkeypatch: pytest.MonkeyPatch) -> None:

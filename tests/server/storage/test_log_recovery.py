@@ -22,7 +22,7 @@ from log_histories import (
     sync_all,
 )
 
-from fencepost.server.storage import EpochStart, FoundLess, Log
+from fencepost.server.storage import DataLoss, EpochStart, Log
 from memory_disk import MemoryDisk
 
 EPOCH_FIELD = range(12, 16)
@@ -224,7 +224,7 @@ def test_a_flushed_segment_that_became_shorter_all_the_same_costs_only_what_it_l
     again = open_log(disk)
     expected = batches[: in_first - 1] + batches[in_first:]
     assert read_over_gaps(again) == b"".join(expected)
-    assert again.found_less == FoundLess(first, in_first * 3 - 3, 180, was_synced=True)
+    assert again.data_loss == DataLoss(first, in_first * 3 - 3, 180, was_synced=True)
     assert again.log_end_offset == again.recovery_point == 180
     again.truncate_to_loss()
     assert_sound(again, b"".join(batches[: in_first - 1]))

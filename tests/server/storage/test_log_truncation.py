@@ -29,7 +29,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import finish
 from fencepost.base.ports import Buffer
 from fencepost.server.storage import EpochStart, Log
-from fencepost.server.storage.log_facts import read_facts
+from fencepost.server.storage.log_checkpoints import read_facts
 from memory_disk import MemoryDisk
 
 

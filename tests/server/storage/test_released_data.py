@@ -41,7 +41,7 @@ def test_every_log_of_a_release_opens_whole_and_stays_so(broker: str) -> None:
         written = bytes(disk.files[f"{directory}/{0:020d}.log"])
         log = open_released(disk, directory)
         assert read_all(log) == written
-        assert (log.found_less, log.log_start_offset) == (None, 0)
+        assert (log.data_loss, log.log_start_offset) == (None, 0)
         assert log.log_end_offset == LOGS.get(directory, log.log_end_offset)
         assert log.topic_id is not None
         for header in headers_of(written):

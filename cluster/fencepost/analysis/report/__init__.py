@@ -1,7 +1,6 @@
 """Run results and their formats: terminal, JSON, JUnit XML and HTML."""
 
 from fencepost.analysis.report.comparison import Difference, comparison_text, differences
-from fencepost.analysis.report.given_up import GivenUp, given_up
 from fencepost.analysis.report.html.page import RunPage, boil_down, render_page
 from fencepost.analysis.report.junit import junit_xml
 from fencepost.analysis.report.result import (
@@ -19,6 +18,7 @@ from fencepost.analysis.report.result import (
 )
 from fencepost.analysis.report.story import Story, tell_story
 from fencepost.analysis.report.terminal import summary, terminal_text
+from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords, given_up
 from fencepost.analysis.report.variants import variants_text
 
 __all__ = [
@@ -26,7 +26,6 @@ __all__ = [
     "Anomaly",
     "CheckResult",
     "Difference",
-    "GivenUp",
     "HistoryEntry",
     "Outcome",
     "RecordHistory",
@@ -35,6 +34,7 @@ __all__ = [
     "Sighting",
     "Story",
     "TopicResult",
+    "UnacknowledgedRecords",
     "Verdict",
     "boil_down",
     "comparison_text",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any, Literal
 
-from fencepost.analysis.report.given_up import GivenUp
+from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 
 Outcome = Literal["holds", "violated", "unknown"]
 Verdict = Literal["as-expected", "different", "inconclusive"]
@@ -144,7 +144,7 @@ class RunResult:
     unfired: tuple[str, ...] = ()
     """Steps that the run ended without, and why, in words."""
 
-    given_up: tuple[GivenUp, ...] = ()
+    given_up: tuple[UnacknowledgedRecords, ...] = ()
     slowest_start_s: float = 0.0
     """The longest that a broker took from its start under faults until it served."""
 

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fencepost.cli.clusters import early
+from fencepost.cli.clusters import prestart
 from fencepost.cli.show import say
 from fencepost.lab.home import SUPERVISOR_LOG, cluster_home
 
@@ -23,7 +23,7 @@ def attach(
 ) -> None:
     """Attach to a Compose project to inject faults. Ctrl-C heals them and leaves the project running."""
     if detach:
-        early.detach()
+        prestart.detach()
     import asyncio
 
     from fencepost.lab import ClusterSpec
@@ -42,10 +42,10 @@ def attach(
         say(f"Heal and detach: fencepost down --name {project}" if detach else "Ctrl-C heals and detaches.")
 
     def on_ready(ready: dict[str, Any]) -> None:
-        with early.reader_may_leave():
+        with prestart.reader_may_leave():
             announce(ready)
         if detach:
-            early.let_go(cluster_home(project) / SUPERVISOR_LOG)
+            prestart.let_go(cluster_home(project) / SUPERVISOR_LOG)
 
     async def supervise() -> None:
         supervisor = Supervisor(

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fencepost.cli.command_list import WholeSentences
+from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab import USAGE, LabError, TopicSpec
@@ -16,7 +16,7 @@ from fencepost.lab.supervisor.client import ask
 
 def register(app: typer.Typer) -> None:
     """Add the commands."""
-    topic = typer.Typer(cls=WholeSentences, no_args_is_help=True, help="Create, list, describe and remove topics.")
+    topic = typer.Typer(cls=FullHelpGroup, no_args_is_help=True, help="Create, list, describe and remove topics.")
     topic.command("create")(create)
     topic.command("ls")(list_)
     topic.command("list", help="The same as ls.")(list_)

@@ -1,6 +1,6 @@
 """`fencepost up`: start a cluster, print its address, and supervise it until Ctrl-C or in the background.
 
-By the time this module is imported, `early` has detached the process and begun to load the nodes' code.
+By the time this module is imported, `prestart` has detached the process and begun to load the nodes' code.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import typer
 from fencepost.base.kafka_releases import RELEASES
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.units import US_PER_SECOND
-from fencepost.cli.clusters import early
+from fencepost.cli.clusters import prestart
 from fencepost.cli.clusters.published import with_published
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, check_profile, node_configs, read_listeners
 from fencepost.cli.show import say, show_json
@@ -135,8 +135,8 @@ def up(
         several = with_published(several, published, len(spec.brokers))
     lifetime = Lifetime(until_exit_of, None if for_ is None else duration_us(for_, "--for") / US_PER_SECOND, temporary)
     lifetime.check()
-    if detach and not early.is_detached():
-        early.detach()  # now, because `-d` was written together with others, as in -dn3
+    if detach and not prestart.is_detached():
+        prestart.detach()  # now, because `-d` was written together with others, as in -dn3
     server = None
     if ui or http is not None:
         from fencepost.ui.cluster_server import ClusterServer
@@ -146,14 +146,14 @@ def up(
     def on_ready(ready: dict[str, Any]) -> None:
         if server is not None and (http is not None or as_json):
             ready["http"] = {"url": server.url, "token": server.token, "ui": server.ui_url(name)}
-        with early.reader_may_leave():
+        with prestart.reader_may_leave():
             _announce(ready, as_json, attached=not detach)
             if server is not None and ui and not as_json:
                 typer.echo(server.ui_url(name))
         if ready_file is not None:
             ready_file.touch()
         if detach:
-            early.let_go(cluster_home(name) / SUPERVISOR_LOG)
+            prestart.let_go(cluster_home(name) / SUPERVISOR_LOG)
 
     kept = "removed" if temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
@@ -283,7 +283,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
 
 def _target_type(image: str) -> Callable[..., LocalTarget]:
     """Return what makes the target: of processes, whose code has begun to load, or of containers of an image."""
-    zygote = early.take()
+    zygote = prestart.take()
     if not image:
         from fencepost.lab.targets.local.target import LocalTarget
 

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 
 from fencepost.base.fault_catalogue import CATALOGUE, OPTIONS, FaultKind, Option
-from fencepost.cli.command_list import WholeSentences
+from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import USAGE, LabError
@@ -29,7 +29,7 @@ _DEFAULT_RATE = {"drop": "100%"}
 def register(app: typer.Typer) -> None:
     """Add the commands."""
     group = typer.Typer(
-        cls=WholeSentences,
+        cls=FullHelpGroup,
         no_args_is_help=True,
         help="Inject a fault into a running cluster, or perform an operator step.",
     )

@@ -71,8 +71,8 @@ def _check_codec(codec: int) -> None:
         raise KafkaError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, f"unknown compression codec {codec}")
 
 
-class Packer:
-    """Compresses what comes bit by bit, so that the whole need not be in memory."""
+class StreamCompressor:
+    """Compresses incrementally, so that the whole input need not be in memory."""
 
     def __init__(self, codec: int, level: int | None = None) -> None:
         self._codec = codec
@@ -139,7 +139,7 @@ def _pack_lz4_block(block: bytes, level: int | None) -> bytes:
 
 def _pack_blocks(codec: int) -> Callable[[Buffer, int | None], bytes]:
     def pack(plain: Buffer, level: int | None) -> bytes:
-        packer = Packer(codec, level)
+        packer = StreamCompressor(codec, level)
         packer.add(plain)
         return packer.finish()
 

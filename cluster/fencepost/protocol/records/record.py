@@ -12,7 +12,8 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.long_work import LongWork, finish
 from fencepost.base.ports import Buffer
-from fencepost.protocol.records.compression import Packer, compress
+from fencepost.protocol.records.chunks import PIECE_BYTES, record_pieces, unpack
+from fencepost.protocol.records.compression import StreamCompressor, compress
 from fencepost.protocol.records.header import (
     COMPRESSION_MASK,
     CONTROL_FLAG,
@@ -26,7 +27,6 @@ from fencepost.protocol.records.header import (
     compute_crc,
     iterate_headers,
 )
-from fencepost.protocol.records.pieces import PIECE_BYTES, record_pieces, unpack
 
 NO_TIMESTAMP = -1
 
@@ -138,7 +138,7 @@ class RebuiltBatch:
             attributes = header.attributes | DELETE_HORIZON_FLAG
             header = header._replace(attributes=attributes, base_timestamp=delete_horizon_ms)
         self._header = header
-        self._packer = Packer(header.compression)
+        self._packer = StreamCompressor(header.compression)
         self._count = 0
         self._latest_ms = NO_TIMESTAMP
 
@@ -173,7 +173,7 @@ def recompress_batch(
     view: Buffer, position: int, header: BatchHeader, codec: int, level: int | None
 ) -> LongWork[bytearray]:
     """Build a batch again with another codec; everything else stays."""
-    packer = Packer(codec, level)
+    packer = StreamCompressor(codec, level)
     packed = memoryview(view)[position + HEADER.size : position + header.size_bytes]
     for number, plain in enumerate(unpack(header.compression, packed)):
         if number:

@@ -14,8 +14,8 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.limits import RECORDS_UNPACKED_BYTES_MAX
 from fencepost.base.long_work import LongWork
 from fencepost.base.ports import Buffer
+from fencepost.protocol.records.chunks import RecordChunk, record_pieces
 from fencepost.protocol.records.header import BatchHeader
-from fencepost.protocol.records.pieces import Piece, record_pieces
 from fencepost.protocol.records.record import read_varint
 
 NO_TIMESTAMP = -1
@@ -60,7 +60,7 @@ def _miscounted(header: BatchHeader) -> KafkaError:
     return KafkaError(ErrorCode.INVALID_RECORD, text)
 
 
-def _check_some(piece: Piece, first: int, header: BatchHeader, rules: RecordRules, now_ms: int) -> int:
+def _check_some(piece: RecordChunk, first: int, header: BatchHeader, rules: RecordRules, now_ms: int) -> int:
     """Check some records, of which the first has this number; return the time of the latest. Raises KafkaError."""
     latest_delta_ms = _latest_delta(piece.plain, piece.record_count)
     if latest_delta_ms is None:
@@ -118,7 +118,7 @@ def _latest_delta(plain: bytes, count: int) -> int | None:
     return latest >> 1 if position == len(plain) else None
 
 
-def _times_and_keys(piece: Piece, header: BatchHeader) -> Iterator[tuple[int, bool]]:
+def _times_and_keys(piece: RecordChunk, header: BatchHeader) -> Iterator[tuple[int, bool]]:
     """Yield the timestamp of each record, and whether it has a key. Raises KafkaError(INVALID_RECORD)."""
     plain, position = piece.plain, 0
     try:

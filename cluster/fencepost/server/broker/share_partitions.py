@@ -53,7 +53,7 @@ class FetchLimits(NamedTuple):
     is_first: bool = True
 
 
-class LedShare:
+class HostedSharePartition:
     """One share partition while its partition is led here."""
 
     def __init__(self, context: ShareHost, key: SharePartitionKey, partition: Partition) -> None:
@@ -312,7 +312,7 @@ class SharePartitions:
 
     def __init__(self, context: ShareHost) -> None:
         self._context = context
-        self._led: dict[SharePartitionKey, LedShare] = {}
+        self._led: dict[SharePartitionKey, HostedSharePartition] = {}
 
     def image_changed(self) -> None:
         """Let go of what is led elsewhere now; whoever waits for records hears of it."""
@@ -330,7 +330,7 @@ class SharePartitions:
     def __len__(self) -> int:
         return len(self._led)
 
-    def led_here(self, key: SharePartitionKey) -> LedShare | ErrorCode:
+    def led_here(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
         """Return a share partition, loaded or not, or why it cannot be served here."""
         topic = self._context.image().topic_by_id(key.topic_id)
         if topic is None:
@@ -344,13 +344,13 @@ class SharePartitions:
         if led is None or not led.is_current or led.partition is not partition:
             if led is not None:
                 led.drop()
-            self._led[key] = led = LedShare(self._context, key, partition)
+            self._led[key] = led = HostedSharePartition(self._context, key, partition)
         if led.failure is not ErrorCode.NONE:
             self._forget(led)
             return led.failure
         return led
 
-    async def find(self, key: SharePartitionKey) -> LedShare | ErrorCode:
+    async def find(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
         """Return a share partition when it is loaded, or why it cannot be served here."""
         led = self.led_here(key)
         if isinstance(led, ErrorCode):
@@ -362,7 +362,7 @@ class SharePartitions:
             return _told(error.code)
         return led if led.is_current else ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-    def _forget(self, led: LedShare) -> None:
+    def _forget(self, led: HostedSharePartition) -> None:
         if self._led.get(led.key) is led:  # another one may have taken its place meanwhile
             del self._led[led.key]
         led.drop()

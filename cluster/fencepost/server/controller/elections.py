@@ -33,7 +33,7 @@ class Election(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Electorate:
+class ElectionState:
     """What an election looks at. `last_known_elr` is the last leader, once ISR and ELR are empty."""
 
     replicas: Nodes
@@ -51,7 +51,7 @@ class Elected:
     is_unclean: bool = False
 
 
-def elect(electorate: Electorate, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
+def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
     """Choose a leader. `may_lead` says who is running: registered, unfenced, not shutting down."""
 
     def is_clean(node: NodeId) -> bool:
@@ -77,7 +77,7 @@ def elect(electorate: Electorate, election: Election, may_lead: Callable[[NodeId
     return Elected(NO_NODE)
 
 
-def _last_leader_may_return(electorate: Electorate) -> bool:
+def _last_leader_may_return(electorate: ElectionState) -> bool:
     return not electorate.isr and not electorate.elr and len(electorate.last_known_elr) == 1
 
 

@@ -8,7 +8,14 @@ from dataclasses import dataclass, replace
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller.assignments import Assignment, settled
-from fencepost.server.controller.elections import Elected, Election, Electorate, Nodes, elect, eligible_leader_replicas
+from fencepost.server.controller.elections import (
+    Elected,
+    Election,
+    ElectionState,
+    Nodes,
+    elect,
+    eligible_leader_replicas,
+)
 from fencepost.server.metadata import RECOVERING, PartitionState
 
 
@@ -44,7 +51,7 @@ def change_partition(
     if rules.elr_enabled:
         had = (*partition.isr, *partition.eligible_leader_replicas)
         elr = eligible_leader_replicas(moved.replicas, had, isr, rules.min_isr, rules.lost)
-    electorate = Electorate(moved.replicas, isr, elr, moved.last_known_elr, partition.leader)
+    electorate = ElectionState(moved.replicas, isr, elr, moved.last_known_elr, partition.leader)
     elected = elect(electorate, rules.election, rules.may_lead)
     isr, elr = _after_election(moved, rules, elected, isr, elr)
     if elected.leader != NO_NODE and settled(assignment, isr) is not assignment:

@@ -23,6 +23,7 @@ from fencepost.server.groups.consumer.heartbeat import NOT_SAID, HeartbeatReques
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState, MemberState
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, assigned_partitions
+from fencepost.server.groups.operation import Topics
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition, by_topic, named
 from fencepost.server.groups.record_codec import GroupKey, OffsetKey, Subject, read_key, read_offset
 from fencepost.server.groups.requests import (
@@ -38,7 +39,6 @@ from fencepost.server.groups.settings import Settings
 from fencepost.server.groups.shard import GroupShard
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.heartbeat import ShareHeartbeat
-from fencepost.server.groups.turn import Topics
 
 __all__ = [
     "ASSIGNORS",

@@ -19,6 +19,7 @@ from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.groups import ConsumerAssigned, GroupStateChanged
 from fencepost.server.groups.assignors import Sizes, Subscriber
 from fencepost.server.groups.group import Group, Member
+from fencepost.server.groups.operation import GroupOperation, Topics
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, named
 from fencepost.server.groups.record_codec import Subject, write_key
 from fencepost.server.groups.requests import (
@@ -29,7 +30,6 @@ from fencepost.server.groups.requests import (
     MemberIdentity,
 )
 from fencepost.server.groups.settings import Settings
-from fencepost.server.groups.turn import Topics, Turn
 from fencepost.server.metadata import MetadataImage
 
 LEAVES = -1
@@ -297,7 +297,7 @@ class ModernGroup(Group[M]):
         return replace(self, targets=self.assigned(subscribers, sizes, settings), target_epoch=self.epoch)
 
 
-def leave(turn: Turn[Any], token: int, identities: Sequence[MemberIdentity]) -> None:
+def leave(turn: GroupOperation[Any], token: int, identities: Sequence[MemberIdentity]) -> None:
     """LeaveGroup: let members go, which an admin may name; the answer has one error for each.
 
     Static members may be named without their member id.

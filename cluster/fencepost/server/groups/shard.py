@@ -24,10 +24,10 @@ from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.heartbeat import heartbeat
 from fencepost.server.groups.classic.joining import join
 from fencepost.server.groups.classic.leaving import leave, time_passed
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.record_codec import read_group
 from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
 from fencepost.server.groups.classic.syncing import sync
-from fencepost.server.groups.classic.turn import ClassicTurn
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest
 from fencepost.server.groups.consumer.record_codec import LAYOUT as CONSUMER_LAYOUT
@@ -36,6 +36,7 @@ from fencepost.server.groups.migration import decisions as consumers
 from fencepost.server.groups.modern import ModernGroup
 from fencepost.server.groups.modern_records import ReplayedGroups
 from fencepost.server.groups.offsets import CommittedOffsets, commit_records, deletion_refusals, expired
+from fencepost.server.groups.operation import GroupOperation, Topics
 from fencepost.server.groups.record_codec import OffsetKey, Subject, read_key
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, CommitOffset, ListedGroup, MemberIdentity
 from fencepost.server.groups.settings import Settings
@@ -44,7 +45,6 @@ from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.heartbeat import ShareHeartbeat
 from fencepost.server.groups.share.record_codec import LAYOUT as SHARE_LAYOUT
 from fencepost.server.groups.share.record_codec import difference
-from fencepost.server.groups.turn import Topics, Turn
 
 AnyGroup = ClassicGroup | ConsumerGroup | ShareGroup
 """The same id may be a group of one kind today and of another tomorrow."""
@@ -418,11 +418,11 @@ class GroupShard(Shard):
         removed = [OffsetRemoved(key.group_id, *key.partition, reason) for key in keys if isinstance(key, OffsetKey)]
         return replace(decision, traces=removed)
 
-    def _turn(self, group: G, now: Moment) -> Turn[G]:
-        return Turn(group, self._topics(), self._settings_of(group.group_id), now)
+    def _turn(self, group: G, now: Moment) -> GroupOperation[G]:
+        return GroupOperation(group, self._topics(), self._settings_of(group.group_id), now)
 
-    def _classic_turn(self, group: ClassicGroup, now: Moment) -> ClassicTurn:
-        return ClassicTurn(group, self._topics(), self.settings, now)
+    def _classic_turn(self, group: ClassicGroup, now: Moment) -> ClassicOperation:
+        return ClassicOperation(group, self._topics(), self.settings, now)
 
     def _settings_of(self, group_id: str) -> Settings:
         return self.settings.for_group(self._topics().image.group_configs(group_id))

@@ -12,7 +12,7 @@ from fencepost.base.ports import DiskError
 from fencepost.base.trace.events import CompactionAbandoned, CompactionBegan, LogCompacted, TraceEvent
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import Partition, Replicas
-from fencepost.server.storage import Dirt, compact, dirt_of
+from fencepost.server.storage import DirtyRange, compact, dirty_range
 
 PAUSE_MS = 2
 """Between two steps, each of which is some milliseconds of work: clients come first."""
@@ -38,19 +38,19 @@ class LogCleaner:
                 await self._clean(*found)
                 found = self._filthiest()
 
-    def _filthiest(self) -> tuple[Partition, Dirt] | None:
+    def _filthiest(self) -> tuple[Partition, DirtyRange] | None:
         """Return the log that is due for compaction and has the largest part to compact."""
         now_ms = self._runtime.clock.wall_ms()
-        best: tuple[Partition, Dirt] | None = None
+        best: tuple[Partition, DirtyRange] | None = None
         for partition in self._replicas:
             if not partition.is_compacted or _key(partition) in self._uncleanable:
                 continue
-            dirt = dirt_of(partition.log, partition.last_stable_offset, now_ms)
+            dirt = dirty_range(partition.log, partition.last_stable_offset, now_ms)
             if dirt.is_due(partition.log.settings.cleaning) and (best is None or dirt.ratio > best[1].ratio):
                 best = partition, dirt
         return best
 
-    async def _clean(self, partition: Partition, dirt: Dirt) -> None:
+    async def _clean(self, partition: Partition, dirt: DirtyRange) -> None:
         log = partition.log
         topic, number = partition.topic_partition
         before_bytes = log.size_bytes
@@ -62,7 +62,7 @@ class LogCleaner:
         else:
             self._tell(CompactionAbandoned(topic, number))
 
-    async def _compacted(self, partition: Partition, dirt: Dirt) -> bool:
+    async def _compacted(self, partition: Partition, dirt: DirtyRange) -> bool:
         """Drive a compaction; False when it came to no end."""
         log = partition.log
         steps = compact(log, dirt, self._runtime.clock.wall_ms())

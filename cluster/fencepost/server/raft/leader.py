@@ -17,7 +17,7 @@ from fencepost.server.raft.messages import (
     InstallSnapshot,
     TimeoutNow,
 )
-from fencepost.server.raft.progress import Pace, Progress
+from fencepost.server.raft.progress import Progress, ProgressState
 from fencepost.server.raft.state import RaftState
 from fencepost.server.raft.voter_disks import disks_entry_data
 
@@ -73,7 +73,7 @@ class Leader:
             while progress.next_index <= state.log.last_index and not progress.is_full:
                 self._send_append(peer, progress, now_ms)
             commits_more = min(state.commit_index, progress.match_index) > progress.commit_sent
-            if commits_more and progress.pace is Pace.REPLICATE and progress.next_index > state.log.last_index:
+            if commits_more and progress.pace is ProgressState.REPLICATE and progress.next_index > state.log.last_index:
                 self._send_append(peer, progress, now_ms)
         self._hand_over_when_caught_up()
 
@@ -154,7 +154,7 @@ class Leader:
             self._round_began_ms.popitem(last=False)
         for peer, progress in self.progress.items():
             progress.probe_sent = False
-            if progress.pace is not Pace.SNAPSHOT:
+            if progress.pace is not ProgressState.SNAPSHOT:
                 self._send_append(peer, progress, now_ms)
             elif now_ms - progress.snapshot_sent_ms >= self._state.settings.fetch_timeout_ms:
                 self._send_snapshot(peer, progress, now_ms)

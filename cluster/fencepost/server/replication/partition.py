@@ -579,7 +579,7 @@ class Partition:
 
     def _truncate_to_loss(self) -> None:
         """Drop what lies behind the first record that this log has lost: the leader has all of it."""
-        loss = self.log.found_less
+        loss = self.log.data_loss
         if loss is not None:
             self._truncate(loss.offset)
             self._go_on_without_loss()

@@ -126,7 +126,7 @@ class Reads:
         except KafkaError as error:
             if error.code is ErrorCode.KAFKA_STORAGE_ERROR:
                 self._replica.disk_failed(error)
-            elif self._log.found_less is not None:
+            elif self._log.data_loss is not None:
                 self._host.damage_found(self._replica.topic_partition)
             return error.code, b""
         except DiskError as error:

@@ -123,8 +123,8 @@ class Replicas:
                     "of the data directory: other replicas of the partition have its records",
                 ) from error
             self._found[key] = log
-            if log.found_less is not None:
-                _logger.error(_LOST, log.found_less, key)
+            if log.data_loss is not None:
+                _logger.error(_LOST, log.data_loss, key)
         there = self._disk.list("")
         self._missing = tuple(
             key for key, offset in self._high_watermarks.items() if offset > 0 and str(key) not in there
@@ -134,7 +134,7 @@ class Replicas:
 
     def lost_logs(self) -> list[LostLog]:
         """Return which logs lack something that they had, for the registration."""
-        found = [(key, log.topic_id, log.found_less) for key, log in self._found.items()]
+        found = [(key, log.topic_id, log.data_loss) for key, log in self._found.items()]
         return [
             LostLog(
                 topic_id=b"" if topic_id is None else topic_id.bytes,
@@ -356,7 +356,7 @@ class Replicas:
         """Take note of a log with a batch that cannot be read any more."""
         if topic_partition not in self._damaged:
             partition = self._damaged[topic_partition] = self._partitions[topic_partition]
-            _logger.error("%s. Where other replicas are in sync, it is copied from them", partition.log.found_less)
+            _logger.error("%s. Where other replicas are in sync, it is copied from them", partition.log.data_loss)
             self.on_log_news()
 
     def log_will_be_cut(self, topic_partition: TopicPartition, offset: int) -> None:
@@ -409,7 +409,7 @@ class Replicas:
         self._damaged = {
             key: partition
             for key, partition in self._damaged.items()
-            if partition.is_online and partition.log.found_less is not None and self.node_id in partition.isr
+            if partition.is_online and partition.log.data_loss is not None and self.node_id in partition.isr
         }
         return [
             LostLog(topic_id=partition.topic_id.bytes, topic=topic, partition=number, was_synced=True)
@@ -421,10 +421,10 @@ class Replicas:
         logs = []
         for (_, number), partition in self._leaderless.items():
             log = partition.log
-            end_offset = log.log_end_offset if log.found_less is None else log.found_less.offset
+            end_offset = log.log_end_offset if log.data_loss is None else log.data_loss.offset
             promised_offset = 0
-            if log.found_less is not None and log.found_less.was_synced:
-                promised_offset = log.found_less.promised_offset
+            if log.data_loss is not None and log.data_loss.was_synced:
+                promised_offset = log.data_loss.promised_offset
             logs.append(
                 ReplicaLog(
                     topic_id=partition.topic_id.bytes,

@@ -2,13 +2,13 @@
 
 from fencepost.server.storage.admission import Admitted
 from fencepost.server.storage.checkpoints import read_checkpoint, write_checkpoint
-from fencepost.server.storage.cleaning_plan import Dirt
-from fencepost.server.storage.compaction import compact, dirt_of
+from fencepost.server.storage.cleaning_plan import DirtyRange
+from fencepost.server.storage.compaction import compact, dirty_range
 from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
 from fencepost.server.storage.identity import check_identity
 from fencepost.server.storage.log import DELETED_SUFFIX, Appended, Log
-from fencepost.server.storage.log_facts import read_log_start, read_topic_id, was_compacted, write_topic_id
-from fencepost.server.storage.losses import FoundLess
+from fencepost.server.storage.log_checkpoints import read_log_start, read_topic_id, was_compacted, write_topic_id
+from fencepost.server.storage.losses import DataLoss
 from fencepost.server.storage.producers import NO_SEQUENCE, BatchSequence, ProducerState, ProducerStates
 from fencepost.server.storage.recovery_point import Flush
 from fencepost.server.storage.timestamps import TimestampOffset
@@ -19,18 +19,18 @@ __all__ = [
     "Admitted",
     "Appended",
     "BatchSequence",
-    "Dirt",
+    "DataLoss",
+    "DirtyRange",
     "EpochEndOffset",
     "EpochStart",
     "Flush",
-    "FoundLess",
     "Log",
     "ProducerState",
     "ProducerStates",
     "TimestampOffset",
     "check_identity",
     "compact",
-    "dirt_of",
+    "dirty_range",
     "read_checkpoint",
     "read_log_start",
     "read_topic_id",

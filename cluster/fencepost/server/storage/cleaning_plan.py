@@ -41,7 +41,7 @@ class CleaningRules:
 
 
 @dataclass(frozen=True, slots=True)
-class Dirt:
+class DirtyRange:
     """The dirty part of a log: compaction may read [first_offset, end_offset)."""
 
     first_offset: int
@@ -58,7 +58,7 @@ class Dirt:
 
 def measure_dirt(
     closed: Sequence[Cleanable], cleaned_offset: int, limit_offset: int, now_ms: int, rules: CleaningRules
-) -> Dirt:
+) -> DirtyRange:
     """Measure the dirty part of closed segments; compaction ended at `cleaned_offset` and may reach `limit_offset`.
 
     Like Kafka, a whole segment counts as dirty that has one dirty record.
@@ -77,7 +77,7 @@ def measure_dirt(
         end_offset = segment.next_offset
         is_overdue = is_overdue or 0 <= segment.first_timestamp < now_ms - rules.max_lag_ms
     total_bytes = clean_bytes + dirty_bytes
-    return Dirt(cleaned_offset, end_offset, dirty_bytes / total_bytes if total_bytes else 0.0, is_overdue)
+    return DirtyRange(cleaned_offset, end_offset, dirty_bytes / total_bytes if total_bytes else 0.0, is_overdue)
 
 
 def group_segments(

@@ -26,7 +26,7 @@ from fencepost.protocol.records import (
     read_in_pieces,
     rebuild_batch,
 )
-from fencepost.server.storage.cleaning_plan import Dirt, group_segments
+from fencepost.server.storage.cleaning_plan import DirtyRange, group_segments
 from fencepost.server.storage.log import Log
 from fencepost.server.storage.segment import Segment
 
@@ -40,7 +40,7 @@ _KEY_OVERHEAD_BYTES = 150
 """What remembering one key costs beside its own bytes."""
 
 
-def compact(log: Log, dirt: Dirt, now_ms: int) -> Iterator[str | None]:
+def compact(log: Log, dirt: DirtyRange, now_ms: int) -> Iterator[str | None]:
     """Compact the dirty part of a log. Yields None where others may go on, or a path that must be synced first.
 
     Whoever drives it may stop at any yield; it ends by itself when the log loses its head or its tail meanwhile.
@@ -58,7 +58,7 @@ def compact(log: Log, dirt: Dirt, now_ms: int) -> Iterator[str | None]:
         raise
 
 
-def _steps(log: Log, dirt: Dirt, now_ms: int) -> Iterator[str | None]:
+def _steps(log: Log, dirt: DirtyRange, now_ms: int) -> Iterator[str | None]:
     settings = log.settings
     keys = _KeyOffsets(settings.cleaning.key_memory_bytes)
     aborted = _AbortedRecords(log)
@@ -77,7 +77,7 @@ def _steps(log: Log, dirt: Dirt, now_ms: int) -> Iterator[str | None]:
     log.cleaning.go_on_at(end_offset)
 
 
-def dirt_of(log: Log, stable_offset: int, now_ms: int) -> Dirt:
+def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
     """Measure what there is to compact: nothing undecided (beyond the last stable offset), nothing unsynced."""
     return log.cleaning.measure_dirt(log.settings, min(stable_offset, log.recovery_point), now_ms)
 
@@ -128,7 +128,7 @@ class _AbortedRecords:
         return any(first <= header.base_offset < last for first, last in spans)
 
 
-def _learn_keys(log: Log, dirt: Dirt, keys: _KeyOffsets, aborted: _AbortedRecords) -> Iterator[None]:
+def _learn_keys(log: Log, dirt: DirtyRange, keys: _KeyOffsets, aborted: _AbortedRecords) -> Iterator[None]:
     """Read the dirty part up to its end, or up to the record where memory is full."""
     start_offset = max(dirt.first_offset, log.log_start_offset)
     work = 0

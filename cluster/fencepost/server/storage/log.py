@@ -29,10 +29,16 @@ from fencepost.protocol.records import (
 from fencepost.protocol.records.header import CONTROL_FLAG
 from fencepost.server.storage.admission import Admitted, check_produced, stamp_produced
 from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
+from fencepost.server.storage.log_checkpoints import (
+    LogCheckpoints,
+    LogStart,
+    write_facts,
+    write_log_start,
+    write_topic_id,
+)
 from fencepost.server.storage.log_cleaning import LogCleaning
-from fencepost.server.storage.log_facts import LogFacts, LogStart, write_facts, write_log_start, write_topic_id
 from fencepost.server.storage.log_segments import LogSegments
-from fencepost.server.storage.losses import FoundLess, forget_loss, write_loss
+from fencepost.server.storage.losses import DataLoss, forget_loss, write_loss
 from fencepost.server.storage.producers import BatchSequence, ProducerStates
 from fencepost.server.storage.recovery import RecoveredLog, load_producers, recover_log
 from fencepost.server.storage.recovery_point import Flush, RecoveryPoint
@@ -75,17 +81,17 @@ class Log:
         self._producers_expired_ms = now_ms
         self.topic_id = recovered.facts.topic_id
         """The topic that the directory was made for; None when nobody has said so yet."""
-        self.found_less: FoundLess | None = recovered.found_less
+        self.data_loss: DataLoss | None = recovered.data_loss
         """What this log had and has no more. While it is there, the replica may neither count as in sync nor lead,
         unless no other can: tell the controller before anything can elect it, then call `truncate_to_loss` or
         `accept_loss`. It outlives a restart until then."""
-        self._facts: LogFacts | None = recovered.facts
+        self._facts: LogCheckpoints | None = recovered.facts
         if recovered.recovery_point < recovered.facts.recovery_point:
             self._write_facts()
 
     @classmethod
     def open(cls, disk: Disk, directory: str, configs: Configs, now_ms: int, high_watermark: int = 0) -> Log:
-        """Open a log directory such as `orders-0`, or make it; damage at the tail is cut, see `found_less`.
+        """Open a log directory such as `orders-0`, or make it; damage at the tail is cut, see `data_loss`.
 
         `configs` are the broker's with the topic's own laid over them. `high_watermark` is the last one that the owner
         knows of.
@@ -291,7 +297,7 @@ class Log:
 
         When already the first batch is larger, `at_least_one` returns it all the same. What is returned ends with the
         segment at the latest, and before the first damaged batch. Raises KafkaError: OFFSET_OUT_OF_RANGE,
-        CORRUPT_MESSAGE when the first batch is damaged (`found_less` then says where), KAFKA_STORAGE_ERROR.
+        CORRUPT_MESSAGE when the first batch is damaged (`data_loss` then says where), KAFKA_STORAGE_ERROR.
         """
         if not self.log_start_offset <= offset <= self.log_end_offset:
             raise KafkaError(
@@ -344,10 +350,10 @@ class Log:
         )
         if damaged_offset is None:
             return
-        if self.found_less is None or damaged_offset < self.found_less.offset:
+        if self.data_loss is None or damaged_offset < self.data_loss.offset:
             was_synced = damaged_offset < self.recovery_point
-            self.found_less = FoundLess(segment.path, damaged_offset, self.log_end_offset, was_synced)
-            write_loss(self._disk, self.directory, self.found_less)
+            self.data_loss = DataLoss(segment.path, damaged_offset, self.log_end_offset, was_synced)
+            write_loss(self._disk, self.directory, self.data_loss)
         raise KafkaError(
             ErrorCode.CORRUPT_MESSAGE,
             f"{segment.path} is damaged: the batch at offset {damaged_offset} is incomplete or corrupt",
@@ -430,15 +436,15 @@ class Log:
 
     def truncate_to_loss(self) -> None:
         """Let the leader's records fill what is missing: drop everything from the first record that is gone."""
-        if self.found_less is not None:
-            self.truncate_to(self.found_less.offset)
+        if self.data_loss is not None:
+            self.truncate_to(self.data_loss.offset)
             self.accept_loss()
 
     def accept_loss(self) -> None:
         """Go on with what is there: this replica leads all the same, since no other can."""
-        if self.found_less is not None:
+        if self.data_loss is not None:
             forget_loss(self._disk, self.directory)
-            self.found_less = None
+            self.data_loss = None
 
     def _end_truncation(self) -> None:
         self.log_end_offset = self._segments.active.next_offset
@@ -535,7 +541,7 @@ class Log:
             segment.seal(self._epochs) for segment in self._segments.all if segment.next_offset <= recovery_point
         )
         start = LogStart(self.log_start_offset, self._log_start_moves)
-        facts = LogFacts(recovery_point, start, self.cleaning.cleaned_offset, self.topic_id, seals)
+        facts = LogCheckpoints(recovery_point, start, self.cleaning.cleaned_offset, self.topic_id, seals)
         if facts != self._facts:
             write_facts(self._disk, self.directory, facts, with_log=with_log)
             self._facts = facts

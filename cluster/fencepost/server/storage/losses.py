@@ -13,7 +13,7 @@ from fencepost.server.storage.checkpoints import read_checkpoint, write_checkpoi
 _FILE = "loss-checkpoint"
 
 
-class FoundLess(NamedTuple):
+class DataLoss(NamedTuple):
     """Records that were in a log when it was last in use, and are not there any more."""
 
     path: str
@@ -31,16 +31,16 @@ class FoundLess(NamedTuple):
         return f"{self.path} has lost records: {kind} up to offset {self.promised_offset}, found up to {self.offset}"
 
 
-def read_loss(disk: Disk, directory: str) -> FoundLess | None:
+def read_loss(disk: Disk, directory: str) -> DataLoss | None:
     """Return what an earlier start found and its owner has not dealt with."""
     fields = [line.split() for line in read_checkpoint(disk, f"{directory}/{_FILE}") or ()]
     if len(fields) != 1 or len(fields[0]) != 4 or not all(number.isdigit() for number in fields[0][1:]):
         return None
     name, offset, promised_offset, was_synced = fields[0]
-    return FoundLess(f"{directory}/{name}", int(offset), int(promised_offset), was_synced != "0")
+    return DataLoss(f"{directory}/{name}", int(offset), int(promised_offset), was_synced != "0")
 
 
-def write_loss(disk: Disk, directory: str, loss: FoundLess) -> None:
+def write_loss(disk: Disk, directory: str, loss: DataLoss) -> None:
     """Remember a loss, durably."""
     name = loss.path.rpartition("/")[2]
     write_checkpoint(

@@ -54,7 +54,7 @@ class ProducerState:
         return self.batches[-1].last_sequence if self.batches else NO_SEQUENCE
 
 
-class _Question:
+class _PendingVerification:
     """What a coordinator is being asked: whether the transaction is open that a batch of this number would begin.
 
     `raises_epoch`: the producer has another epoch in every transaction (KIP-890).
@@ -75,9 +75,9 @@ class ProducerStates:
         self._states: dict[int, ProducerState] = {}
         self._open: dict[int, int] = {}  # producer ids by the first offset of their transaction, in its order
         self._unsettled: list[tuple[int, int]] = []  # first offset and marker, in the order of the markers
-        self._expected: dict[int, _Question] = {}  # producers whose coordinator is being asked, see `expect`
+        self._expected: dict[int, _PendingVerification] = {}  # producers whose coordinator is being asked, see `expect`
         self._admitted: dict[int, None] = {}  # producers that may begin a transaction here
-        self._expected_before: dict[int, _Question] = {}  # questions that `expire` has seen
+        self._expected_before: dict[int, _PendingVerification] = {}  # questions that `expire` has seen
 
     def __len__(self) -> int:
         return len(self._states)
@@ -254,7 +254,7 @@ class ProducerStates:
         question about the next one alone. So does a marker with an older epoch, which comes once more (Kafka forgets
         the question then, and refuses the batch).
         """
-        question = self._expected.setdefault(producer_id, _Question(epoch, first_sequence, raises_epoch))
+        question = self._expected.setdefault(producer_id, _PendingVerification(epoch, first_sequence, raises_epoch))
         if epoch > question.epoch or (epoch == question.epoch and first_sequence < question.first_sequence):
             question.epoch, question.first_sequence = epoch, first_sequence
         return question

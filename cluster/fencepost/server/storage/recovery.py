@@ -31,11 +31,11 @@ class RecoveredLog:
     segments: list[Segment]
     epochs: LeaderEpochs
     producers: ProducerStates
-    facts: LogFacts
+    facts: LogCheckpoints
     """As they were written down: the log start offset and the recovery point may have changed since."""
     log_start_offset: int
     recovery_point: int
-    found_less: FoundLess | None
+    data_loss: DataLoss | None
 
 
 def recover_log(
@@ -71,7 +71,7 @@ def _open_unused(disk: Disk, directory: str, settings: LogSettings) -> Recovered
 
 def _recover(disk: Disk, directory: str, settings: LogSettings, facts: LogFacts, high_watermark: int) -> RecoveredLog:
     epochs = LeaderEpochs(disk, directory)
-    loading = _Loading(disk, directory, facts, epochs, settings.index_interval_bytes)
+    loading = _SegmentLoader(disk, directory, facts, epochs, settings.index_interval_bytes)
     segments = loading.load()
     log_start_offset = _log_start(facts, segments)
     if not segments or segments[-1].next_offset < log_start_offset:
@@ -90,13 +90,13 @@ def _recover(disk: Disk, directory: str, settings: LogSettings, facts: LogFacts,
     epochs.truncate_from_start(log_start_offset)
     if log_end_offset < max(facts.recovery_point, high_watermark):
         loading.miss(log_end_offset, segments[-1])
-    found_less = _remember_loss(disk, directory, loading.missing, facts.recovery_point, high_watermark)
+    data_loss = _remember_loss(disk, directory, loading.missing, facts.recovery_point, high_watermark)
     producers = load_producers(disk, directory, segments)
     recovery_point = min(facts.recovery_point, log_end_offset)
-    return RecoveredLog(segments, epochs, producers, facts, log_start_offset, recovery_point, found_less)
+    return RecoveredLog(segments, epochs, producers, facts, log_start_offset, recovery_point, data_loss)
 
 
-def _log_start(facts: LogFacts, segments: Sequence[Segment]) -> int:
+def _log_start(facts: LogCheckpoints, segments: Sequence[Segment]) -> int:
     """Return where the log begins.
 
     A file without a checksum is believed when the offset lies in the first segment: the others would have been deleted.
@@ -110,15 +110,15 @@ def _log_start(facts: LogFacts, segments: Sequence[Segment]) -> int:
 
 def _remember_loss(
     disk: Disk, directory: str, missing: tuple[int, str] | None, recovery_point: int, high_watermark: int
-) -> FoundLess | None:
+) -> DataLoss | None:
     """Return what the log lacks, with what earlier starts found, and write it down before the promises are changed."""
     known = read_loss(disk, directory)
     if missing is None:
         return known
     offset, path = missing
-    loss = FoundLess(path, offset, max(recovery_point, high_watermark), was_synced=offset < recovery_point)
+    loss = DataLoss(path, offset, max(recovery_point, high_watermark), was_synced=offset < recovery_point)
     if known is not None:
-        loss = FoundLess(
+        loss = DataLoss(
             path if offset < known.offset else known.path,
             min(offset, known.offset),
             max(loss.promised_offset, known.promised_offset),
@@ -129,11 +129,11 @@ def _remember_loss(
     return loss
 
 
-class _Loading:
+class _SegmentLoader:
     """The segments of one log directory, loaded or recovered one after the other."""
 
     def __init__(
-        self, disk: Disk, directory: str, facts: LogFacts, epochs: LeaderEpochs, index_interval_bytes: int
+        self, disk: Disk, directory: str, facts: LogCheckpoints, epochs: LeaderEpochs, index_interval_bytes: int
     ) -> None:
         self._disk = disk
         self._directory = directory

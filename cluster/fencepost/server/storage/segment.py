@@ -17,7 +17,7 @@ from fencepost.protocol.records import BatchHeader, iterate_headers, measure_sou
 from fencepost.protocol.records.header import HEADER, LENGTH_OFFSET
 from fencepost.server.storage.epochs import EpochStart, LeaderEpochs
 from fencepost.server.storage.indexes import OFFSET_ENTRY, TIME_ENTRY, SparseIndex
-from fencepost.server.storage.log_facts import SegmentSeal
+from fencepost.server.storage.log_checkpoints import SegmentSeal
 from fencepost.server.storage.scan import check_batch, walk_batches
 from fencepost.server.storage.transaction_index import TransactionIndex
 

@@ -22,7 +22,7 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.partitions import MOVED, current_leader, endpoints_of
-from fencepost.server.broker.share_partitions import NOTHING, Delivered, FetchLimits, LedShare, share_limits
+from fencepost.server.broker.share_partitions import NOTHING, Delivered, FetchLimits, HostedSharePartition, share_limits
 from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH, SharedPartition, ShareSession
 from fencepost.server.share import RENEW, Acknowledgement, SharePartitionKey
 
@@ -111,7 +111,9 @@ async def acknowledge(
 async def release(context: BrokerContext, session: ShareSession) -> None:
     """The member ends its session: what it did not acknowledge is for others."""
     held = [_led_here(context, session, partition) for partition in session.partitions]
-    await asyncio.gather(*(led.release_all_of(session.member_id) for led in held if isinstance(led, LedShare)))
+    await asyncio.gather(
+        *(led.release_all_of(session.member_id) for led in held if isinstance(led, HostedSharePartition))
+    )
     if not context.share_sessions.has_group(session.group_id):
         context.share_partitions.forget_group(session.group_id)
 
@@ -121,7 +123,9 @@ def _may_read(context: BrokerContext, partition: SharedPartition) -> bool:
     return topic is None or context.may(Operation.READ, Resource.TOPIC, topic.name)
 
 
-def _led_here(context: BrokerContext, session: ShareSession, partition: SharedPartition) -> LedShare | ErrorCode:
+def _led_here(
+    context: BrokerContext, session: ShareSession, partition: SharedPartition
+) -> HostedSharePartition | ErrorCode:
     if not _may_read(context, partition):
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     return context.share_partitions.led_here(SharePartitionKey(session.group_id, *partition))
@@ -130,7 +134,7 @@ def _led_here(context: BrokerContext, session: ShareSession, partition: SharedPa
 def _look_for_resets(context: BrokerContext, session: ShareSession, partitions: Sequence[SharedPartition]) -> None:
     for partition in partitions:
         led = _led_here(context, session, partition)
-        if isinstance(led, LedShare):
+        if isinstance(led, HostedSharePartition):
             led.look()
 
 
@@ -162,7 +166,7 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
 
 def _watch(
     context: BrokerContext, session: ShareSession, changed: asyncio.Event, watches: ExitStack
-) -> tuple[Found, dict[SharedPartition, LedShare]]:
+) -> tuple[Found, dict[SharedPartition, HostedSharePartition]]:
     """Watch the session's partitions. Return those that have an error, and those whose state is loaded."""
     errors: Found = {}
     ready = {}
@@ -181,7 +185,10 @@ def _watch(
 
 
 def _acquire(
-    context: BrokerContext, session: ShareSession, message: Message, ready: Mapping[SharedPartition, LedShare]
+    context: BrokerContext,
+    session: ShareSession,
+    message: Message,
+    ready: Mapping[SharedPartition, HostedSharePartition],
 ) -> Found:
     found: Found = {}
     is_strict = getattr(message, "share_acquire_mode", None) == _RECORD_LIMIT

@@ -17,8 +17,8 @@ from fencepost.server.broker.security.listener_configs import checked_configs
 log = logging.getLogger(__name__)
 
 
-class _Refusal(asyncio.Protocol):
-    """What a client gets that comes when there are too many: a closed connection."""
+class _RejectedConnection(asyncio.Protocol):
+    """Closes a connection that exceeds the connection limit."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         transport.close()
@@ -61,7 +61,7 @@ class KafkaListener:
     def _accept(self, listener: Listener | None) -> asyncio.BaseProtocol:
         if len(self._connections) >= CONNECTIONS_MAX:
             log.warning("rejecting a client: %d connections are open", len(self._connections))
-            return _Refusal()
+            return _RejectedConnection()
         return KafkaConnection(self._context, self._closed, listener, self._opened)
 
     def _opened(self, connection: KafkaConnection) -> None:

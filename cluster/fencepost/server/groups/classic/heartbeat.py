@@ -6,12 +6,12 @@ from dataclasses import replace
 
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.states import GroupState
-from fencepost.server.groups.classic.turn import ClassicTurn
 from fencepost.server.groups.requests import MemberIdentity
 
 
-def heartbeat(turn: ClassicTurn, token: int, identity: MemberIdentity) -> Decision:
+def heartbeat(turn: ClassicOperation, token: int, identity: MemberIdentity) -> Decision:
     """Take a sign of life; REBALANCE_IN_PROGRESS tells the member to join again."""
     member = turn.group.find_present(identity)
     if isinstance(member, ErrorCode):

@@ -7,14 +7,14 @@ from dataclasses import replace
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.rebalance import answer_join, complete_if_all_joined, rebalance
 from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply
 from fencepost.server.groups.classic.states import GroupState
-from fencepost.server.groups.classic.turn import ClassicTurn
 from fencepost.server.groups.requests import UNKNOWN_MEMBER
 
 
-def join(turn: ClassicTurn, token: int, request: JoinRequest) -> Decision:
+def join(turn: ClassicOperation, token: int, request: JoinRequest) -> Decision:
     """Decide on a JoinGroup whose session timeout was found acceptable."""
     if request.member.member_id == UNKNOWN_MEMBER:
         _join_unknown(turn, token, request)
@@ -23,7 +23,7 @@ def join(turn: ClassicTurn, token: int, request: JoinRequest) -> Decision:
     return turn.decision()
 
 
-def _join_unknown(turn: ClassicTurn, token: int, request: JoinRequest) -> None:
+def _join_unknown(turn: ClassicOperation, token: int, request: JoinRequest) -> None:
     if not turn.group.supports(request.protocol_type, request.protocols):
         _refuse(turn, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER)
     elif (former := turn.group.static_member(request.member.instance_id)) is not None:
@@ -38,7 +38,7 @@ def _join_unknown(turn: ClassicTurn, token: int, request: JoinRequest) -> None:
         _add(turn, token, request, request.new_member_id)
 
 
-def _join_known(turn: ClassicTurn, token: int, request: JoinRequest) -> None:
+def _join_known(turn: ClassicOperation, token: int, request: JoinRequest) -> None:
     group, member_id = turn.group, request.member.member_id
     if member_id in group.pending and request.member.instance_id is None:
         if group.supports(request.protocol_type, request.protocols):
@@ -56,7 +56,7 @@ def _join_known(turn: ClassicTurn, token: int, request: JoinRequest) -> None:
         _rejoin(turn, token, request, member)
 
 
-def _rejoin(turn: ClassicTurn, token: int, request: JoinRequest, member: ClassicMember) -> None:
+def _rejoin(turn: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember) -> None:
     """A member joins again. If nothing is new, because its answer was lost, it hears of the same generation again."""
     group = turn.group
     is_unchanged = member.protocols == request.protocols
@@ -85,7 +85,7 @@ def _rejoin(turn: ClassicTurn, token: int, request: JoinRequest, member: Classic
         complete_if_all_joined(turn)
 
 
-def rebalance_others_first(turn: ClassicTurn, member: ClassicMember, token: int) -> None:
+def rebalance_others_first(turn: ClassicOperation, member: ClassicMember, token: int) -> None:
     """Begin a rebalance that this member has joined already.
 
     It must be counted as joined when the rebalance looks who is missing, and not be told that one has begun.
@@ -96,7 +96,7 @@ def rebalance_others_first(turn: ClassicTurn, member: ClassicMember, token: int)
     rebalance(turn)
 
 
-def _add(turn: ClassicTurn, token: int, request: JoinRequest, member_id: str) -> None:
+def _add(turn: ClassicOperation, token: int, request: JoinRequest, member_id: str) -> None:
     """Let a new member in. It is thrown out only after five minutes while its first rebalance lasts (KIP-394)."""
     if _is_full(turn):
         _refuse(turn, token, ErrorCode.GROUP_MAX_SIZE_REACHED, member_id)
@@ -120,7 +120,7 @@ def _add(turn: ClassicTurn, token: int, request: JoinRequest, member_id: str) ->
     rebalance(turn)
 
 
-def _replace_static(turn: ClassicTurn, token: int, request: JoinRequest, former: ClassicMember) -> None:
+def _replace_static(turn: ClassicOperation, token: int, request: JoinRequest, former: ClassicMember) -> None:
     """A static member has restarted: it takes the place of its former self, which is fenced (KIP-345).
 
     When the group is stable and would choose the same protocol, nobody else notices: the new id is written, and the
@@ -158,7 +158,7 @@ def _replace_static(turn: ClassicTurn, token: int, request: JoinRequest, former:
 
 
 def _answer_replaced(
-    turn: ClassicTurn, token: int, request: JoinRequest, member: ClassicMember, former_leader: str
+    turn: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember, former_leader: str
 ) -> None:
     """Tell a leader that came back not to assign again: in so many words (KIP-814), or by naming its former self."""
     group = turn.group
@@ -177,9 +177,9 @@ def _answer_replaced(
     turn.answer(token, reply)
 
 
-def _is_full(turn: ClassicTurn) -> bool:
+def _is_full(turn: ClassicOperation) -> bool:
     return len(turn.group.members) >= turn.settings.members_max
 
 
-def _refuse(turn: ClassicTurn, token: int, error: ErrorCode, member_id: str) -> None:
+def _refuse(turn: ClassicOperation, token: int, error: ErrorCode, member_id: str) -> None:
     turn.answer(token, JoinReply(error, member_id))

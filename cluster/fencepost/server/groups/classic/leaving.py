@@ -8,6 +8,7 @@ from dataclasses import replace
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.rebalance import (
     complete_if_all_joined,
     join_deadline_passed,
@@ -15,11 +16,10 @@ from fencepost.server.groups.classic.rebalance import (
     remove_member,
 )
 from fencepost.server.groups.classic.states import GroupState
-from fencepost.server.groups.classic.turn import ClassicTurn
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, MemberIdentity
 
 
-def leave(turn: ClassicTurn, token: int, identities: Sequence[MemberIdentity]) -> Decision:
+def leave(turn: ClassicOperation, token: int, identities: Sequence[MemberIdentity]) -> Decision:
     """Let members go; the answer has one error for each. An admin names static members without their member id."""
     errors = tuple(_leave_one(turn, identity) for identity in identities)
     if ErrorCode.NONE in errors:
@@ -28,7 +28,7 @@ def leave(turn: ClassicTurn, token: int, identities: Sequence[MemberIdentity]) -
     return turn.decision()
 
 
-def _leave_one(turn: ClassicTurn, identity: MemberIdentity) -> ErrorCode:
+def _leave_one(turn: ClassicOperation, identity: MemberIdentity) -> ErrorCode:
     group = turn.group
     if identity.member_id in group.pending and identity.instance_id is None:
         turn.group = group.without_pending(identity.member_id)
@@ -43,7 +43,7 @@ def _leave_one(turn: ClassicTurn, identity: MemberIdentity) -> ErrorCode:
     return ErrorCode.NONE
 
 
-def rebalance_the_rest(turn: ClassicTurn) -> None:
+def rebalance_the_rest(turn: ClassicOperation) -> None:
     """Somebody is gone: the others share what it had, or nobody has to be waited for any more."""
     if turn.group.state in (GroupState.COMPLETING, GroupState.STABLE) and turn.lost_members:
         rebalance(turn)
@@ -51,7 +51,7 @@ def rebalance_the_rest(turn: ClassicTurn) -> None:
         complete_if_all_joined(turn)
 
 
-def time_passed(turn: ClassicTurn) -> Decision:
+def time_passed(turn: ClassicOperation) -> Decision:
     """Do what is due by now. What is not due stays as it is."""
     group, now_ms = turn.group, turn.now_ms
     for member_id, until_ms in group.pending.items():

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.requests import JoinReply, SyncReply
 from fencepost.server.groups.classic.states import GroupEvent, GroupState
-from fencepost.server.groups.classic.turn import ClassicTurn
 
 MAY_REBALANCE = (GroupState.EMPTY, GroupState.COMPLETING, GroupState.STABLE)
 
@@ -16,14 +16,14 @@ ABSENCE_MS_MIN = 1000
 """Between two looks whether a static member is back, also when all of them grant a rebalance less time, or none."""
 
 
-def rebalance(turn: ClassicTurn) -> None:
+def rebalance(turn: ClassicOperation) -> None:
     """Members have changed: begin a rebalance unless one is under way, and end it when nobody is missing."""
     if turn.group.state in MAY_REBALANCE:
         _prepare(turn)
     complete_if_all_joined(turn)
 
 
-def complete_if_all_joined(turn: ClassicTurn) -> None:
+def complete_if_all_joined(turn: ClassicOperation) -> None:
     """Hand out the next generation if it has been waited for long enough. An empty group's delay is kept."""
     group = turn.group
     waits_for_newcomers = group.initial_delay_left_ms is not None and group.members
@@ -31,7 +31,7 @@ def complete_if_all_joined(turn: ClassicTurn) -> None:
         _complete(turn)
 
 
-def join_deadline_passed(turn: ClassicTurn) -> None:
+def join_deadline_passed(turn: ClassicOperation) -> None:
     """The wait for members is over, unless newcomers to an empty group have prolonged it."""
     group = turn.group
     left_ms = group.initial_delay_left_ms
@@ -47,7 +47,7 @@ def join_deadline_passed(turn: ClassicTurn) -> None:
         _complete(turn)
 
 
-def remove_member(turn: ClassicTurn, member: ClassicMember) -> None:
+def remove_member(turn: ClassicOperation, member: ClassicMember) -> None:
     """Let a member go: what it still waits for ends with UNKNOWN_MEMBER_ID. The caller rebalances afterwards."""
     turn.answer(member.join_token, JoinReply(ErrorCode.UNKNOWN_MEMBER_ID, member.member_id))
     turn.answer(member.sync_token, SyncReply(ErrorCode.UNKNOWN_MEMBER_ID))
@@ -55,7 +55,7 @@ def remove_member(turn: ClassicTurn, member: ClassicMember) -> None:
     turn.lost_members += 1
 
 
-def answer_join(turn: ClassicTurn, member: ClassicMember, token: int, *, tells_members: bool) -> None:
+def answer_join(turn: ClassicOperation, member: ClassicMember, token: int, *, tells_members: bool) -> None:
     """Tell a member of the present generation."""
     group = turn.group
     reply = JoinReply(
@@ -70,7 +70,7 @@ def answer_join(turn: ClassicTurn, member: ClassicMember, token: int, *, tells_m
     turn.answer(token, reply)
 
 
-def _prepare(turn: ClassicTurn) -> None:
+def _prepare(turn: ClassicOperation) -> None:
     group = turn.group
     was_empty = group.state is GroupState.EMPTY
     if group.state is GroupState.COMPLETING:
@@ -91,7 +91,7 @@ def _prepare(turn: ClassicTurn) -> None:
     )
 
 
-def _refuse_waiting_syncs(turn: ClassicTurn) -> None:
+def _refuse_waiting_syncs(turn: ClassicOperation) -> None:
     """The generation ends before it was assigned: members that wait for their share have to join again.
 
     From then on no member has an assignment (Kafka: `resetAndPropagateAssignmentError`).
@@ -105,7 +105,7 @@ def _refuse_waiting_syncs(turn: ClassicTurn) -> None:
     turn.group = turn.group.with_members(members)
 
 
-def _complete(turn: ClassicTurn) -> None:
+def _complete(turn: ClassicOperation) -> None:
     """Throw out who did not join again, and begin the next generation with the others (Kafka: `completeJoin`).
 
     Static members stay although they have not joined: they may be restarting (KIP-345).
@@ -129,7 +129,7 @@ def _complete(turn: ClassicTurn) -> None:
     _begin_generation(turn)
 
 
-def _end_empty(turn: ClassicTurn) -> None:
+def _end_empty(turn: ClassicOperation) -> None:
     turn.become(GroupEvent.EMPTIED)
     turn.group = replace(
         turn.group,
@@ -142,7 +142,7 @@ def _end_empty(turn: ClassicTurn) -> None:
     turn.is_written = True
 
 
-def _begin_generation(turn: ClassicTurn) -> None:
+def _begin_generation(turn: ClassicOperation) -> None:
     """Hand the next generation out. Until it is assigned, the last assignment is what members may still own."""
     turn.become(GroupEvent.GENERATION)
     group = turn.group

@@ -11,12 +11,12 @@ from dataclasses import replace
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.requests import SyncReply, SyncRequest
 from fencepost.server.groups.classic.states import GroupEvent, GroupState
-from fencepost.server.groups.classic.turn import ClassicTurn
 
 
-def sync(turn: ClassicTurn, token: int, request: SyncRequest) -> Decision:
+def sync(turn: ClassicOperation, token: int, request: SyncRequest) -> Decision:
     """SyncGroup: answered with a SyncReply, once the leader's assignment is committed."""
     group = turn.group
     member = group.find_present(request.member)
@@ -40,7 +40,7 @@ def _names_other_protocol(group: ClassicGroup, request: SyncRequest) -> bool:
     return request.protocol_type not in (None, group.protocol_type) or request.protocol not in (None, group.protocol)
 
 
-def _wait_or_assign(turn: ClassicTurn, token: int, request: SyncRequest, member: ClassicMember) -> None:
+def _wait_or_assign(turn: ClassicOperation, token: int, request: SyncRequest, member: ClassicMember) -> None:
     turn.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))  # given up by its client
     waiting = replace(member.heard(turn.now_ms), sync_token=token, owes_sync=False)
     turn.group = turn.group.with_member(waiting)
@@ -48,7 +48,7 @@ def _wait_or_assign(turn: ClassicTurn, token: int, request: SyncRequest, member:
         _assign(turn, request)
 
 
-def _assign(turn: ClassicTurn, request: SyncRequest) -> None:
+def _assign(turn: ClassicOperation, request: SyncRequest) -> None:
     """Give each member its share, nothing to those whom the leader forgot, and tell those who wait."""
     turn.become(GroupEvent.ASSIGNED)
     turn.is_written = True
@@ -67,6 +67,6 @@ def _share_of(group: ClassicGroup, member: ClassicMember) -> SyncReply:
     return SyncReply(ErrorCode.NONE, group.protocol_type, group.protocol, member.assignment)
 
 
-def _end_sync_wait(turn: ClassicTurn) -> None:
+def _end_sync_wait(turn: ClassicOperation) -> None:
     if not any(member.owes_sync for member in turn.group.members.values()):
         turn.group = replace(turn.group, sync_deadline_ms=None)

@@ -12,11 +12,11 @@ from fencepost.server.groups.assignors import ASSIGNORS, Sizes, Subscriber
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState
 from fencepost.server.groups.modern import JOINS, Keys, ModernGroup
+from fencepost.server.groups.operation import Topics
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition
 from fencepost.server.groups.record_codec import Subject, write_key
 from fencepost.server.groups.requests import MemberIdentity
 from fencepost.server.groups.settings import Settings
-from fencepost.server.groups.turn import Topics
 
 
 @dataclass(frozen=True, slots=True)

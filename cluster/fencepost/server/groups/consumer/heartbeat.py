@@ -13,10 +13,10 @@ from fencepost.server.groups.consumer.member import LEAVES_FOR_A_WHILE, Consumer
 from fencepost.server.groups.consumer.reconciliation import reconcile
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern import JOINS, LEAVES
+from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, named
 from fencepost.server.groups.requests import HeartbeatReply, MemberIdentity
 from fencepost.server.groups.settings import Settings
-from fencepost.server.groups.turn import Turn
 
 NOT_SAID = -1
 """A rebalance timeout that did not change since the last heartbeat."""
@@ -82,7 +82,7 @@ def _refuse_if(condition: bool, message: str) -> None:
         raise KafkaError(ErrorCode.INVALID_REQUEST, message)
 
 
-def heartbeat(turn: Turn[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
+def heartbeat(turn: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
     """Decide on a heartbeat. Raises KafkaError when it is refused."""
     if request.member_epoch in (LEAVES, LEAVES_FOR_A_WHILE):
         _leave(turn, token, request)
@@ -105,7 +105,7 @@ def heartbeat(turn: Turn[ConsumerGroup], token: int, request: HeartbeatRequest) 
     turn.answer(token, reply)
 
 
-def _member_who_speaks(turn: Turn[ConsumerGroup], request: HeartbeatRequest) -> ConsumerMember:
+def _member_who_speaks(turn: GroupOperation[ConsumerGroup], request: HeartbeatRequest) -> ConsumerMember:
     """Return the member as it was; a new one when somebody joins. Raises KafkaError."""
     group, joins = turn.group, request.member_epoch == JOINS
     member_id = request.member_id or request.new_member_id
@@ -122,7 +122,7 @@ def _member_who_speaks(turn: Turn[ConsumerGroup], request: HeartbeatRequest) -> 
     return member
 
 
-def _static_member(turn: Turn[ConsumerGroup], request: HeartbeatRequest, member_id: str) -> ConsumerMember:
+def _static_member(turn: GroupOperation[ConsumerGroup], request: HeartbeatRequest, member_id: str) -> ConsumerMember:
     member = turn.group.static_member(request.instance_id)
     if request.member_epoch == JOINS:
         if member is None:
@@ -153,7 +153,7 @@ def _check_epoch(group: ConsumerGroup, member: ConsumerMember, request: Heartbea
         raise group.fenced(member, epoch)
 
 
-def _updated(turn: Turn[ConsumerGroup], member: ConsumerMember, request: HeartbeatRequest) -> ConsumerMember:
+def _updated(turn: GroupOperation[ConsumerGroup], member: ConsumerMember, request: HeartbeatRequest) -> ConsumerMember:
     """Return the member with what it says of itself now, after this sign of life."""
     timeout_ms = request.rebalance_timeout_ms
     return replace(
@@ -174,7 +174,7 @@ def _updated(turn: Turn[ConsumerGroup], member: ConsumerMember, request: Heartbe
 
 
 def take_step(
-    turn: Turn[ConsumerGroup], before: ConsumerMember, member: ConsumerMember, reported: Partitions | None
+    turn: GroupOperation[ConsumerGroup], before: ConsumerMember, member: ConsumerMember, reported: Partitions | None
 ) -> ConsumerMember:
     """Take in what a member says of itself, and bring it a step nearer to its target assignment.
 
@@ -198,7 +198,7 @@ def take_step(
     return after
 
 
-def _leave(turn: Turn[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
+def _leave(turn: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
     """Let a member go, for good or, when it is static, for a while. Raises KafkaError."""
     group = turn.group
     member = group.find(MemberIdentity(request.member_id, request.instance_id))

@@ -18,7 +18,7 @@ LEAVES_FOR_A_WHILE = -2
 
 
 @dataclass(frozen=True, slots=True)
-class ClassicSide:
+class ClassicMemberMetadata:
     """What is known of a member that still speaks the classic protocol."""
 
     session_timeout_ms: int
@@ -36,7 +36,7 @@ class ConsumerMember(ModernMember):
     regex: str | None = None
     rebalance_timeout_ms: int = -1
     assignor: str | None = None
-    classic: ClassicSide | None = None
+    classic: ClassicMemberMetadata | None = None
     state: MemberState = MemberState.STABLE
     revoking: Partitions = NO_PARTITIONS
     revoke_deadline_ms: int | None = None

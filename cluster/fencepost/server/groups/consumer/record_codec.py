@@ -8,7 +8,7 @@ from dataclasses import replace
 from fencepost.base.decisions import LogRecord
 from fencepost.protocol.wire import INT32, INT64, Cursor, MalformedMessage, length, string, tagged, unsigned_varint
 from fencepost.server.groups.consumer.group import ConsumerGroup, ResolvedRegex
-from fencepost.server.groups.consumer.member import ClassicSide, ConsumerMember
+from fencepost.server.groups.consumer.member import ClassicMemberMetadata, ConsumerMember
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern_records import (
     NO_TAGS,
@@ -114,14 +114,14 @@ def read_regex(data: bytes) -> ResolvedRegex:
     return ResolvedRegex(read_texts(cursor), cursor.number(INT64), cursor.number(INT64))
 
 
-def _write_classic(classic: ClassicSide) -> bytes:
+def _write_classic(classic: ClassicMemberMetadata) -> bytes:
     parts = [unsigned_varint(1), INT32.pack(classic.session_timeout_ms), length(len(classic.protocols), True)]
     for name, metadata in classic.protocols:
         parts += (string(name, True), length(len(metadata), True), metadata, NO_TAGS)
     return b"".join((*parts, NO_TAGS))
 
 
-def _read_classic(cursor: Cursor) -> ClassicSide:
+def _read_classic(cursor: Cursor) -> ClassicMemberMetadata:
     if cursor.unsigned_varint() == 0:  # a structure that may be null begins with whether it is there
         raise MalformedMessage("the classic member metadata is null")
     session_timeout_ms = cursor.number(INT32)
@@ -130,7 +130,7 @@ def _read_classic(cursor: Cursor) -> ClassicSide:
         name, metadata = cursor.text(True), bytes(cursor.data(True) or b"")
         cursor.tags()
         protocols.append((name, metadata))
-    return ClassicSide(session_timeout_ms, tuple(protocols))
+    return ClassicMemberMetadata(session_timeout_ms, tuple(protocols))
 
 
 LAYOUT = Layout(

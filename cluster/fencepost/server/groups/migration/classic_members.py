@@ -14,15 +14,15 @@ from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import take_step
-from fencepost.server.groups.consumer.member import ClassicSide, ConsumerMember
+from fencepost.server.groups.consumer.member import ClassicMemberMetadata, ConsumerMember
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, read_subscription, write_assignment
+from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS, identified, named
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, MemberIdentity
-from fencepost.server.groups.turn import Turn
 
 
-def join(turn: Turn[ConsumerGroup], token: int, request: JoinRequest) -> None:
+def join(turn: GroupOperation[ConsumerGroup], token: int, request: JoinRequest) -> None:
     """Let a classic member join, or take its next step. Raises KafkaError when it may not."""
     group, identity = turn.group, request.member
     is_unknown = identity.member_id == UNKNOWN_MEMBER
@@ -50,7 +50,7 @@ def join(turn: Turn[ConsumerGroup], token: int, request: JoinRequest) -> None:
         regex=None,
         rebalance_timeout_ms=request.rebalance_timeout_ms,
         assignor=None,
-        classic=ClassicSide(request.session_timeout_ms, request.protocols),
+        classic=ClassicMemberMetadata(request.session_timeout_ms, request.protocols),
         expires_ms=turn.now_ms + request.session_timeout_ms,
         revoke_deadline_ms=None,
         join_deadline_ms=None,
@@ -74,7 +74,7 @@ def _shares_a_protocol(group: ConsumerGroup, names: Sequence[str]) -> bool:
 
 
 def _member_who_joins(
-    turn: Turn[ConsumerGroup], identity: MemberIdentity, member_id: str, is_unknown: bool
+    turn: GroupOperation[ConsumerGroup], identity: MemberIdentity, member_id: str, is_unknown: bool
 ) -> ConsumerMember:
     """Return the member as it was. One that the group does not know joins with the id that it was given (KIP-394)."""
     if identity.instance_id is None:
@@ -88,7 +88,7 @@ def _member_who_joins(
     return turn.group.members[member_id]
 
 
-def sync(turn: Turn[ConsumerGroup], token: int, request: SyncRequest) -> None:
+def sync(turn: GroupOperation[ConsumerGroup], token: int, request: SyncRequest) -> None:
     """Tell a classic member what it is assigned in its epoch. Raises KafkaError."""
     member, classic = _present_member(turn, request.member)
     names_other_type = request.protocol_type not in (None, CONSUMER_PROTOCOL)
@@ -104,7 +104,7 @@ def sync(turn: Turn[ConsumerGroup], token: int, request: SyncRequest) -> None:
     turn.answer(token, SyncReply(ErrorCode.NONE, CONSUMER_PROTOCOL, classic.protocols[0][0], assignment))
 
 
-def heartbeat(turn: Turn[ConsumerGroup], token: int, identity: MemberIdentity) -> None:
+def heartbeat(turn: GroupOperation[ConsumerGroup], token: int, identity: MemberIdentity) -> None:
     """Take a sign of life; REBALANCE_IN_PROGRESS when the member can take a step. Raises KafkaError."""
     member, classic = _present_member(turn, identity)
     group = turn.group.with_topics(turn.topics, turn.now, has_changed=False)
@@ -125,7 +125,9 @@ def _waits_for_others(group: ConsumerGroup, member: ConsumerMember) -> bool:
     return bool(wanted & group.owned_by_others(member.member_id))
 
 
-def _present_member(turn: Turn[ConsumerGroup], identity: MemberIdentity) -> tuple[ConsumerMember, ClassicSide]:
+def _present_member(
+    turn: GroupOperation[ConsumerGroup], identity: MemberIdentity
+) -> tuple[ConsumerMember, ClassicMemberMetadata]:
     """Return the classic member that speaks. Raises KafkaError, ILLEGAL_GENERATION for another epoch than its own."""
     member = turn.group.find(identity)
     if member.classic is None:

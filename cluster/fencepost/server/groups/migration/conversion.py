@@ -14,7 +14,7 @@ from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
 from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.consumer.group import ConsumerGroup
-from fencepost.server.groups.consumer.member import ClassicSide, ConsumerMember
+from fencepost.server.groups.consumer.member import ClassicMemberMetadata, ConsumerMember
 from fencepost.server.groups.consumer_protocol import (
     CONSUMER_PROTOCOL,
     read_assignment,
@@ -66,7 +66,7 @@ def upgraded(group: ClassicGroup, settings: Settings, image: MetadataImage, now:
             member.client_host,
             tuple(sorted({*subscription.topics})),
             rebalance_timeout_ms=member.rebalance_timeout_ms,
-            classic=ClassicSide(member.session_timeout_ms, member.protocols),
+            classic=ClassicMemberMetadata(member.session_timeout_ms, member.protocols),
             epoch=group.generation,
             previous_epoch=group.generation,
             assigned=identified(kept, image),

@@ -8,9 +8,9 @@ from dataclasses import replace
 from fencepost.base.decisions import Answer, Decision, reply_now
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.server.groups.classic.group import ClassicGroup
+from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.rebalance import rebalance
 from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
-from fencepost.server.groups.classic.turn import ClassicTurn
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest, check_heartbeat, heartbeat
 from fencepost.server.groups.consumer.record_codec import difference
@@ -18,10 +18,10 @@ from fencepost.server.groups.group import AnyGroup
 from fencepost.server.groups.migration import classic_members
 from fencepost.server.groups.migration.conversion import downgraded, may_downgrade, upgraded
 from fencepost.server.groups.modern import JOINS, leave
+from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.requests import HeartbeatReply, MemberIdentity
-from fencepost.server.groups.turn import Turn
 
-ConsumerTurn = Turn[ConsumerGroup]
+ConsumerTurn = GroupOperation[ConsumerGroup]
 
 
 def decide_heartbeat(group: AnyGroup | None, turn: ConsumerTurn, token: int, request: HeartbeatRequest) -> Decision:
@@ -52,7 +52,7 @@ def _become_consumer_group(group: AnyGroup | None, turn: ConsumerTurn, request: 
     if group.is_empty:
         return ()
     turn.group = upgraded(group, turn.settings, turn.topics.image, turn.now)
-    ending = ClassicTurn(group, turn.topics, turn.settings, turn.now)
+    ending = ClassicOperation(group, turn.topics, turn.settings, turn.now)
     for member in group.members.values():
         ending.answer(member.join_token, JoinReply(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
         ending.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))
@@ -127,7 +127,7 @@ def _downgrade(before: ConsumerGroup, turn: ConsumerTurn, *, must_rebalance: boo
     their partitions until then.
     """
     left = replace(turn.group, epoch=before.epoch)
-    classic = ClassicTurn(downgraded(left, turn.topics.image, turn.now), turn.topics, turn.settings, turn.now)
+    classic = ClassicOperation(downgraded(left, turn.topics.image, turn.now), turn.topics, turn.settings, turn.now)
     classic.is_written = True
     written = classic.decision().records
     if must_rebalance:

@@ -10,11 +10,11 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicId
 from fencepost.server.groups.group import AnyGroup
 from fencepost.server.groups.modern import JOINS, LEAVES, ModernMember
+from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS
 from fencepost.server.groups.requests import HeartbeatReply
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.record_codec import difference
-from fencepost.server.groups.turn import Turn
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +29,9 @@ class ShareHeartbeat:
     client_host: str = ""
 
 
-def decide_heartbeat(group: AnyGroup | None, turn: Turn[ShareGroup], token: int, request: ShareHeartbeat) -> Decision:
+def decide_heartbeat(
+    group: AnyGroup | None, turn: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat
+) -> Decision:
     """ShareGroupHeartbeat, answered with a HeartbeatReply. A group of another kind stays what it is."""
     try:
         _check(request)
@@ -44,20 +46,20 @@ def decide_heartbeat(group: AnyGroup | None, turn: Turn[ShareGroup], token: int,
     return _decided(group, turn)
 
 
-def decide_time_passed(turn: Turn[ShareGroup]) -> Decision:
+def decide_time_passed(turn: GroupOperation[ShareGroup]) -> Decision:
     """Fence whoever is late by now; nobody is answered."""
     before = turn.group
     turn.group = before.without_members(before.late_members(turn.now_ms), turn.topics, turn.now)
     return _decided(before, turn)
 
 
-def _decided(before: ShareGroup | None, turn: Turn[ShareGroup]) -> Decision:
+def _decided(before: ShareGroup | None, turn: GroupOperation[ShareGroup]) -> Decision:
     """Return the decision of a turn."""
     after = turn.group
     return Decision(difference(before, after), tuple(turn.answers), ((after.group_id, after),))
 
 
-def _heartbeat(turn: Turn[ShareGroup], token: int, request: ShareHeartbeat) -> None:
+def _heartbeat(turn: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat) -> None:
     """Decide on a heartbeat. Raises KafkaError when it is refused."""
     before = _member(turn, request)
     if request.member_epoch == LEAVES:
@@ -100,7 +102,7 @@ def _check(request: ShareHeartbeat) -> None:
         raise KafkaError(ErrorCode.INVALID_REQUEST, "MemberEpoch is invalid.")
 
 
-def _member(turn: Turn[ShareGroup], request: ShareHeartbeat) -> ModernMember:
+def _member(turn: GroupOperation[ShareGroup], request: ShareHeartbeat) -> ModernMember:
     """Return the member as it was; a new one when somebody joins. Raises KafkaError."""
     member, epoch = turn.group.members.get(request.member_id), request.member_epoch
     if member is None:
@@ -114,7 +116,7 @@ def _member(turn: Turn[ShareGroup], request: ShareHeartbeat) -> ModernMember:
     return member
 
 
-def _take_target(turn: Turn[ShareGroup], member: ModernMember) -> ModernMember:
+def _take_target(turn: GroupOperation[ShareGroup], member: ModernMember) -> ModernMember:
     """What a member shall read it may read at once: records, not partitions, are given to one member at a time."""
     target = turn.group.targets.get(member.member_id, NO_PARTITIONS)
     if member.epoch != turn.group.target_epoch:
@@ -123,7 +125,7 @@ def _take_target(turn: Turn[ShareGroup], member: ModernMember) -> ModernMember:
     return member
 
 
-def _remember_topics(turn: Turn[ShareGroup]) -> None:
+def _remember_topics(turn: GroupOperation[ShareGroup]) -> None:
     """Note for which topics there is something to be kept; those that are gone are forgotten."""
     group, image = turn.group, turn.topics.image
     shared: dict[TopicId, SharedTopic] = {

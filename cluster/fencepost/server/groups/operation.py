@@ -30,8 +30,8 @@ G = TypeVar("G", bound=AnyGroup)
 
 
 @dataclass(slots=True)
-class Turn(Generic[G]):
-    """One group's decision while it is being made. `settings` are the group's own."""
+class GroupOperation(Generic[G]):
+    """The pending result of one operation on a group. `settings` are the group's own."""
 
     group: G
     topics: Topics

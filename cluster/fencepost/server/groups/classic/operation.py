@@ -8,12 +8,12 @@ from fencepost.base.decisions import Decision
 from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.record_codec import write_group
 from fencepost.server.groups.classic.states import GroupEvent, next_state
+from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.record_codec import Subject, write_key
-from fencepost.server.groups.turn import Turn
 
 
 @dataclass(slots=True)
-class ClassicTurn(Turn[ClassicGroup]):
+class ClassicOperation(GroupOperation[ClassicGroup]):
     """`is_written` says that the group has to be written; `lost_members` counts those that were removed."""
 
     is_written: bool = False

@@ -47,8 +47,8 @@ class SegmentSeal(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class LogFacts:
-    """All facts of one log."""
+class LogCheckpoints:
+    """The checkpoint files of one log."""
 
     recovery_point: int = 0
     log_start: LogStart = NEVER_MOVED
@@ -60,7 +60,7 @@ class LogFacts:
     """False when the log start offset was read from a file without a checksum."""
 
 
-def write_facts(disk: Disk, directory: str, facts: LogFacts, *, with_log: bool = False) -> None:
+def write_facts(disk: Disk, directory: str, facts: LogCheckpoints, *, with_log: bool = False) -> None:
     """Replace the file that holds everything, durably; `with_log` as in `write_checkpoint`."""
     entries = [f"start {facts.log_start.offset} {facts.log_start.moves}"]
     if facts.cleaned_offset is not None:
@@ -89,7 +89,7 @@ def write_topic_id(disk: Disk, directory: str, topic_id: TopicId, *, with_log: b
     write_properties(disk, f"{directory}/{TOPIC_FILE}", ": ", properties, with_log=with_log)
 
 
-def read_facts(disk: Disk, directory: str) -> LogFacts:
+def read_facts(disk: Disk, directory: str) -> LogCheckpoints:
     """Return what is known of a log: each fact from its own file, or from the copy when that is missing or damaged."""
     copy = _read_copy(disk, directory)
     start, is_start_certain = copy.log_start, True
@@ -127,17 +127,17 @@ def was_compacted(disk: Disk, directory: str) -> bool:
     return read_facts(disk, directory).cleaned_offset is not None
 
 
-def _read_copy(disk: Disk, directory: str) -> LogFacts:
+def _read_copy(disk: Disk, directory: str) -> LogCheckpoints:
     found = load_checkpoint(disk, f"{directory}/{RECOVERY_POINT_FILE}")
     if found is None:
-        return LogFacts()
+        return LogCheckpoints()
     if not found.has_checksum:  # an earlier release wrote it, without copies
-        return LogFacts(_offset(found.entries) or 0)
+        return LogCheckpoints(_offset(found.entries) or 0)
     by_name: dict[str, list[list[str]]] = {}
     for line in found.entries[:-1]:
         name, *fields = line.split()
         by_name.setdefault(name, []).append(fields)
-    return LogFacts(
+    return LogCheckpoints(
         recovery_point=_offset(found.entries) or 0,
         log_start=LogStart(*(int(number) for fields in by_name.get("start", ()) for number in fields)),
         cleaned_offset=next((int(fields[0]) for fields in by_name.get("cleaned", ())), None),

@@ -1,4 +1,4 @@
-"""Reads the intentional differences from Apache Kafka in `departures.yaml`, for parity tests and documentation."""
+"""Reads the intentional differences from Apache Kafka in `kafka_differences.yaml`, for parity tests and docs."""
 
 from __future__ import annotations
 
@@ -39,9 +39,9 @@ class KafkaDifference:
 
 
 @cache
-def departures() -> Sequence[KafkaDifference]:
+def kafka_differences() -> Sequence[KafkaDifference]:
     """Return all of them, in the order of the file."""
-    entries: list[Mapping[str, Any]] = yaml.safe_load(Path(__file__).with_name("departures.yaml").read_text())
+    entries: list[Mapping[str, Any]] = yaml.safe_load(Path(__file__).with_name("kafka_differences.yaml").read_text())
     return tuple(
         KafkaDifference(
             entry["kafka"],

@@ -28,14 +28,16 @@ PIECE_RECORDS = 10_000
 """How many records a piece has at most."""
 
 
-class Piece(NamedTuple):
+class RecordChunk(NamedTuple):
     """Some whole records of a batch as they were before compression; none while a large one is being unpacked."""
 
     plain: bytes
     record_count: int
 
 
-def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: int | None = None) -> Iterator[Piece]:
+def record_pieces(
+    view: Buffer, position: int, header: BatchHeader, bytes_max: int | None = None
+) -> Iterator[RecordChunk]:
     """Yield the records of one batch, some at a time. Bytes that are no whole record come last, as one.
 
     Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, or MESSAGE_TOO_LARGE when they unpack to more than
@@ -44,7 +46,7 @@ def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: i
     packed = memoryview(view)[position + HEADER.size : position + header.size_bytes]
     whole = _unpack_small(header.compression, packed)
     if whole is not None and header.record_count <= PIECE_RECORDS and len(whole) <= (bytes_max or len(whole)):
-        yield Piece(whole, header.record_count)
+        yield RecordChunk(whole, header.record_count)
         return
     is_packed = header.compression != Compression.NONE  # otherwise the size of the request is the limit
     rest = bytearray()
@@ -61,7 +63,7 @@ def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: i
             if count:
                 with memoryview(rest) as unpacked:
                     piece = bytes(unpacked[start:end])
-                yield Piece(piece, count)
+                yield RecordChunk(piece, count)
             start = end
         if start:
             del rest[:start]
@@ -70,10 +72,10 @@ def record_pieces(view: Buffer, position: int, header: BatchHeader, bytes_max: i
         if is_packed and wanted > RECORDS_UNPACKED_BYTES_MAX:
             raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"a record of {wanted} bytes exceeds the size limit")
     if rest:
-        yield Piece(bytes(rest), 1)
+        yield RecordChunk(bytes(rest), 1)
 
 
-_NOTHING_YET = Piece(b"", 0)
+_NOTHING_YET = RecordChunk(b"", 0)
 
 
 def _measure(plain: bytearray, start: int) -> tuple[int, int, int]:

@@ -12,7 +12,7 @@ from fencepost.base.units import US_PER_SECOND
 
 
 @dataclass(frozen=True, slots=True)
-class GivenUp:
+class UnacknowledgedRecords:
     """Records of one client that ended with one error. `outcome` is `failed` (not stored) or `unknown`.
 
     The client was told of the first and the last so many seconds after the faults began, and had waited for so long.
@@ -37,7 +37,7 @@ class GivenUp:
         )
 
 
-def given_up(trace: Sequence[Traced], start_us: int) -> tuple[GivenUp, ...]:
+def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedRecords, ...]:
     """Return what clients gave up, in the order of its beginning."""
     if not any(select(trace, RecordFailed, RecordUnknown)):
         return ()
@@ -52,7 +52,7 @@ def given_up(trace: Sequence[Traced], start_us: int) -> tuple[GivenUp, ...]:
             waited_us = traced.time_us - sent_us.get((traced.node, event.value), traced.time_us)
             ends.setdefault((traced.node, outcome, event.error), []).append((traced.time_us, waited_us))
     return tuple(
-        GivenUp(
+        UnacknowledgedRecords(
             *key,
             count=len(told),
             first_s=round((told[0][0] - start_us) / US_PER_SECOND, 3),
