@@ -71,7 +71,7 @@ def alter(
             "1",
             "listener.name.ssl.ssl.client.auth",
             "INVALID_REQUEST",
-            "listener.name.ssl.ssl.client.auth cannot be chan",
+            "listener.name.ssl.ssl.client.auth cannot be upd",
         ),
         ("1", "listeners", "INVALID_REQUEST", "listeners cannot be set for the whole cluster: it is set for each node"),
     ],

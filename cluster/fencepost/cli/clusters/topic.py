@@ -84,7 +84,7 @@ def describe(
 
 
 def remove(
-    topic: Annotated[str, typer.Argument(help="Which topic.")], name: NameOption = DEFAULT, as_json: JsonOption = False
+    topic: Annotated[str, typer.Argument(help="Topic name.")], name: NameOption = DEFAULT, as_json: JsonOption = False
 ) -> None:
     """Remove a topic and all its records."""
     removed = ask(name, "topic-rm", topic=topic)
@@ -104,6 +104,6 @@ def _lines(row: dict[str, Any]) -> list[tuple[object, ...]]:
             else (" ", " ", " ", " ", " ")
         )
         in_sync = "" if replica["node"] in row["isr"] else ", out of sync"
-        role = (replica["role"] or "no answer") + in_sync
+        role = (replica["role"] or "no response") + in_sync
         lines.append((*partition, replica["node"], role, replica["log_end_offset"], replica["high_watermark"]))
     return lines

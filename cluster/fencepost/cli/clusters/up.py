@@ -329,7 +329,7 @@ def _show_client_properties(ready: dict[str, Any]) -> None:
         say(f"\nThese settings and all users: {ready['data_directory']}/security")
 
 
-_KINDS = {"java": "Java's clients", "librdkafka": "librdkafka and kcat", "python": "kafka-python and aiokafka"}
+_KINDS = {"java": "Java clients", "librdkafka": "librdkafka and kcat", "python": "kafka-python and aiokafka"}
 
 
 def _named(name: str) -> str:

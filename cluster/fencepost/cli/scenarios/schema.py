@@ -13,7 +13,7 @@ def register(app: typer.Typer) -> None:
 
 
 def schema() -> None:
-    """Print the JSON Schema of scenarios. In VS Code's settings, yaml.schemas takes the file that it is kept in."""
+    """Print the JSON Schema of scenarios. To use it in VS Code, save it and add the file to yaml.schemas."""
     from fencepost.scenario import json_schema
 
     print(json.dumps(json_schema(), indent=2))

@@ -60,7 +60,7 @@ def container(
     ] = NETWORK_PORT,
     random_ports: Annotated[bool, typer.Option("--random-ports", help="Wait for `container publish`.")] = False,
 ) -> None:
-    """Run what a container of the image is asked for: a whole cluster, one node, or another command."""
+    """The image's entry point: run a whole cluster, one node, or another command."""
     words = context.args
     if words[:1] == ["publish"]:
         _publish(",".join(words[1:]))

@@ -66,7 +66,7 @@ def consumer_perf_test(
     date_format: DateOption = "yyyy-MM-dd HH:mm:ss:SSS",
     hide_header: HideOption = False,
 ) -> None:
-    """Consume records and show how fast they came, as kafka-consumer-perf-test does."""
+    """Measure consumer throughput, as kafka-consumer-perf-test does."""
     from fencepost.tools.client.clients import make_consumer
     from fencepost.tools.records.performance import (
         CONSUMER_DETAILED_HEADER,

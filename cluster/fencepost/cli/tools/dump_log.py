@@ -10,7 +10,7 @@ import typer
 from fencepost.cli.show import say
 from fencepost.tools.errors import usage
 
-FilesOption = Annotated[str | None, typer.Option(help="Which: file,file.", metavar="LIST")]
+FilesOption = Annotated[str | None, typer.Option(help="Files to dump: file,file.", metavar="LIST")]
 DataOption = Annotated[bool, typer.Option("--print-data-log", help="Show every record, keys and values.")]
 DeepOption = Annotated[bool, typer.Option("--deep-iteration", help="Show every record, without keys and values.")]
 SkipOption = Annotated[bool, typer.Option("--skip-record-metadata", help="Show only the keys and values of records.")]

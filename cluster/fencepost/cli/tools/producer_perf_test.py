@@ -68,7 +68,7 @@ def producer_perf_test(
     transaction_duration_ms: DurationOption = None,
     reporting_interval: IntervalOption = 5_000,
 ) -> None:
-    """Send records and show how fast they were acknowledged, as kafka-producer-perf-test does."""
+    """Measure producer throughput and latency, as kafka-producer-perf-test does."""
     from fencepost.tools.client.clients import make_producer
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.performance import ProducerStatistics
