@@ -29,5 +29,5 @@ def test_elections_and_restarts_write_nothing_until_the_first_record() -> None:
 def test_an_empty_log_that_had_committed_records_reports_the_loss() -> None:
     disk = MemoryDisk()
     open_log(disk).assign_topic_id(UUID(int=8))
-    assert Log.open(disk, DIRECTORY, configs(), NOW_MS, high_watermark=5).found_less is not None
-    assert open_log(disk).found_less is not None
+    assert Log.open(disk, DIRECTORY, configs(), NOW_MS, high_watermark=5).data_loss is not None
+    assert open_log(disk).data_loss is not None

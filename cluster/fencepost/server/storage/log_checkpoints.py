@@ -104,7 +104,9 @@ def read_facts(disk: Disk, directory: str) -> LogCheckpoints:
         own_offset = None if found is None else _offset(found.entries)
         cleaned_offset = own_offset if own_offset is not None else cleaned_offset or 0  # unreadable, but there
     topic_id = read_topic_file(disk, directory)
-    return LogFacts(copy.recovery_point, start, cleaned_offset, topic_id or copy.topic_id, copy.seals, is_start_certain)
+    return LogCheckpoints(
+        copy.recovery_point, start, cleaned_offset, topic_id or copy.topic_id, copy.seals, is_start_certain
+    )
 
 
 def read_topic_file(disk: Disk, directory: str) -> TopicId | None:

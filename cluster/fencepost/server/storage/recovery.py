@@ -15,8 +15,14 @@ from fencepost.base.ports import Disk
 from fencepost.protocol.records import BatchHeader, read_header, read_marker
 from fencepost.protocol.records.header import HEADER
 from fencepost.server.storage.epochs import LeaderEpochs
-from fencepost.server.storage.log_facts import TOPIC_FILE, LogFacts, read_facts, read_topic_file, write_log_start
-from fencepost.server.storage.losses import FoundLess, read_loss, write_loss
+from fencepost.server.storage.log_checkpoints import (
+    TOPIC_FILE,
+    LogCheckpoints,
+    read_facts,
+    read_topic_file,
+    write_log_start,
+)
+from fencepost.server.storage.losses import DataLoss, read_loss, write_loss
 from fencepost.server.storage.producers import ProducerStates
 from fencepost.server.storage.segment import RELATIVE_OFFSET_MAX, Segment, SegmentEnd
 from fencepost.server.storage.settings import LogSettings
@@ -65,11 +71,13 @@ def _open_unused(disk: Disk, directory: str, settings: LogSettings) -> Recovered
         segment.create()
     elif names != [segment.path.rpartition("/")[2], TOPIC_FILE] or disk.size(segment.path):
         return None
-    facts = LogFacts(topic_id=read_topic_file(disk, directory) if names else None)
+    facts = LogCheckpoints(topic_id=read_topic_file(disk, directory) if names else None)
     return RecoveredLog([segment], LeaderEpochs(disk, directory, is_deferred=True), ProducerStates(), facts, 0, 0, None)
 
 
-def _recover(disk: Disk, directory: str, settings: LogSettings, facts: LogFacts, high_watermark: int) -> RecoveredLog:
+def _recover(
+    disk: Disk, directory: str, settings: LogSettings, facts: LogCheckpoints, high_watermark: int
+) -> RecoveredLog:
     epochs = LeaderEpochs(disk, directory)
     loading = _SegmentLoader(disk, directory, facts, epochs, settings.index_interval_bytes)
     segments = loading.load()
