@@ -102,12 +102,21 @@ def simulated_environment(loop: SimLoop, seed: str) -> Iterator[None]:
             gc.disable()
         undo.callback(random.setstate, random.getstate())
         random.seed(f"{seed}/global")
-        undo.callback(asyncio._set_running_loop, asyncio._get_running_loop())  # the caller may be a notebook's cell
-        asyncio._set_running_loop(None)
+        _leave_running_loop(undo)
         undo.callback(setattr, _thread, "loop", _thread.loop)
         _thread.loop, _thread.entropy = loop, Random(f"{seed}/urandom")
         _end_run_on_alarm(loop, undo)
         yield
+
+
+def _leave_running_loop(undo: ExitStack) -> None:
+    """The caller may be a coroutine, such as a notebook's cell. From Python 3.14, a thread has one current task."""
+    outer = asyncio._get_running_loop()
+    if outer is not None and (task := asyncio.current_task(outer)) is not None:
+        asyncio._leave_task(outer, task)
+        undo.callback(asyncio._enter_task, outer, task)
+    undo.callback(asyncio._set_running_loop, outer)
+    asyncio._set_running_loop(None)
 
 
 def _end_run_on_alarm(loop: SimLoop, undo: ExitStack) -> None:
