@@ -26,6 +26,7 @@ class StandaloneController:
         self._users = users
         self._identity = identity
         self.request_stop = self._node.request_stop
+        self.expect_cluster_stop = self._node.expect_cluster_stop
 
     async def run(self) -> None:
         """Serve until a stop is requested, and stop gracefully."""
