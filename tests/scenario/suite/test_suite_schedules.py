@@ -45,7 +45,7 @@ def test_options_change_partitions_and_the_outage(suite):
     service = service_of(options={"topics": ["in:5", "extra"], "outage": "2m"}, input="in", output=["out"])
     plan = make_plan(suite["full-outage"].bind(service))
     assert {topic.name: topic.partitions for topic in plan.cluster.topics} == {"in": 5, "out": 1, "extra": 2}
-    assert plan.steps[-1].after.plus_us == 120_000_000
+    assert [step.after.plus_us for step in plan.steps if step.id == "outage"] == [120_000_000]
 
 
 def test_a_schedule_file_cannot_supply_commands(tmp_path):
@@ -143,6 +143,16 @@ def test_a_rolling_restart_is_not_cut_short(suite):
     steps.on_event(Traced(1, "lab", StepFired("r", "rolling-restart", ())))
     assert not steps.is_over()
     steps.on_event(Traced(2, "lab", StepEnded("r", "healed")))
+    assert steps.is_over()
+
+
+def test_a_heal_is_not_cut_short(suite):
+    plan = make_plan(suite["write-errors"].document)
+    steps = StepProgress(plan.steps)
+    for step in plan.steps:
+        steps.on_event(Traced(1, "lab", StepFired(step.id, step.verb, ())))
+    assert not steps.is_over()
+    steps.on_event(Traced(2, "lab", StepEnded("reject", "healed")))
     assert steps.is_over()
 
 

@@ -25,10 +25,6 @@ class InjectedFault(NamedTuple):
     end_us: int | None
 
 
-def _ends_later(step: PlannedStep) -> bool:
-    return step.lasts_us is not None or step.verb == "rolling-restart"
-
-
 class StepProgress:
     """Tracks which steps have fired and ended."""
 
@@ -65,10 +61,20 @@ class StepProgress:
     def is_over(self) -> bool:
         """Whether nothing is left to wait for: all steps are done, or a required one has failed."""
         steps = self._steps.values()
-        return any(self._has_failed(step) and not step.is_optional for step in steps) or all(
-            step.every is None and (step.id in self._ended or (step.id in self._fired and not _ends_later(step)))
-            for step in steps
-        )
+        return any(self._has_failed(step) and not step.is_optional for step in steps) or all(map(self._is_done, steps))
+
+    def _is_done(self, step: PlannedStep) -> bool:
+        """A step fires before it acts, and the end of the schedule would interrupt it."""
+        if step.every is not None:
+            return False
+        if step.id in self._ended:
+            return True
+        if step.id not in self._fired or step.lasts_us is not None or step.verb == "rolling-restart":
+            return False
+        if isinstance(step.action, HealAction) and step.action.step in self._fired:
+            kind = BY_VERB.get(self._fired[step.action.step][1].action)
+            return step.action.step in self._ended or kind is None or not kind.is_lasting
+        return step.verb != "restart" or step.id in self._hits
 
     def is_waiting_for(self, value: str) -> bool:
         """Whether a step that is due waits for a condition on `value`, such as `working(billing)`."""
