@@ -20,7 +20,7 @@ steps:
   - {id: narrow-link, at: 0s, throttle: b1 -> b2, bandwidth: 500KB/s}
   - {id: move, at: 2s, reassign: {partition: archive-0, to: [b2]}}
 expect:
-  - {id: fast-writes, always: "latency(p1, p50, 8s) < 200ms", between: [move + 10s, move + 14s], verdict: violated}
+  - {id: fast-writes, always: "latency(p1, p50, 8s) < 500ms", between: [move + 10s, move + 14s], verdict: violated}
   - {id: moving, sometimes: metric(ReassigningPartitions) > 0, optional: true}
   - {id: metric, sometimes: "metric(RemoteTimeMs, Produce, p50) > 200ms", between: [move + 12s, move + 14s], optional: true}
 variants:
