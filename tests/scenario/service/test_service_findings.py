@@ -213,6 +213,13 @@ FENCED = BrokerStateChanged(1, 1, "fenced", 9)
         ("librdkafka", [MOVED, FETCH], "unknown"),
         ("apache-kafka-java", [MOVED], "unknown"),
         ("librdkafka", [SENT_OFFSETS, FENCED, BEGUN], "client-bug"),
+        ("librdkafka", [SENT_OFFSETS, FENCED, BEGUN, TransactionStateChanged("t", "PrepareAbort", 7, 1)], "client-bug"),
+        ("librdkafka", [SENT_OFFSETS, FENCED, BEGUN, TransactionStateChanged("t", "PrepareAbort", 7, 0)], "unknown"),
+        (
+            "librdkafka",
+            [SENT_OFFSETS, FENCED, BEGUN, RequestFailed("app", "TxnOffsetCommit", "UNKNOWN_MEMBER_ID", 1)],
+            "unknown",
+        ),
         ("librdkafka", [SENT_OFFSETS, BEGUN], "unknown"),
         ("librdkafka", [FENCED, BEGUN, SENT_OFFSETS], "unknown"),
     ],

@@ -129,3 +129,26 @@ def test_output_in_a_secondary_topic_alone_is_no_pass(shell):
 )
 def test_a_program_that_does_not_start_gets_a_specific_error(shell, arguments, message):
     assert message in shell(f"{TEST} {arguments}", 4).stderr
+
+
+HANG = """
+lab: v1
+name: hang
+duration: 10m
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.num.partitions: 1, offsets.topic.replication.factor: 1}
+  topics: {orders: {}, invoices: {}}
+clients:
+  app: {run: [sh, -c, 'exec python "$SERVICES/copier.py"'], verify: {input: orders, output: invoices}}
+steps:
+  - {id: moved, at: 0s, fail: b1, clients: [app], apis: [OffsetFetch], error: NOT_COORDINATOR, count: 1}
+  - {id: up, when: working(app), timeout: 8m}
+"""
+
+
+def test_a_known_library_hang_is_reported_and_the_guarantee_is_still_checked(shell, tmp_path):
+    (tmp_path / "hang.yaml").write_text(HANG)
+    checks = json.loads(shell("fencepost run hang.yaml --allow-exec --json").stdout)["checks"]
+    assert [check["detail"] for check in checks if check["id"] == "app"] == ["stalled until it was restarted"]

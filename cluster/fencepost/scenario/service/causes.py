@@ -14,7 +14,7 @@ from fencepost.base.trace.clients import (
     RequestFailed,
 )
 from fencepost.base.trace.events import BrokerStateChanged, StepFired
-from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted
+from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.service.activity import Activity
@@ -26,6 +26,13 @@ UNKNOWN = Cause("unknown", "unknown. Nothing that the brokers saw explains it; s
 _LATEST = -1
 _NEVER_US = 1 << 62
 _BEFORE_CRASH_US = 10_000_000
+_OFFSET_APIS = ("AddOffsetsToTxn", "TxnOffsetCommit")
+_COORDINATOR_ERRORS = (
+    "NOT_COORDINATOR",
+    "COORDINATOR_NOT_AVAILABLE",
+    "COORDINATOR_LOAD_IN_PROGRESS",
+    "CONCURRENT_TRANSACTIONS",
+)
 _ROUTINE_ERRORS = ("MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION", "CONCURRENT_TRANSACTIONS")
 
 
@@ -181,7 +188,7 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     if len(exits) > 1:
         text = f"the service exits again after each restart: {exits[-1].last_line}"
         return Cause("crash-loop", text, "handle the error; send unreadable records to a dead-letter topic.")
-    if known := _librdkafka_hang(activity):
+    if known := librdkafka_hang(activity):
         return known
     failure = _last_failure(activity, 0, end_us)
     if failure is None:
@@ -191,19 +198,29 @@ def explain_stall(activity: Activity, start_us: int, end_us: int, *, first_broke
     return Cause("unknown", text, f"see its log, and look for known hangs in {', '.join(libraries) or 'its client'}.")
 
 
-def _librdkafka_hang(activity: Activity) -> Cause | None:
+def librdkafka_hang(activity: Activity) -> Cause | None:
     """Recognize two known hangs by the request that the client never sent."""
     if not any("rdkafka" in each.software for each in activity.events(ClientConnected)):
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
-    read_us = max(activity.latest_us(OffsetFetched), activity.latest_us(RecordsFetched))
+    active_us = max(map(activity.latest_us, (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted)))
     if any(
-        time_us > read_us and (each.api, each.error) == ("OffsetFetch", "NOT_COORDINATOR")
+        time_us > active_us and (each.api, each.error) == ("OffsetFetch", "NOT_COORDINATOR")
         for time_us, _, each in activity.timed(RequestFailed)
     ):
         text = "OffsetFetch returned NOT_COORDINATOR, and the consumer read nothing afterwards."
         return Cause("client-bug", f"{text} This matches a known bug in librdkafka.", f"{fix}5586")
-    begun_us = max((t for t, _, each in activity.timed(TransactionStateChanged) if each.state == "Ongoing"), default=0)
+    begun_us, epoch = 0, -1
+    for time_us, _, change in activity.timed(TransactionStateChanged):
+        if change.state == "Ongoing":
+            begun_us, epoch = time_us, change.producer_epoch
+        elif change.producer_epoch == epoch:  # the client ended it; a timeout bumps the epoch
+            begun_us = 0
+    if any(
+        time_us > begun_us and each.api in _OFFSET_APIS and each.error not in _COORDINATOR_ERRORS
+        for time_us, _, each in activity.timed(RequestFailed)
+    ):
+        return None  # it did send them, and the error reached the application
     launched_us = activity.latest_us(ProgramStarted)
     has_lost_broker = any(
         t > launched_us and each.state == "fenced" for t, _, each in activity.timed(BrokerStateChanged)

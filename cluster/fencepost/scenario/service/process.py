@@ -150,6 +150,13 @@ class Instance:
         """Continue after a pause."""
         self._change("paused", "running", signal.SIGCONT)
 
+    def replace(self) -> None:
+        """Kill a running instance and start it again, as a failed liveness probe would."""
+        if self.state == "running":
+            self.close()
+            self.state = "running"
+            self._supervise()
+
     def close(self) -> None:
         """Kill the instance and keep it down."""
         self._cancel_restarts()

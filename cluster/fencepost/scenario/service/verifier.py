@@ -80,6 +80,7 @@ class Verifier:
         self._began_us = target.now_us()
         self._timer = _IdleTimer()
         self._stall: Finding | None = None
+        self._hangs: list[Finding] = []
         self._skipped = ""
 
     def is_working(self) -> bool:
@@ -101,6 +102,8 @@ class Verifier:
                 return True  # the input could not be written, so the waiting step makes the run inconclusive
             active = [fault.label for fault in faults if fault.end_us is None]
             self._stall = self._stall_finding(during="; ".join(active))
+        elif is_awaited:
+            self._restart_after_library_hang()
         return bool(self._skipped or self._stall) or self._steps.is_over()
 
     async def finish(self) -> ServiceResult:
@@ -183,12 +186,24 @@ class Verifier:
     async def _tick(self, progress: object) -> float:
         await asyncio.sleep(TICK_S)
         self.traffic.raise_failure()
-        return self._idle_s(progress)
+        idle_s = self._idle_s(progress)
+        self._restart_after_library_hang()
+        return idle_s
+
+    def _restart_after_library_hang(self) -> None:
+        """Warn of a known hang and go on. It strikes at random, and would leave the guarantee unchecked."""
+        if self._timer.idle_s < _STALL_S or len(self._hangs) >= _RESTARTS_AWAITED:
+            return
+        if cause := causes.librdkafka_hang(self._activity):
+            evidence = f"no progress for {self._timer.idle_s:.0f} s, so Fencepost restarted the service."
+            self._hangs.append(Finding("stall", "warn", 1, "stalled until it was restarted", cause, evidence))
+            for instance in self._deployment.instances:
+                instance.replace()
 
     def _idle_s(self, progress: object) -> float:
         # After a crash the group waits for another session timeout, but a crash loop must not wait forever.
         restarts = sum(time_us > self._activity.changed_us for time_us, _ in self._activity.exits())
-        state = (progress, self._activity.changed_us, min(restarts, _RESTARTS_AWAITED))
+        state = (progress, self._activity.changed_us, min(restarts, _RESTARTS_AWAITED), len(self._hangs))
         return self._timer.tick(state, self._target.now_us())
 
     def _stall_timeout_s(self) -> float:
@@ -274,7 +289,7 @@ class Verifier:
                 stall = replace(stall, summary=f"stalled with {counted(len(waiting), 'record')} waiting")
             elif self._fresh_outputs_us(healed_us):
                 stall = None  # the wait was for records that are lost or filtered
-        found += [*filter(None, [stall or self._stall]), *crash_findings(verify, self._activity)]
+        found += [*filter(None, [stall or self._stall]), *self._hangs, *crash_findings(verify, self._activity)]
         if verify.strict:
             found = [replace(each, severity="fail") if each.severity == "warn" else each for each in found]
         return sorted(found, key=lambda each: ("fail", "warn", "allowed").index(each.severity))
