@@ -25,7 +25,7 @@ expect:
   - {id: durable, finally: no-lost-acks}
   - {id: one-controller, always: one-active-controller-per-epoch}
   - {id: one-leader, always: one-leader-per-epoch}
-  - {id: zombie-seen, sometimes: zombie-leader(orders-0)}
+  - {id: zombie-seen, sometimes: zombie-leader(orders-0), optional: true}
   - {id: no-zombie-acks, always: rate(acked(p-cut)) == 0, between: [moved, split.end]}
   - {id: still-writable, eventually: rate(acked(p-main)) > 10, between: [moved, split.end]}
   - {id: controller-back, eventually: active-controller in $side.main, within: 6s, of: split}

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from fencepost.lab.errors import LabError
     from fencepost.testing.cluster import AioCluster, Cluster, Fault
-    from fencepost.testing.expectations import CheckFailed, Inconclusive
+    from fencepost.testing.expectations import CheckFailed, FaultMissed, Inconclusive
     from fencepost.testing.simulated import Sim, simulated
 
 __version__ = "0.1.0"
@@ -21,6 +21,7 @@ __all__ = [
     "CheckFailed",
     "Cluster",
     "Fault",
+    "FaultMissed",
     "Inconclusive",
     "LabError",
     "Sim",
@@ -33,6 +34,7 @@ _PLACES = {
     "CheckFailed": "fencepost.testing.expectations",
     "Cluster": "fencepost.testing.cluster",
     "Fault": "fencepost.testing.cluster",
+    "FaultMissed": "fencepost.testing.expectations",
     "Inconclusive": "fencepost.testing.expectations",
     "LabError": "fencepost.lab.errors",
     "Sim": "fencepost.testing.simulated",

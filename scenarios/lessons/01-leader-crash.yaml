@@ -83,9 +83,9 @@ expect:
   - {id: next-epoch, sometimes: leader-epoch(orders-0) == 1}
   - {id: isr-shrinks, sometimes: isr(orders-0).size == 2}
   - {id: isr-heals, eventually: isr(orders-0).size == 3, within: 15s, of: back}
-  - {id: broker-fenced, sometimes: metric(FencedBrokerCount) == 1}
-  - {id: under-replicated, sometimes: metric(UnderReplicatedPartitions) > 0}
-  - {id: never-reported-offline, always: metric(OfflinePartitionsCount) == 0}
+  - {id: broker-fenced, sometimes: metric(FencedBrokerCount) == 1, optional: true}
+  - {id: under-replicated, sometimes: metric(UnderReplicatedPartitions) > 0, optional: true}
+  - {id: never-reported-offline, always: metric(OfflinePartitionsCount) == 0, optional: true}
   - {id: long-pause, always: rate(acked(p1)) == 0, between: [crash + 100ms, crash + 6s]}
 variants:
   stop-in-good-order:

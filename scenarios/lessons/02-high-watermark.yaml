@@ -83,8 +83,8 @@ expect:
   - {id: jump, eventually: hw(orders-0) == leo(orders-0), within: 1s, of: shrunk}
   - {id: below, always: consumers-below-high-watermark}
   - {id: durable, finally: no-lost-acks}
-  - {id: log-ends-differ, sometimes: "metric(LogEndOffset, b1, orders-0) > metric(LogEndOffset, b3, orders-0)", between: [settled, gone]}
-  - {id: looks-healthy, always: metric(UnderReplicatedPartitions) == 0, between: [settled, gone]}
+  - {id: log-ends-differ, sometimes: "metric(LogEndOffset, b1, orders-0) > metric(LogEndOffset, b3, orders-0)", between: [settled, gone], optional: true}
+  - {id: looks-healthy, always: metric(UnderReplicatedPartitions) == 0, between: [settled, gone], optional: true}
 variants:
   fast-link:
     patch: {steps: {crawl: {latency: 1ms}}}

@@ -67,7 +67,7 @@ expect:
   - {id: stays-in-sync, always: isr(orders-0).size == 3, between: [slow-link, slow-link.end]}
   - {id: others-keep-up, always: lag(orders-0) < 50}
   - {id: reader-waits, sometimes: lag(r1) > 3, between: [slow-link, slow-link.end]}
-  - {id: waits-for-followers, sometimes: "metric(RemoteTimeMs, Produce, p99) > 400ms"}
+  - {id: waits-for-followers, sometimes: "metric(RemoteTimeMs, Produce, p99) > 400ms", optional: true}
   - {id: slow-acknowledgements, always: "latency(p1, p50, 3s) >= 500ms", between: [slow-link + 6s, slow-link.end]}
 variants:
   all-links-fast:

@@ -67,7 +67,7 @@ expect:
   - {id: shrinks, sometimes: isr(orders-0).size == 2}
   - {id: writers-stop, sometimes: "rate(acked(p1)) < 1", between: [freeze, freeze.end]}
   - {id: durable, finally: no-lost-acks}
-  - {id: under-min-isr, sometimes: metric(UnderMinIsrPartitionCount) > 0}
+  - {id: under-min-isr, sometimes: metric(UnderMinIsrPartitionCount) > 0, optional: true}
 variants:
   min-isr-2:
     patch: {cluster: {topics: {orders: {config: {min.insync.replicas: 2}}}}}

@@ -63,7 +63,7 @@ steps:
 expect:
   - {id: comes-home, eventually: leader(orders-0) == $updated, within: 20s, of: in-sync, verdict: violated}
   - {id: durable, finally: no-lost-acks}
-  - {id: imbalance-reported, sometimes: metric(PreferredReplicaImbalanceCount) > 0}
+  - {id: imbalance-reported, sometimes: metric(PreferredReplicaImbalanceCount) > 0, optional: true}
 variants:
   preferred-election:
     patch: {steps: {later: {elect: {preferred: orders-0}}}}

@@ -67,7 +67,7 @@ expect:
   - {id: works-without, always: "rate(acked(p1)) > 3", between: [quorum-lost, crash]}
   - {id: nobody-is-elected, always: leader(orders-0) == none, between: [still-dead, quorum-back]}
   - {id: durable, finally: no-lost-acks}
-  - {id: no-active-controller, always: metric(ActiveControllerCount) == 0, between: [quorum-lost + 8s, crash]}
+  - {id: no-active-controller, always: metric(ActiveControllerCount) == 0, between: [quorum-lost + 8s, crash], optional: true}
   - {id: writes-resume, eventually: rate(acked(p1)) > 3, within: 25s, of: quorum-back}
 variants:
   five-controllers:

@@ -66,13 +66,13 @@ steps:
   - {id: mended, after: split.end, when: isr(orders-0).size == 3, timeout: 25s, note: The zombie has truncated its log and is a follower}
 expect:
   - {id: durable, finally: no-lost-acks}
-  - {id: zombie-seen, sometimes: zombie-leader(orders-0)}
+  - {id: zombie-seen, sometimes: zombie-leader(orders-0), optional: true}
   - {id: no-zombie-acks, always: rate(acked(p-cut)) == 0, between: [moved, split.end]}
   - {id: main-writes, eventually: rate(acked(p-main)) > 5, between: [moved, split.end]}
   - {id: one-leader-an-epoch, always: one-leader-per-epoch}
   - {id: healed, eventually: isr(orders-0).size == 3, within: 25s, of: split.end}
-  - {id: two-leaders, sometimes: metric(LeaderCount) == 2, between: [moved, split.end]}
-  - {id: zombie-appends, always: view(b1).leo(orders-0) > view(b1).hw(orders-0), between: [moved, moved + 20s]}
+  - {id: two-leaders, sometimes: metric(LeaderCount) == 2, between: [moved, split.end], optional: true}
+  - {id: zombie-appends, always: view(b1).leo(orders-0) > view(b1).hw(orders-0), between: [moved, moved + 20s], optional: true}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
 variants:
   acks-1:

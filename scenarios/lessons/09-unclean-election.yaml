@@ -69,8 +69,8 @@ expect:
   - {id: available, eventually: rate(acked(p1)) > 2, between: [mend, back], verdict: violated}
   - {id: follower-leads, eventually: leader(orders-0) != $victim, between: [mend, back], verdict: violated}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
-  - {id: offline, always: metric(OfflinePartitionsCount) == 1, between: [mend + 12s, back]}
-  - {id: only-clean-elections, always: metric(UncleanLeaderElectionsPerSec) == 0, between: [dead, back]}
+  - {id: offline, always: metric(OfflinePartitionsCount) == 1, between: [mend + 12s, back], optional: true}
+  - {id: only-clean-elections, always: metric(UncleanLeaderElectionsPerSec) == 0, between: [dead, back], optional: true}
   - {id: old-leader-returns, eventually: leader(orders-0) == $victim, within: 10s, of: back}
 variants:
   unclean:

@@ -72,7 +72,7 @@ steps:
 expect:
   - {id: durable, finally: no-lost-acks, verdict: violated}
   - {id: led, sometimes: leader(orders-0) == none}
-  - {id: no-unclean-election, always: metric(UncleanLeaderElectionsPerSec) == 0}
+  - {id: no-unclean-election, always: metric(UncleanLeaderElectionsPerSec) == 0, optional: true}
 variants:
   epoch:
     patch: {cluster: {legacy: null}}

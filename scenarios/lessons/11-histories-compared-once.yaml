@@ -78,7 +78,7 @@ steps:
 expect:
   - {id: same-log, finally: replicas-identical-below-high-watermark, verdict: violated}
   - {id: durable, finally: no-lost-acks, verdict: violated}
-  - {id: unclean-election, sometimes: metric(UncleanLeaderElectionsPerSec) > 0}
+  - {id: unclean-election, sometimes: metric(UncleanLeaderElectionsPerSec) > 0, optional: true}
 variants:
   iterative:
     patch: {cluster: {legacy: null}}

@@ -68,7 +68,7 @@ expect:
   - {id: durable, finally: no-lost-acks, verdict: violated}
   - {id: no-error, finally: failed == 0}
   - {id: one-leader, always: one-leader-per-epoch}
-  - {id: brokers-received-less, always: metric(MessagesInPerSec) < sent(p1), between: [freeze + 1s, crash]}
+  - {id: brokers-received-less, always: metric(MessagesInPerSec) < sent(p1), between: [freeze + 1s, crash], optional: true}
 variants:
   acks-all:
     patch: {clients: {p1: {acks: all}}}

@@ -71,7 +71,7 @@ expect:
   - {id: no-unread-reads, always: consumers-below-high-watermark}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
   - {id: healed, eventually: isr(orders-0).size == 3, within: 15s, of: back}
-  - {id: no-unclean-election, always: metric(UncleanLeaderElectionsPerSec) == 0}
+  - {id: no-unclean-election, always: metric(UncleanLeaderElectionsPerSec) == 0, optional: true}
 variants:
   acks-all:
     patch: {clients: {p1: {acks: all, config: {enable.idempotence: true}}}}

@@ -64,7 +64,7 @@ expect:
   - {id: once, finally: no-duplicates, verdict: violated}
   - {id: durable, finally: no-lost-acks}
   - {id: goes-on, eventually: rate(acked(p1)) > 1, between: [retrying, deaf.end]}
-  - {id: more-stored-than-sent, sometimes: metric(MessagesInPerSec) > sent(p1)}
+  - {id: more-stored-than-sent, sometimes: metric(MessagesInPerSec) > sent(p1), optional: true}
 variants:
   idempotent:
     patch: {clients: {p1: {config: {enable.idempotence: true}}}}

@@ -72,8 +72,8 @@ expect:
   - {id: none-skipped, finally: worked-at-least-once}
   - {id: none-repeated, finally: worked-at-most-once, verdict: violated}
   - {id: durable, finally: no-lost-acks}
-  - {id: offsets-kept, always: committed-offsets-kept}
-  - {id: lag-clears, eventually: "metric(lag, group:g1) == 0", within: 25s, of: half-done}
+  - {id: offsets-kept, always: committed-offsets-kept, optional: true}
+  - {id: lag-clears, eventually: "metric(lag, group:g1) == 0", within: 25s, of: half-done, optional: true}
 variants:
   commit-before:
     patch: {clients: {worker: {commit: before}}}

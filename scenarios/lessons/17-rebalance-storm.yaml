@@ -77,8 +77,8 @@ steps:
 expect:
   - {id: eight-rebalances, always: generation(g1) == 9, within: 2s, of: late}
   - {id: stops, sometimes: group-state(g1) != Stable, between: [steady, late]}
-  - {id: one-owner, always: one-owner-per-generation}
-  - {id: storm, sometimes: metric(group-completed-rebalance-count) > 8}
+  - {id: one-owner, always: one-owner-per-generation, optional: true}
+  - {id: storm, sometimes: metric(group-completed-rebalance-count) > 8, optional: true}
 variants:
   static-members:
     patch:

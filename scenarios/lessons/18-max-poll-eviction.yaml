@@ -68,7 +68,7 @@ expect:
   - {id: all-committed, eventually: "lag(group:g1) == 0", within: 80s, of: works, verdict: violated}
   - {id: none-repeated, finally: worked-at-most-once, verdict: violated}
   - {id: leaves-and-returns, sometimes: "generation(g1) > 3"}
-  - {id: keeps-rebalancing, sometimes: metric(group-completed-rebalance-count) > 2}
+  - {id: keeps-rebalancing, sometimes: metric(group-completed-rebalance-count) > 2, optional: true}
   - {id: nothing-committed, never: committed(g1) > 0}
   - {id: worker-recovers, finally: clients-recover, verdict: violated}
 variants:

@@ -69,7 +69,7 @@ steps:
 expect:
   - {id: stands-still, sometimes: "lag(group:g1) > 150", between: [crash, crash.end]}
   - {id: comes-back, eventually: "lag(group:g1) < 25", within: 20s, of: crash.end}
-  - {id: offline, sometimes: metric(OfflinePartitionsCount) > 0}
+  - {id: offline, sometimes: metric(OfflinePartitionsCount) > 0, optional: true}
 variants:
   three-replicas:
     patch: {cluster: {config: {offsets.topic.replication.factor: 3}}}

@@ -78,7 +78,7 @@ expect:
   - {id: decided-first, always: read-committed-below-lso}
   - {id: all-or-none, finally: transactions-atomic}
   - {id: durable, finally: no-lost-acks}
-  - {id: zombie-rejected, sometimes: "metric(ErrorsPerSec, INVALID_PRODUCER_EPOCH) > 0"}
+  - {id: zombie-rejected, sometimes: "metric(ErrorsPerSec, INVALID_PRODUCER_EPOCH) > 0", optional: true}
 variants:
   distinct-ids:
     patch: {clients: {p1-again: {transactional-id: another-job}}}

@@ -75,8 +75,8 @@ expect:
   - {id: below-lso, always: read-committed-below-lso}
   - {id: no-aborted, finally: aborted-never-read}
   - {id: durable, finally: no-lost-acks}
-  - {id: stable-offset-lags, sometimes: metric(LastStableOffsetLag) > 300}
-  - {id: not-reported-late, always: metric(PartitionsWithLateTransactionsCount) == 0}
+  - {id: stable-offset-lags, sometimes: metric(LastStableOffsetLag) > 300, optional: true}
+  - {id: not-reported-late, always: metric(PartitionsWithLateTransactionsCount) == 0, optional: true}
 variants:
   short-timeout:
     patch: {clients: {t1: {config: {transaction.timeout.ms: 10000}}}}

@@ -73,7 +73,7 @@ expect:
   - {id: committed-stands-still, always: rate(consumed(r-committed)) == 0, between: [arrived, operator]}
   - {id: uncommitted-goes-on, always: rate(consumed(r-any)) > 7, between: [arrived, operator]}
   - {id: ends, finally: no-stuck-lso, verdict: violated}
-  - {id: stable-offset-lags, sometimes: metric(LastStableOffsetLag) > 200}
+  - {id: stable-offset-lags, sometimes: metric(LastStableOffsetLag) > 200, optional: true}
 variants:
   operator-aborts:
     patch: {steps: {operator: {abort-transaction: {partition: orders-0}}}}

@@ -67,7 +67,7 @@ expect:
   - {id: all-gone, sometimes: leader(orders-0) == none}
   - {id: led, eventually: all-partitions-led, within: 25s, of: back}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
-  - {id: never-flushed, always: metric(LogFlushRateAndTimeMs) == 0, between: [writing, crash]}
+  - {id: never-flushed, always: metric(LogFlushRateAndTimeMs) == 0, between: [writing, crash], optional: true}
 variants:
   power-loss:
     patch: {steps: {crash: {kill: null, power-off: brokers}}}

@@ -69,7 +69,7 @@ expect:
   - {id: reads-nothing, always: rate(consumed(r1)) == 0, between: [refused, allowed]}
   - {id: producer-goes-on, always: rate(acked(p1)) > 5, between: [refused, allowed]}
   - {id: catches-up, eventually: "lag(group:shop) < 20", within: 25s, of: allowed}
-  - {id: rejected, sometimes: "metric(ErrorsPerSec, GROUP_AUTHORIZATION_FAILED) > 0"}
+  - {id: rejected, sometimes: "metric(ErrorsPerSec, GROUP_AUTHORIZATION_FAILED) > 0", optional: true}
   - {id: none-skipped, finally: worked-at-least-once}
 variants:
   denied-another-group:

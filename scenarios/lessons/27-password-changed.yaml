@@ -69,7 +69,7 @@ steps:
 expect:
   - {id: works-on, always: rate(acked(p1)) > 5, between: [changed, restart]}
   - {id: locked-out, always: rate(acked(p1)) == 0, between: [later, end]}
-  - {id: logins-fail, sometimes: metric(failed-authentication-total) > 0}
+  - {id: logins-fail, sometimes: metric(failed-authentication-total) > 0, optional: true}
   - {id: producer-recovers, finally: clients-recover, verdict: violated}
 variants:
   same-password:

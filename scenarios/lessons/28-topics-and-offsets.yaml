@@ -73,7 +73,7 @@ clients:
 expect:
   - {id: second-gets-all, sometimes: consumed(second) == 12}
   - {id: second-gets-one-partition, sometimes: consumed(second) == 6}
-  - {id: six-per-partition, sometimes: "metric(LogEndOffset, orders-0) == 6"}
+  - {id: six-per-partition, sometimes: "metric(LogEndOffset, orders-0) == 6", optional: true}
 variants:
   one-partition:
     patch: {clients: {second: {partition: 0}}}

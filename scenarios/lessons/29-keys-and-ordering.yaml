@@ -68,7 +68,7 @@ clients:
 expect:
   - {id: one-partition-per-key, sometimes: leo(orders-0) == 6}
   - {id: in-order, finally: per-key-order}
-  - {id: one-partition-unused, always: "metric(LogEndOffset, orders-1) == 0"}
+  - {id: one-partition-unused, always: "metric(LogEndOffset, orders-1) == 0", optional: true}
 variants:
   no-keys:
     patch: {clients: {p1: {keys: null}}, expect: {in-order: null}}

@@ -69,8 +69,8 @@ steps:
 expect:
   - {id: waits-for-linger, always: leo(orders-0) == 0, within: 1700ms, of: first-record}
   - {id: sent-before-full, eventually: leo(orders-0) > 0, within: 2500ms, of: first-record}
-  - {id: thirty-records, sometimes: metric(MessagesInPerSec) == 30}
-  - {id: three-requests, always: "metric(RequestsPerSec, Produce) <= 3"}
+  - {id: thirty-records, sometimes: metric(MessagesInPerSec) == 30, optional: true}
+  - {id: three-requests, always: "metric(RequestsPerSec, Produce) <= 3", optional: true}
 variants:
   small-batches:
     patch: {clients: {p1: {config: {batch.size: 400}}}}

@@ -80,7 +80,7 @@ expect:
   - {id: reads-all-fifteen, sometimes: consumed(r1) == 15}
   - {id: reads-anything, sometimes: consumed(r1) > 0}
   - {id: none-repeated, finally: worked-at-most-once}
-  - {id: lag-while-stopped, sometimes: "metric(lag, group:shop) == 5"}
+  - {id: lag-while-stopped, sometimes: "metric(lag, group:shop) == 5", optional: true}
 variants:
   from-latest:
     patch: {clients: {r1: {config: {auto.offset.reset: latest}}}, expect: {none-repeated: null}}

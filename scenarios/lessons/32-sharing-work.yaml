@@ -71,7 +71,7 @@ expect:
   - {id: third-is-idle, always: consumed(w3) == 0}
   - {id: third-reads-both-partitions, sometimes: assigned(w3) == 2, verdict: violated}
   - {id: none-repeated, finally: worked-at-most-once}
-  - {id: three-members, sometimes: "metric(members, group:shop) == 3"}
+  - {id: three-members, sometimes: "metric(members, group:shop) == 3", optional: true}
 variants:
   own-group:
     patch: {clients: {w3: {group: analytics}}}

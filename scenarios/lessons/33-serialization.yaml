@@ -82,7 +82,7 @@ expect:
   - {id: durable, finally: no-lost-acks}
   - {id: all-consumed, sometimes: committed(shop) == 9}
   - {id: consumer-healthy, finally: clients-recover}
-  - {id: bytes-counted, sometimes: metric(BytesInPerSec) > 300}
+  - {id: bytes-counted, sometimes: metric(BytesInPerSec) > 300, optional: true}
 variants:
   malformed-record:
     patch: {clients: {json: {poison: [1]}}}

@@ -71,7 +71,7 @@ expect:
   - {id: another-broker-leads, eventually: leader(orders-0) != $victim, between: [crash, crash.end], verdict: violated}
   - {id: writes-continue, eventually: rate(acked(p1)) > 0, between: [crash + 1s, crash.end], verdict: violated}
   - {id: durable, finally: no-lost-acks}
-  - {id: offline, sometimes: metric(OfflinePartitionsCount) > 0}
+  - {id: offline, sometimes: metric(OfflinePartitionsCount) > 0, optional: true}
 variants:
   three-replicas:
     patch: {cluster: {topics: {orders: {replication-factor: 3}}}}

@@ -77,7 +77,7 @@ clients:
 expect:
   - {id: reads-aborted-records, sometimes: consumed(r-default) == 8}
   - {id: read-committed-skips-them, finally: aborted-never-read}
-  - {id: records-wait, sometimes: metric(LastStableOffsetLag) >= 4}
+  - {id: records-wait, sometimes: metric(LastStableOffsetLag) >= 4, optional: true}
 variants:
   read-committed:
     patch: {clients: {r-default: {config: {isolation.level: read_committed}}}}

@@ -306,15 +306,21 @@ def test_replicas_are_moved_and_leaders_elected(tools: Tools, tmp_path: Path) ->
     plan.write_text(generated.stdout.splitlines()[-1])
     move = ("reassign-partitions", "--reassignment-json-file", str(plan))
     executed = tools.tool(*move, "--execute", "--throttle", "50000000")
-    assert (
-        executed.stderr == "--throttle has no effect. Set the replication throttle configs with `fencepost configs`.\n"
-    )
+    assert "throttle limit was set to 50000000 B/s" in executed.stdout
     assert '"partition":0,"replicas":[1,2],"log_dirs":["any","any"]' in executed.stdout
     assert executed.stdout.endswith("Successfully started partition reassignment for moving-0\n")
     done = "Status of partition reassignment:\nReassignment of partition moving-0 is completed.\n"
     deadline_s = time.monotonic() + 20
-    while tools.tool(*move, "--verify").stdout != done:
+    while tools.tool(*move, "--verify", "--preserve-throttles").stdout != done:
         assert time.monotonic() < deadline_s
+    describe = ("configs", "--describe", "--entity-type")
+    throttled = tools.tool(*describe, "topics", "--entity-name", "moving").stdout
+    assert "leader.replication.throttled.replicas=0:1,0:2 " in throttled
+    assert "follower.replication.throttled.replicas=0:3 " in throttled
+    assert "throttled.rate=50000000" in tools.tool(*describe, "brokers", "--entity-name", "3").stdout
+    assert tools.tool(*move, "--verify").stdout.endswith("Clearing topic-level throttles on topic moving\n")
+    while "throttled" in tools.tool(*describe, "brokers").stdout or tools.tool(*move, "--verify").stdout != done:
+        assert time.monotonic() < deadline_s + 120  # brokers apply metadata asynchronously
     assert tools.tool("reassign-partitions", "--list").stdout == "No partition reassignments found.\n"
     cancelled = tools.tool(*move, "--cancel").stdout
     assert cancelled == "None of the specified partition reassignments are active.\n"

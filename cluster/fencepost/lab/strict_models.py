@@ -13,6 +13,8 @@ from fencepost.lab.selectors import did_you_mean
 def _config_text(value: object) -> object:
     if isinstance(value, bool):
         return str(value).lower()
+    if isinstance(value, float):
+        return str(int(value) if value.is_integer() else value)  # 6e4 is a valid number of milliseconds
     if value is None or isinstance(value, str | int):
         return value if value is None else str(value)
     raise ValueError("write a word or a number")
@@ -22,7 +24,7 @@ def _text_list(value: object) -> object:
     return [value] if isinstance(value, str) else value
 
 
-ConfigText = Annotated[str, BeforeValidator(_config_text, json_schema_input_type=str | int | bool)]
+ConfigText = Annotated[str, BeforeValidator(_config_text, json_schema_input_type=str | int | float | bool)]
 TextList = Annotated[list[str], BeforeValidator(_text_list, json_schema_input_type=str | list[str])]
 
 

@@ -16,6 +16,7 @@ import json
 import os
 import subprocess
 import sys
+import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
@@ -26,7 +27,7 @@ from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys
 from fencepost.lab.supervisor.client import ask
 from fencepost.lab.supervisor.lifetime import await_process_end
-from fencepost.testing.expectations import expectations, verdict_error
+from fencepost.testing.expectations import FaultMissed, expectations, verdict_error
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.unawaited import Unawaited, must_await
 from fencepost.testing.variables import expand_variables
@@ -52,7 +53,7 @@ class Fault:
 
     @property
     def hits(self) -> int | None:
-        """How many messages or requests it has affected; None if its verb does not count them."""
+        """How many messages, requests or disk operations it has affected; None if its verb does not count them."""
         hits: int | None = ask(self._cluster.name, "fault", id=self.id)["hits"]
         return hits
 
@@ -94,6 +95,7 @@ class Cluster(FaultVerbs[Fault]):
         self.client_properties: Mapping[str, Mapping[str, str]] = {}
         self.was_faulted = False  # since the last mark
         self.unawaited = Unawaited()
+        self._unchecked: list[str] = []  # faults that no check has covered
         self._replicas = min(_REPLICATION_FACTOR, brokers)
         self._named: dict[str, tuple[str, ...]] = {}
         words = ["--name", self.name, "-n", str(brokers), "--profile", profile, "--port", str(port)]
@@ -130,7 +132,11 @@ class Cluster(FaultVerbs[Fault]):
         return self.open()
 
     def __exit__(self, failure: object, *_: object) -> None:
-        self.close()
+        try:
+            if failure is None:
+                self.warn_of_misses()
+        finally:
+            self.close()
         if failure is None and (error := self.unawaited.take_error()):
             raise error
 
@@ -154,13 +160,14 @@ class Cluster(FaultVerbs[Fault]):
         as_: str = "",
         for_: str | None = None,
         client_ids: Sequence[str] = (),
+        optional: bool = False,
         **options: object,
     ) -> Fault:
         """Inject any fault of `fencepost faults --catalogue`; each verb is also a method. Raises LabError.
 
         `targets` is what follows the verb in a scenario step. `as_` binds `$name` to the matched nodes, for later
         calls. The fault lasts until it is healed, or `for_` a duration. `client_ids` are Kafka client IDs that
-        `targets` may name.
+        `targets` may name. An `optional` fault that hits nothing does not make checks inconclusive.
         """
         written = {
             "verb": verb,
@@ -168,9 +175,12 @@ class Cluster(FaultVerbs[Fault]):
             "options": scenario_keys(options),
             "clients": [client_ids] if isinstance(client_ids, str) else list(client_ids),
             "lasts": for_,
+            "optional": optional,
         }
         self.was_faulted = True
         fault = Fault(self, ask(self.name, "break", written=written))
+        if not optional:
+            self._unchecked.append(fault.id)
         if as_:
             self._named[as_] = fault.targets
         return fault
@@ -228,14 +238,21 @@ class Cluster(FaultVerbs[Fault]):
         __tracebackhide__ = True
         checks, timeout_s = expectations(statements, keywords), duration_us(timeout, "timeout") / US_PER_SECOND
         result: Mapping[str, Any] = ask(self.name, "check", checks=checks, timeout_s=timeout_s, bindings=self._named)
+        self._unchecked = []
         error = verdict_error(result, result["text"])
         if error is not None:
             raise error
         return result
 
+    def warn_of_misses(self) -> None:
+        """Warn of the faults since the last check that hit nothing. The end of a test or `with` block calls this."""
+        ids, self._unchecked = self._unchecked, []
+        for text in ask(self.name, "misses", ids=ids) if ids and self.bootstrap else ():
+            warnings.warn(f"{text}. Pass optional=True if that is intended.", FaultMissed, stacklevel=3)
+
     def mark(self) -> None:
         """Begin a new test: later checks ignore earlier records and faults. The pytest fixtures call this."""
-        self.was_faulted = False
+        self.was_faulted, self._unchecked = False, []
         ask(self.name, "mark")
 
     def report(self, path: str | Path) -> Path:
@@ -334,6 +351,8 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
 
 def config_text(value: object) -> str:
     """Write a config's value as Kafka does."""
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 

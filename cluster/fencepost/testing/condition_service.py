@@ -17,6 +17,7 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.fault_hits import describe_miss
 from fencepost.analysis.model.metrics.prometheus import prometheus_text
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.units import US_PER_SECOND
@@ -47,6 +48,7 @@ class ConditionService:
             "mark": self._mark,
             "account": self._account,
             "check": self._check,
+            "misses": self._misses,
             "report": self._report,
             "metrics": self._metrics,
         }
@@ -136,6 +138,12 @@ class ConditionService:
         return await self._checks.check(
             request["checks"], vocabulary, _bindings(request), self._since_us, request["timeout_s"]
         )
+
+    async def _misses(self, request: dict[str, Any]) -> list[str]:
+        """Describe those of the given faults that have had no effect."""
+        await self._supervisor.faults.refresh()
+        faults = [one.fault for one in self._supervisor.faults.history if one.fault_id in request["ids"]]
+        return [f"{fault.verb} {describe_miss(fault.report())}" for fault in faults if fault.has_missed]
 
     async def _report(self, _request: dict[str, Any]) -> str:
         vocabulary = await self._vocabulary()

@@ -25,6 +25,12 @@ class Inconclusive(AssertionError):
     result: Mapping[str, Any] = {}
 
 
+class FaultMissed(UserWarning):
+    """A fault on real brokers hit nothing, and no check has reported that."""
+
+    __module__ = "fencepost"
+
+
 def verdict_error(result: Mapping[str, Any], text: str) -> AssertionError | None:
     """Return the exception for a result, or None if it is as expected."""
     if result["verdict"] == "as-expected":

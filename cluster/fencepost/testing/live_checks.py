@@ -15,7 +15,6 @@ from fencepost.analysis.report import terminal_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import PhaseBegan, Traced
-from fencepost.base.trace.faults import FaultHits
 from fencepost.lab import LAB, USAGE, LabError, StoredReplica
 from fencepost.lab.home import EVENTS_FILE, cluster_home
 from fencepost.lab.supervisor.event_log import follow_events
@@ -96,11 +95,8 @@ class LiveChecks:
         await faults.refresh()
         await self._catch_up()
         now_us = self._target.now_us()
-        missed = [
-            Traced(now_us, LAB, FaultHits(fault.fault_id, 0, clients_seen=fault.clients_seen, final=True))
-            for fault in faults.active
-            if fault.hits == 0
-        ]
+        counting = [one.fault for one in faults.active if one.fault.is_counting]
+        missed = [Traced(now_us, LAB, fault.report(final=True)) for fault in counting if fault.has_missed]
         trace = [*self._trace, *missed]
         result = await asyncio.to_thread(
             evaluate_trace,
@@ -112,6 +108,7 @@ class LiveChecks:
             backend=self._target.kind,
             replicas=await self._leader_logs(since_us),
             bindings=bindings,
+            optional_steps=[one.fault_id for one in faults.history if one.request.written.get("optional")],
         )
         return Run(result, trace)
 

@@ -99,26 +99,29 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 @pytest.hookimpl(trylast=True)  # runs after the test, and only if that passed
 def pytest_runtest_call() -> None:
-    """Fail a test that did not await a fault or a check."""
+    """Fail a test that did not await a fault or a check, and warn of faults that hit nothing."""
     for cluster in _open_clusters:
         if error := cluster.unawaited.take_error():
             raise error
+        cluster.warn_of_misses()
 
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)  # outermost, to see the outcome after xfail
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, Any, None]:
     """Add the faults, the cluster's events and an HTML report to the report of a failed test."""
+    setup = getattr(getattr(item, "obj", None), "fencepost_setup", None)
+    notes = getattr(call.excinfo.value, "__notes__", []) if setup is not None and call.excinfo else []
+    if setup is not None and setup.failed_run is not None and setup.failed_run.summary in notes:
+        notes.remove(setup.failed_run.summary)  # a note would follow the traceback
     report = (yield).get_result()
     if report.when != "call":
         return
     for shared in _open_clusters:
         shared.unawaited.take_error()  # a test that failed must not leave them to the next
-    setup = getattr(getattr(item, "obj", None), "fencepost_setup", None)
     if setup is not None and setup.failed_run is not None:
         run, setup.failed_run = setup.failed_run, None
         if report.failed:
-            # pytest.fail(pytrace=False) and older versions of pytest leave an exception's notes out.
-            parts = [] if run.summary.partition("\n")[0] in report.longreprtext else [lambda: run.summary]
+            parts = [lambda: _lead_with(report, run.headline, run.summary)]
             if not setup.has_report or item.config.getoption("fencepost_reports"):  # a thousand seeds may fail
                 setup.has_report = True
                 parts.append(lambda: _write_report(item, run.report))
@@ -127,6 +130,19 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     if report.failed and cluster is not None:
         parts = [cluster.account, lambda: _write_report(item, cluster.report)]
         _add_section(report, f"Fencepost cluster {cluster.name}", parts)
+
+
+def _lead_with(report: Any, headline: str, summary: str) -> str:
+    """Put the seed and the faults above the traceback, and return the part of the summary that is still missing."""
+    from _pytest._code.code import ReprEntryNative  # pytest has no public way to prepend to a report
+
+    if headline.partition("\n")[0] in report.longreprtext:  # a failed check's message starts with the summary
+        return ""
+    if not getattr(report.longrepr, "chain", None):
+        return summary
+    traceback = report.longrepr.chain[0][0]
+    traceback.reprentries = [ReprEntryNative([f"{headline}\n"]), *traceback.reprentries]
+    return summary.removeprefix(headline).lstrip("\n")
 
 
 def _add_section(report: pytest.TestReport, title: str, parts: list[Callable[[], str]]) -> None:

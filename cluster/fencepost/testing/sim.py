@@ -34,6 +34,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.report_paths: list[Path] = []
         self.crashed_clients: list[tuple[str, BaseException]] = []
         self._lab = lab
+        self._injected: dict[str, Broken] = {}
         self._context = copy_context()  # of the lab's machine, whose work outlives the test's
         self._checks: list[dict[str, Any]] = []
         self.unawaited = Unawaited()
@@ -48,6 +49,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
             broken = await self._lab.do(verb, argument, **options)
             if broken.error is not None:  # the cluster rejected an operator step
                 raise broken.error
+            self._injected[broken.id] = broken
             return broken
 
         inject = self.unawaited.track(f"{verb} {argument}", self._in_lab(perform))
@@ -56,6 +58,11 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
     async def heal(self, what: str = "all") -> None:
         """Heal all faults, or one by its ID."""
         await self._in_lab(lambda: self._lab.heal(what))
+
+    async def faults(self) -> tuple[Broken, ...]:
+        """Return the active faults."""
+        await self._in_lab(self._lab.faults.refresh_hits)
+        return tuple(broken for broken in self._injected.values() if self._lab.active(broken.id))
 
     async def create_topic(
         self,

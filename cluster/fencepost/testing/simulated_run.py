@@ -9,17 +9,18 @@ from __future__ import annotations
 import asyncio
 import re
 from collections.abc import Callable, Coroutine
-from functools import partial
+from dataclasses import replace
 from pathlib import Path
 from traceback import format_exception
 from types import TracebackType
 from typing import Any
 
 from fencepost.analysis.model import ClusterState
-from fencepost.analysis.report import terminal_text
+from fencepost.analysis.report import CheckResult, terminal_text
 from fencepost.runtime.sim import SimTimeExhausted
 from fencepost.runtime.sim.patches import current_loop
 from fencepost.scenario import Document, Lab, Run, run_story
+from fencepost.scenario.run.evaluation import evaluate_trace
 from fencepost.testing.background_tasks import BackgroundTasks
 from fencepost.testing.expectations import verdict_error
 from fencepost.testing.html_report import write_report
@@ -31,16 +32,18 @@ _CRASHES_SHOWN_MAX = 3
 
 
 class SimulatedRun:
-    """One seed of one test. `summary` gives the seed, the faults and the cluster's events once it has run."""
+    """One seed of one test. Once it has run, `headline` has the seed and the faults, and `summary` adds events."""
 
     def __init__(self, test: Callable[[Sim], Coroutine[Any, Any, None]], document: Document, seed: int) -> None:
-        self.summary = ""
+        self.headline = self.summary = ""
         self._test = test
         self._document = document
         self._seed = seed
         self._tasks = BackgroundTasks()
         self._crashes: list[tuple[str, BaseException]] = []
-        self._timeline: Callable[[], list[str]] = list
+        self._timeline = Timeline(str)
+        self._began_us = 0
+        self._lab: Lab | None = None
         self._error: BaseException | None = None
         self._sim: Sim | None = None
         self._run: Run | None = None
@@ -59,17 +62,33 @@ class SimulatedRun:
         return self._failure()
 
     def report(self, path: Path) -> Path | None:
-        """Write the HTML report. A run that was aborted has none."""
-        return None if self._run is None else write_report(path, self._document, self._run)
+        """Write the HTML report. There is none if the cluster did not start."""
+        if self._lab is None:
+            return None
+        run = self._run or self._aborted_run(self._lab)
+        if (error := self._exception()) is not None:
+            detail = f"{type(error).__name__}: {error}"
+            failed = CheckResult("test", "finally", "the test raises no exception", "violated", "holds", detail)
+            run = replace(run, result=replace(run.result, verdict="different", checks=(failed, *run.result.checks)))
+        return write_report(path, self._document, run)
+
+    def _aborted_run(self, lab: Lab) -> Run:
+        """Evaluate the trace as far as it got, like that of a running cluster."""
+        name = self._document["name"]
+        result = evaluate_trace(lab.target.spec, lab.trace, (), since_us=self._began_us, name=name, backend="sim")
+        return Run(replace(result, seed=self._seed, replay=f"seed {self._seed}"), lab.trace)
+
+    def _exception(self) -> BaseException | None:
+        return self._error if self._error is not None else next((crash for _, crash in self._crashes), None)
 
     async def _story(self, lab: Lab) -> None:
         loop = current_loop()
         assert loop is not None
         loop.fails_on_escape = True
         self._tasks.watch(loop)
-        timeline = Timeline(ClusterState(lab.target.node_ids).name)
+        timeline = self._timeline = Timeline(ClusterState(lab.target.node_ids).name)
         lab.target.subscribe(timeline.on_event)
-        self._timeline = partial(timeline.lines, lab.target.now_us())
+        self._lab, self._began_us = lab, lab.target.now_us()
         sim = self._sim = Sim(lab, self._seed)
         outcome: BaseException | None = AssertionError("The test did not finish.")
 
@@ -97,7 +116,8 @@ class SimulatedRun:
         if not self.summary:
             self._crashes = [*self._tasks.crashes(), *(self._sim.crashed_clients if self._sim else ())]
             heading = f"seed {self._seed} (replay it with FENCEPOST_SEED={self._seed}); times are virtual"
-            self.summary = "\n".join([heading, *self._timeline()])
+            self.headline = "\n".join([heading, *self._timeline.fault_lines(self._began_us)])
+            self.summary = "\n".join([heading, *self._timeline.lines(self._began_us)])
 
     def _timeout(self, error: SimTimeExhausted) -> TimeoutError:
         machines = re.split(r"^(?=\S)", str(error), flags=re.MULTILINE)
@@ -107,7 +127,7 @@ class SimulatedRun:
 
     def _failure(self) -> BaseException | None:
         result = self._run.result if self._run else None
-        error = self._error if self._error is not None else next((crash for _, crash in self._crashes), None)
+        error = self._exception()
         if error is None:
             assert result is not None
             return verdict_error(result.to_json(), f"{self.summary}\n\n{terminal_text(result)}")

@@ -56,6 +56,10 @@ class Timeline:
         elif event.step in self._fault_ids:
             self._faults.append(entry)
 
+    def fault_lines(self, since_us: int) -> list[str]:
+        """Return the faults, with times relative to `since_us`."""
+        return section("Faults", self._faults, since_us) or ["Faults: none"]
+
     def lines(self, since_us: int) -> list[str]:
         """Return the faults, then the latest events, with times relative to `since_us`."""
         internal = Counter(entry.text for entry in self._internal_elections if entry.time_us >= since_us)
@@ -66,7 +70,7 @@ class Timeline:
         omitted = [count(len(shown) - _EVENTS_SHOWN_MAX, "earlier event")] if len(shown) > _EVENTS_SHOWN_MAX else []
         omitted += [f"{count(number, 'leader election')} in {topic}" for topic, number in internal.items()]
         return [
-            *(section("Faults", self._faults, since_us) or ["Faults: none"]),
+            *self.fault_lines(since_us),
             *section("Cluster events", shown[-_EVENTS_SHOWN_MAX:], since_us),
             *([f"Not shown: {', '.join(omitted)}"] if omitted else []),
         ]

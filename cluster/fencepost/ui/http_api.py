@@ -53,7 +53,7 @@ class ClusterApi:
     async def add_fault(self, body: schema.FaultRequest) -> Any:
         """Inject a fault, or perform an operator step."""
         targets = expand_variables(body.verb, body.targets, self._bindings)
-        written = {"verb": body.verb, "targets": targets, "options": body.options}
+        written = {"verb": body.verb, "targets": targets, "options": body.options, "optional": body.optional}
         fault = await self._execute("break", written=written | {"clients": body.client_ids, "lasts": body.for_})
         if body.as_ or body.verb == "kill":
             self._bindings[body.as_ or "victim"] = fault["targets"]

@@ -26,6 +26,7 @@ class FaultRequest(_Request):
     for_: str | None = Field(default=None, alias="for", description="Heal it after this long.", examples=["10s"])
     as_: str | None = Field(default=None, alias="as", description="Bind $NAME to its targets. A kill binds $victim.")
     client_ids: list[str] = Field(default=[], description="Kafka client IDs that `targets` names.")
+    optional: bool = Field(default=False, description="Let checks pass even if it hits nothing.")
 
 
 class WaitRequest(_Request):
@@ -87,7 +88,9 @@ class Fault(BaseModel):
     targets: list[str] = Field(description="The nodes and clients that its selectors matched.")
     since_ms: int
     until_ms: int | None
-    hits: int | None = Field(description="Affected messages or requests; null if this verb does not count them.")
+    hits: int | None = Field(
+        description="Affected messages, requests or disk operations; null if this verb does not count them."
+    )
     clients_seen: list[str]
 
 

@@ -87,6 +87,8 @@ def _reason(check_id: str, results: Sequence[RunResult]) -> str:
     checks = [check for result in results if (check := _check(result, check_id)) is not None]
     if checks[0].expected == "any":
         return "the scenario accepts any verdict"
+    if unknown := [check.detail for check in checks if check.outcome == "unknown" and not check.unseen]:
+        return unknown[0]
     if any(check.statement in ("no-lost-acks", "no-duplicates") for check in checks):
         return _permission(results, _ABOUT_RECORDS["lost" if "lost" in checks[0].statement else "duplicates"])
     slowest, quickest = (choose(results, key=lambda result: result.slowest_start_s) for choose in (max, min))

@@ -62,6 +62,8 @@ def _command(kind: FaultKind) -> Callable[..., None]:
     if kind.is_lasting:
         text = "Heal automatically after this time, such as 10s."
         parameters["for_"] = (Annotated[str | None, typer.Option("--for", help=text)], None)
+        text = "Let checks pass even if it hits nothing."
+        parameters["optional"] = (Annotated[bool, typer.Option("--optional", help=text)], False)
     parameters |= {"name": (NameOption, DEFAULT), "as_json": (JsonOption, False)}
     signature = [
         inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=annotation, default=default)
@@ -116,6 +118,7 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
         {name: given[name] for name in kind.options},
         clients=given.get("client") or [],
         lasts=given.get("for_"),
+        optional=given.get("optional", False),
         named=lambda name: f"--{name.removesuffix('s')}",
     )
     row = ask(given["name"], "break", fault=fault)

@@ -45,7 +45,8 @@ def warn_of_misses(rows: list[dict[str, Any]]) -> None:
     """Report the faults that have affected no traffic."""
     for row in rows:
         if row.get("hits") == 0:
-            say(f"{describe_miss(FaultHits(row['id'], 0, clients_seen=tuple(row['clients_seen'])))}.")
+            reason = "hit no disk operation" if BY_VERB[row["verb"]].group == "disk" else ""
+            say(f"{describe_miss(FaultHits(row['id'], 0, clients_seen=tuple(row['clients_seen']), reason=reason))}.")
 
 
 def say_that_nothing_is_broken(name: str) -> None:

@@ -14,7 +14,8 @@ from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
     from fencepost.base.ids import TopicPartition
-    from fencepost.tools.admin.reassignments import ReassignmentCalls
+    from fencepost.tools.admin.reassignments import Plan, ReassignmentCalls
+    from fencepost.tools.client.protocol_client import ProtocolClient
 
 GenerateOption = Annotated[bool, typer.Option("--generate", help="Propose a reassignment plan without applying it.")]
 ExecuteOption = Annotated[bool, typer.Option("--execute", help="Start the reassignments in a plan.")]
@@ -30,7 +31,10 @@ TopicsOption = Annotated[
 BrokersOption = Annotated[str | None, typer.Option("--broker-list", help="Target broker IDs: 1,2,3.", metavar="LIST")]
 RackOption = Annotated[bool, typer.Option("--disable-rack-aware", help="Ignore racks when generating a plan.")]
 ThrottleOption = Annotated[
-    int | None, typer.Option("--throttle", help="Ignored. Set throttles with `fencepost configs`.")
+    int | None, typer.Option("--throttle", min=-1, help="Limit the moves to this many bytes per second and broker.")
+]
+PreserveOption = Annotated[
+    bool, typer.Option("--preserve-throttles", help="Keep the throttle after --verify or --cancel.")
 ]
 AdditionalOption = Annotated[bool, typer.Option("--additional", help="Start even if other reassignments are active.")]
 
@@ -54,6 +58,7 @@ def reassign_partitions(
     disable_rack_aware: RackOption = False,
     additional: AdditionalOption = False,
     throttle: ThrottleOption = None,
+    preserve_throttles: PreserveOption = False,
     command_config: kafka_options.CommandConfigOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
     timeout: kafka_options.TimeoutOption = kafka_options.DEFAULT_TIMEOUT_MS,
@@ -61,8 +66,8 @@ def reassign_partitions(
     """Move replicas to other brokers, as kafka-reassign-partitions does."""
     from fencepost.tools.admin import reassignments as parts
 
-    if throttle is not None:
-        say("--throttle has no effect. Set the replication throttle configs with `fencepost configs`.")
+    if throttle is not None and not execute:
+        say("--throttle has no effect without --execute.")
     actions = {"--generate": generate, "--execute": execute, "--verify": verify, "--cancel": cancel, "--list": list_}
     action = kafka_options.only_action(actions)
     brokers = _brokers(broker_list)
@@ -78,18 +83,23 @@ def reassign_partitions(
             proposed = calls.propose(topics, brokers, rack_aware=not disable_rack_aware)
             typer.echo(f"Proposed partition reassignment configuration\n{parts.plan_json(proposed)}")
         elif execute:
-            _execute(calls, plan, additional)
+            _execute(client, calls, plan, additional, throttle)
         elif verify:
-            current = calls.current(sorted({key.topic for key in plan}))
-            show_lines(parts.verification(plan, current, calls.moves()))
+            moves = calls.moves()  # first, or a move that ends between the two requests would look wrong
+            show_lines(parts.verification(plan, calls.current(sorted({key.topic for key in plan})), moves))
+            if not moves and not preserve_throttles:
+                _clear_throttle(client, plan)
         elif cancel:
             _cancel(calls, plan)
+            if not preserve_throttles and not calls.moves():
+                _clear_throttle(client, plan)
         else:
             show_lines(parts.listing(calls.moves()))
 
 
-def _execute(calls: ReassignmentCalls, plan: Mapping[TopicPartition, tuple[int, ...]], additional: bool) -> None:
+def _execute(client: ProtocolClient, calls: ReassignmentCalls, plan: Plan, additional: bool, rate: int | None) -> None:
     from fencepost.tools.admin.reassignments import plan_json
+    from fencepost.tools.admin.replication_throttles import set_throttle
 
     if not additional and calls.moves():
         raise failure(
@@ -100,6 +110,10 @@ def _execute(calls: ReassignmentCalls, plan: Mapping[TopicPartition, tuple[int, 
     before = {key: current[key] for key in plan if key in current}
     typer.echo(f"Current partition replica assignment\n\n{plan_json(before)}\n")
     typer.echo("Save this to use as the --reassignment-json-file option during rollback")
+    if rate is not None and rate >= 0:  # -1 is Kafka's default, and means none
+        set_throttle(client, plan, current, calls.moves(), rate)
+        typer.echo("Warning: the throttle stays until --verify finds the reassignment completed.")
+        typer.echo(f"The inter-broker throttle limit was set to {rate} B/s")
     _raise_problems("Error reassigning partition(s)", calls.alter(dict(plan)))
     typer.echo(f"Successfully started partition reassignment{_plural(plan)} for {_names(plan)}")
 
@@ -114,6 +128,15 @@ def _cancel(calls: ReassignmentCalls, plan: Mapping[TopicPartition, tuple[int, .
     typer.echo(f"Successfully cancelled partition reassignment{_plural(active)} for: {_names(active)}")
 
 
+def _clear_throttle(client: ProtocolClient, plan: Plan) -> None:
+    from fencepost.tools.admin.replication_throttles import clear_throttle, throttled_topics
+
+    if topics := throttled_topics(client, plan):
+        brokers = clear_throttle(client, topics)
+        typer.echo(f"\nClearing broker-level throttles on broker{_plural(brokers)} {','.join(brokers)}")
+        typer.echo(f"Clearing topic-level throttles on topic{_plural(topics)} {','.join(topics)}")
+
+
 def _raise_problems(doing: str, problems: Mapping[TopicPartition, str]) -> None:
     if problems:
         texts = "; ".join(f"{key}: {problem}" for key, problem in sorted(problems.items()))
@@ -122,7 +145,7 @@ def _raise_problems(doing: str, problems: Mapping[TopicPartition, str]) -> None:
         )
 
 
-def _plural(keys: Collection[TopicPartition]) -> str:
+def _plural(keys: Collection[object]) -> str:
     return "" if len(keys) == 1 else "s"
 
 

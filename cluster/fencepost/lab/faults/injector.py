@@ -82,6 +82,11 @@ class Fault:
         """Whether its effect accumulates while it is active, and is therefore reported when it ends."""
         return self.hits is not None or self.task is not None
 
+    @property
+    def has_missed(self) -> bool:
+        """Whether it is known to have had no effect so far."""
+        return (self.is_counting or self.verb in _NEED_EFFECT) and not self.report().hits
+
     def _shortfall(self) -> str:
         names = self.order.names
         if left := [name for name in names if name not in self.reached]:

@@ -20,6 +20,7 @@ def fault_request(
     *,
     clients: Sequence[str] = (),
     lasts: str | None = None,
+    optional: bool = False,
     named: Callable[[str], str] = str,
 ) -> dict[str, Any]:
     """Return the fields of a `BreakRequest`. Raises LabError (usage).
@@ -37,6 +38,8 @@ def fault_request(
         settings = {name: _parse(name, value, named) for name, value in written.items()}
         check_settings(kind, settings, named)
         _check_duration(kind, lasts_us)
+        if type(optional) is not bool:
+            raise ValueError(f"optional: write True or False, not {optional!r}")
         check_client_ids(kind, clients, settings)
         groups = {} if kind.takes == "operation" else split_targets(kind, targets)
     except ValueError as error:
@@ -47,7 +50,7 @@ def fault_request(
         "settings": settings,
         "clients": list(clients),
         "for_ms": (lasts_us or 0) / 1000,
-        "written": {verb: targets, **written},
+        "written": {verb: targets, **written, **({"optional": True} if optional else {})},
     }
 
 

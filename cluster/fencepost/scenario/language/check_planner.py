@@ -39,6 +39,7 @@ def plan_check(
         of=None if check.of is None else steps.moment(check.of),
         between=None if check.between is None else (steps.moment(check.between[0]), steps.moment(check.between[1])),
         expected=expected or check.verdict,
+        is_optional=check.optional,
     )
 
 

@@ -82,6 +82,7 @@ class PlannedCheck:
     of: Moment | None
     between: tuple[Moment, Moment] | None
     expected: VerdictWord
+    is_optional: bool = False
 
     @property
     def moments(self) -> tuple[Moment, ...]:

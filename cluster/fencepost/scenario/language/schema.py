@@ -49,7 +49,7 @@ class Check(Strict):
     between: tuple[str, str] | None = None
     verdict: VerdictWord = "holds"
     optional: Flag = False
-    """If true, an invariant that had nothing to observe does not make the run inconclusive."""
+    """If true, the run may pass although an invariant had no evidence, or the backend cannot observe this check."""
 
     @property
     def kinds(self) -> tuple[str, ...]:

@@ -17,7 +17,7 @@ from fencepost.analysis.model.changes import (
     WATERMARK_CHANGES,
 )
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.clients import RecordsFetched, ShareRecordsFetched
 from fencepost.base.trace.events import (
     RecordAcknowledged,
     RecordConsumed,
@@ -72,7 +72,7 @@ COUNTERS: Mapping[str, tuple[str, ...]] = {
     "acked": (*PRODUCE_CHANGES, RecordAcknowledged.kind),
     "failed": (*PRODUCE_CHANGES, RecordFailed.kind),
     "unknown": (*PRODUCE_CHANGES, RecordUnknown.kind),
-    "consumed": (*CLIENT_CHANGES, RecordsFetched.kind, RecordConsumed.kind),
+    "consumed": (*CLIENT_CHANGES, RecordsFetched.kind, ShareRecordsFetched.kind, RecordConsumed.kind),
 }
 
 OF_CLIENT = ("batches", "bytes", "assigned", "errors", "latency")

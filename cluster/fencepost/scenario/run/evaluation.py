@@ -12,7 +12,7 @@ from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, Traced
+from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, StepFired, Traced
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
@@ -25,7 +25,13 @@ from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract,
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.read_back import READER
-from fencepost.scenario.run.verdicts import CheckEvaluator, judged_without, missed_steps, told_unseen, unfired_steps
+from fencepost.scenario.run.verdicts import (
+    CheckEvaluator,
+    judged_without,
+    missed_steps,
+    require_one_observable,
+    unfired_steps,
+)
 from fencepost.scenario.run.watches import Watch
 
 SAMPLE_US = 100_000
@@ -47,6 +53,7 @@ def evaluate_trace(
     backend: str = "local",
     replicas: Mapping[TopicPartition, Mapping[str, ReplicaLog]] | None = None,
     bindings: Mapping[str, tuple[str, ...]] | None = None,
+    optional_steps: Collection[str] = (),
 ) -> RunResult:
     """Evaluate invariants, given by name, and planned checks on what a running cluster has done since `since_us`.
 
@@ -65,6 +72,8 @@ def evaluate_trace(
             sampled_us += SAMPLE_US
             observer.sample(sampled_us)
         observer.on_event(traced)
+    earlier = (one.event.step for one in trace[:start] if isinstance(one.event, StepFired))
+    evaluation.optional_steps.update(optional_steps, earlier & observer.moments.refused.keys())
     view = observer.view
     watermarks = {key: partition.committed.end for key, partition in view.partitions.items()}
     evidence = Evidence(
@@ -84,8 +93,7 @@ def named_check(name: str) -> PlannedCheck:
 class Evaluation:
     """The checks of one run. Pass every event to `observer.on_event`, then call `result` once.
 
-    `sees_inside` and `sees_disks` say whether the backend provides the nodes' trace and their logs. An `optional`
-    check that has nothing to observe leaves the verdict alone.
+    `sees_inside` and `sees_disks` say whether the backend provides the nodes' trace and their logs.
     """
 
     def __init__(
@@ -96,12 +104,10 @@ class Evaluation:
         *,
         clients: Sequence[str] = (),
         steps: Sequence[PlannedStep] = (),
-        optional: Collection[str] = (),
         sees_inside: bool = True,
         sees_disks: bool = True,
     ) -> None:
         self._steps = steps
-        self._optional = optional
         self.optional_steps = {step.id for step in steps if step.is_optional}
         self._sees_inside, self._sees_disks = sees_inside, sees_disks
         view = ClusterState(
@@ -151,7 +157,7 @@ class Evaluation:
         evidence = invariants.evidence
         evaluator = CheckEvaluator(observer.moments, start_us, end_us, evidence)
         checks = [
-            *told_unseen(self._evaluate(evaluator, check) for check in self._checks),
+            *require_one_observable(self._evaluate(evaluator, check) for check in self._checks),
             check_invariants(invariants, start_us),
             check_contract(invariants.judgements, evidence.read_back or evidence.is_running),
             *further,
@@ -202,7 +208,7 @@ class Evaluation:
             return evaluator.unseen(check)
         if check.oracle is not None:
             result = evaluator.of_invariant(check, self._invariants.by_name[check.oracle])
-            is_moot = check.id in self._optional and result.outcome == "unknown" and result.evidence_count == 0
+            is_moot = check.is_optional and result.outcome == "unknown" and result.evidence_count == 0
             return replace(result, expected="any") if is_moot else result
         if check.kind == "finally":
             totals = {word: self._invariants.by_name[name] for word, name in _TOTALS.items()}

@@ -107,6 +107,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self.optional_ids: list[str] = []
         self.target = self._target = target
         self._observer = observer
+        self.trace = observer.trace
         self.faults = faults
         self._planner = planner
         self._expect = expect

@@ -73,7 +73,6 @@ class _Runner:
             plan.checks,
             clients=plan.scenario.client_names,
             steps=plan.steps,
-            optional=[check.id for check in plan.scenario.expect if check.optional],
             sees_inside=target.sees_inside,
             sees_disks=target.sees_disks,
         )

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from fencepost.analysis.checks import Evidence, Invariant, Violation
+from fencepost.analysis.checks import WHITE_BOX, Evidence, Invariant, Violation
 from fencepost.analysis.report import CheckResult, Outcome, Sighting
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
@@ -53,8 +53,14 @@ class CheckEvaluator:
         return replace(result, evidence=invariant.subject.describe(checked), evidence_count=checked)
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
-        """Say of a check that the target does not tell enough to judge it."""
-        return replace(_result(check, "unknown", "not observable on this backend"), unseen=True)
+        """Evaluate a check that the backend cannot observe.
+
+        It makes the run inconclusive, unless it is optional or merely repeats an invariant that every run has.
+        """
+        detail = "not observable on this backend"
+        if check.is_optional or check.expected == "any" or (check.oracle in WHITE_BOX and check.expected == "holds"):
+            return replace(_result(check, "unknown", detail), unseen=True)
+        return _result(check, "unknown", f"{detail}: add `optional: true` to pass without it")
 
     def of_watch(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         """Judge a condition on when it was seen true or false."""
@@ -155,11 +161,11 @@ def _unproven(check: PlannedCheck, invariant: Invariant, checked: int) -> CheckR
     )
 
 
-def told_unseen(checks: Iterable[CheckResult]) -> tuple[CheckResult, ...]:
-    """Return the checks of a scenario; those that cannot be seen decide nothing, unless there are no others."""
-    told = tuple(checks)
-    is_blind = all(check.unseen for check in told)
-    return tuple(replace(check, unseen=False) if is_blind else check for check in told)
+def require_one_observable(checks: Iterable[CheckResult]) -> tuple[CheckResult, ...]:
+    """Return a scenario's checks. If none of them can be observed, all make the run inconclusive."""
+    results = tuple(checks)
+    is_blind = all(check.unseen for check in results)
+    return tuple(replace(check, unseen=False) if is_blind else check for check in results)
 
 
 def judged_without(

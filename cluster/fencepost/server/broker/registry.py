@@ -160,7 +160,7 @@ APIS: tuple[Api, ...] = (
     Api(75, "DescribeTopicPartitions", 0, 0, 0, answer_now(describe_topic_partitions.handle)),
     Api(76, "ShareGroupHeartbeat", 1, 1, 0, answer_member(share_group_heartbeat.handle)),
     Api(77, "ShareGroupDescribe", 1, 1, 0, answer_later(share_group_describe.handle)),
-    Api(78, "ShareFetch", 1, 2, 0, answer_later(share_fetch.handle)),
+    Api(78, "ShareFetch", 1, 2, 0, answer_later(share_fetch.handle, share_fetch.fetched_ranges)),
     Api(79, "ShareAcknowledge", 1, 2, 0, answer_later(share_acknowledge.handle)),
     Api(90, "DescribeShareGroupOffsets", 0, 1, 0, answer_later(describe_share_group_offsets.handle)),
     Api(91, "AlterShareGroupOffsets", 0, 0, 0, answer_later(alter_share_group_offsets.handle)),

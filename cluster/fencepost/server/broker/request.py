@@ -12,6 +12,7 @@ from typing import NamedTuple, Protocol
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import Buffer
+from fencepost.base.trace.event import TraceEvent
 from fencepost.protocol.wire import Fields, Message, decode_request, encode_response, frame_response
 from fencepost.server.broker.client_trace import ConnectionTrace, RequestTrace
 from fencepost.server.broker.context import BrokerContext
@@ -133,6 +134,8 @@ Serve = Callable[[BrokerContext, Request, Slot], None]
 Handler = Callable[[BrokerContext, int, Message], Fields]
 LaterHandler = Callable[[BrokerContext, int, Message], Awaitable[Fields]]
 MemberHandler = Callable[[BrokerContext, Request, Message], Awaitable[Fields]]
+ResponseEvents = Callable[[BrokerContext, str, Message, Fields], Sequence[TraceEvent]]
+"""Given a client ID, its request and the response, returns what to trace if the response is sent."""
 
 
 def answer_now(handler: Handler) -> Serve:
@@ -161,12 +164,12 @@ def answer_again(handler: Handler) -> Serve:
     return serve
 
 
-def answer_later(handler: LaterHandler) -> Serve:
+def answer_later(handler: LaterHandler, events: ResponseEvents | None = None) -> Serve:
     """The same for a coroutine. Later requests of the connection wait for it."""
-    return answer_member(lambda context, request, message: handler(context, request.version, message))
+    return answer_member(lambda context, request, message: handler(context, request.version, message), events)
 
 
-def answer_member(handler: MemberHandler) -> Serve:
+def answer_member(handler: MemberHandler, events: ResponseEvents | None = None) -> Serve:
     """The same for a coroutine that wants to know who asks. Of the request it may keep all but the body."""
 
     def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
@@ -177,6 +180,8 @@ def answer_member(handler: MemberHandler) -> Serve:
             answered = False
             try:
                 reply = await handler(context, request, message)
+                if events is not None and slot.trace is not None:
+                    slot.trace.events += events(context, slot.trace.client, message, reply)
                 slot.answer([encode_response(api_key, version, reply)])
                 answered = True
             finally:

@@ -25,7 +25,7 @@ steps:
 expect:
   - {id: durable, finally: no-lost-acks}
   - {id: moved, eventually: leader(run-orders-0) == b2}
-  - {id: same-log, finally: replicas-identical-below-high-watermark}
+  - {id: same-log, finally: replicas-identical-below-high-watermark, optional: true}
 """
 
 

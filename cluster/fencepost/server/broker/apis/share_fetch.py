@@ -18,6 +18,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.security.acls import Operation, Resource
+from fencepost.base.trace.clients import ShareRecordsFetched
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
@@ -243,6 +244,21 @@ def _response(context: BrokerContext, session: ShareSession, acknowledged: Ackno
         "responses": [{"topic_id": topic_id, "partitions": parts} for topic_id, parts in topics.items()],
         "node_endpoints": endpoint_fields(context, leaders),
     }
+
+
+def fetched_ranges(context: BrokerContext, client: str, message: Message, response: Any) -> list[ShareRecordsFetched]:
+    """Return a trace event for each range of offsets that a response acquires."""
+    events = []
+    for entry in response["responses"]:
+        if topic := context.image().topic_by_id(entry["topic_id"]):
+            for part in entry["partitions"]:
+                where = str(message.group_id), topic.name, int(part["partition_index"])
+                for one in part["acquired_records"]:
+                    first, last = one["first_offset"], one["last_offset"]
+                    events.append(
+                        ShareRecordsFetched(client, *where, first, last, last - first + 1, one["delivery_count"])
+                    )
+    return events
 
 
 def leader_fields(leader: tuple[int, int] | None) -> Fields:
