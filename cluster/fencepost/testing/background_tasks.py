@@ -6,6 +6,8 @@ asyncio only logs such an exception when the task is destroyed, and not at all o
 from __future__ import annotations
 
 import sys
+from asyncio import Future
+from collections.abc import Callable
 from contextvars import Context
 from types import FrameType
 from typing import Any
@@ -44,6 +46,7 @@ class BackgroundTasks:
 
     def __init__(self) -> None:
         self._failed: list[_ApplicationTask] = []
+        self._failed_jobs: list[Future[Any]] = []
         self._callbacks: list[tuple[str, BaseException]] = []
 
     def watch(self, loop: SimLoop) -> None:
@@ -67,11 +70,24 @@ class BackgroundTasks:
                 self._callbacks.append((f"callback {context['callback']}", context["exception"]))
             report(process, context)
 
+        def run_in_executor(executor: object, function: Callable[..., Any], *arguments: Any) -> Future[Any]:
+            future = submit(executor, function, *arguments)
+            if _is_application(sys._getframe(1)):
+                future.add_done_callback(on_job_done, context=Context())
+            return future
+
+        def on_job_done(job: Future[Any]) -> None:
+            if job._log_traceback:
+                self._failed_jobs.append(job)
+
+        submit = loop.run_in_executor
         loop.make_task, loop.on_error = make_task, on_error
+        loop.run_in_executor = run_in_executor  # type: ignore[method-assign, assignment]
 
     def crashes(self) -> list[tuple[str, BaseException]]:
         """Return what has crashed unnoticed so far, with its exception."""
-        errors = ((task.get_name(), task._exception) for task in self._failed if task.is_unnoticed)
+        errors = [(task.get_name(), task._exception) for task in self._failed if task.is_unnoticed]
+        errors += [("in an executor", job._exception) for job in self._failed_jobs if job._log_traceback]
         return [(f"background task {name}", error) for name, error in errors if error is not None] + self._callbacks
 
 

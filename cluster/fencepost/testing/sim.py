@@ -13,7 +13,7 @@ from fencepost.lab.faults.verbs import FaultVerbs
 from fencepost.lab.selectors import SelectorError
 from fencepost.scenario import Broken, Lab
 from fencepost.scenario.language.values import TOTALS
-from fencepost.testing.expectations import CheckFailed, expectations
+from fencepost.testing.expectations import CheckFailed, Inconclusive, expectations
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.unawaited import Unawaited, must_await
 
@@ -110,6 +110,8 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
             return False
         if not is_true:
             raise CheckFailed(f"It is not true that {statement}.")
+        if self._lab.is_vacuous(statement):
+            raise Inconclusive(f"{statement} proves nothing, because no record has reached a broker.")
         return True
 
     def report(self, path: str | Path) -> None:

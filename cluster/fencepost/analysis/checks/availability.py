@@ -81,6 +81,11 @@ class Outages:
         if time_us - began_us >= self._shortest_us:
             self._closed.setdefault(partition.topic, []).append(Outage(began_us, time_us, not faults.includes(causes)))
 
+    def blame(self, partition: TopicPartition, faults: ActiveFaults) -> None:
+        """Attribute an outage in progress to nodes that went missing after it began."""
+        if partition in self._open and not self._open[partition][1].nodes:
+            self._open[partition] = self._open[partition][0], faults
+
     def of(self, topic: str, end_us: int) -> list[Outage]:
         """Return the outages of a topic's partitions, which may overlap."""
         began = (at for key, (at, _) in self._open.items() if key.topic == topic and end_us - at >= self._shortest_us)
@@ -160,6 +165,8 @@ class Availability:
             if leader is not None and is_readable:
                 needed = model.min_isr(leader.node, key.topic, len(model.replicas(key)))
                 is_writable = len(isr) >= needed and away.isdisjoint(isr)
+            elif away:
+                self._stalled.blame(key, self._faults)
             self._unreadable.update(key, time_us, self._faults, is_down=not is_readable)
             self._unwritable.update(key, time_us, self._faults, is_down=not is_writable)
 

@@ -19,7 +19,7 @@ from fencepost.analysis.checks.observed_producers import is_retry
 from fencepost.analysis.model.setting import TopicSetting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
-from fencepost.base.trace.clients import OffsetListed
+from fencepost.base.trace.clients import OffsetListed, RequestFailed
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.groups import OffsetCommitAsked, OffsetCommitted, OffsetFetched, OffsetRemoved
 from fencepost.base.trace.selection import select
@@ -85,7 +85,10 @@ class Causes:
     def _lost(self, finding: Finding) -> Permission | None:
         if finding.offset < 0:
             if self._setting.client(finding.process).acks != "0":
-                return None
+                sender = self._versions[finding.key].senders.get(finding.value)
+                return sender and self._injected(
+                    finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us
+                )
             return contract.ACKS_0.because(f"no broker acknowledged {finding.value}")
         copies = () if finding.appended_us >= 0 else self._versions[finding.key].repeats.get(finding.value, ())
         causes = [self._removed(finding, offset) for offset in copies or [finding.offset]]
@@ -252,7 +255,25 @@ class Causes:
         """Explain why a consumer could not continue after `previous`, so that auto.offset.reset applied."""
         following = self._versions[finding.key].expected_between(finding.previous, finding.offset)[:1]
         found = first_permission(self._unavailable(finding, offset) for offset in (finding.previous + 1, *following))
-        return found or self._unavailable(finding, finding.previous)
+        return found or self._unavailable(finding, finding.previous) or self._reset_by_fault(finding)
+
+    def _reset_by_fault(self, finding: Finding) -> Permission | None:
+        """Explain a consumer's latest reset by an error that was injected after it had fetched `previous`."""
+        resets_us = [at for at, one in self._positions(finding, -1, finding.offset) if isinstance(one, OffsetListed)]
+        fetches = [(at, one) for at, one in self._ledger.fetches[finding.partition] if one.client == finding.process]
+        before = [(at, one) for at, one in fetches if resets_us and at < resets_us[0]]
+        if not before or not before[-1][1].first_offset <= finding.previous <= before[-1][1].last_offset:
+            return None
+        return self._injected(finding, "OFFSET_OUT_OF_RANGE", before[-1][0], resets_us[0])
+
+    def _injected(self, finding: Finding, error: str, since_us: int, until_us: int) -> Permission | None:
+        for traced in select(self._evidence.trace, RequestFailed):
+            event = traced.event
+            assert isinstance(event, RequestFailed)
+            is_match = event.injected and (event.client, event.error) == (finding.process, error)
+            if is_match and since_us <= traced.time_us <= until_us:
+                return contract.INJECTED_ERROR.because(f"{traced.node} sent {error} {self._losses.at(traced.time_us)}")
+        return None
 
     def _by_legacy(self, finding: Finding) -> Permission | None:
         """Without fencing, a consumer does not notice that a new leader's log differs."""

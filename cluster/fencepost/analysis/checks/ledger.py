@@ -11,7 +11,7 @@ from typing import Any
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import PhaseBegan, RecordSent, Traced
+from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSent, Traced
 from fencepost.base.trace.groups import (
     ConsumerAssigned,
     GroupAssigned,
@@ -51,6 +51,16 @@ class Batch:
     def survives(self) -> bool:
         """Whether no election has dropped it."""
         return self.log.survives(self.leader, self.event.base_offset)
+
+    @property
+    def deleted_below(self) -> int:
+        """The offset below which retention or an operator has deleted its log since it was appended."""
+        later = [one for one in self.log.deletions if one.time_us >= self.appended_us]
+        return max((one.below for one in filter(None, [*later, self.log.removal])), default=0)
+
+    def is_cleaned(self, offset: int) -> bool:
+        """Whether deletion or compaction, and not an election, may have removed one of its records."""
+        return self.survives and offset < max(self.log.compacted_below, self.deleted_below)
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,6 +131,12 @@ class Ledger:
                 if count and offset in batches[count - 1].offsets:
                     found.append(batches[count - 1])
         return found
+
+    def is_cleaned(self, record: RecordAcknowledged, time_us: int) -> bool:
+        """Whether deletion or compaction may have removed a record that a workload saw acknowledged at a time."""
+        batches = self.at(TopicPartition(record.topic, record.partition), record.offset)
+        latest = [one for one in batches if one.appended_us <= time_us][-1:]
+        return any(one.is_cleaned(record.offset) for one in latest)
 
     def decision(self, batch: Batch) -> bool | None:
         """Whether the coordinator committed a batch's transaction; None while it is open, True without one."""

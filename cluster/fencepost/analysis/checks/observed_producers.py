@@ -12,8 +12,8 @@ from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt, Finding
 from fencepost.analysis.checks.history.versions import KeyVersions
 from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.checks.timeline import PartitionLog
 from fencepost.analysis.model.wording import span
-from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.protocol.records import Record
@@ -41,7 +41,7 @@ def check_producers(evidence: Evidence, versions: Mapping[str, KeyVersions]) -> 
     fetched = _fetched_offsets(evidence)
     for batch in evidence.observed:
         if batch.acknowledged_us is not None and evidence.ledger.decision(batch) is not False:
-            _check_kept(evidence, batch, versions, fetched.get(batch.log.key, set()))
+            _check_kept(evidence, batch, versions, fetched.get(batch.log, set()))
     for batch in evidence.ledger.batches:  # with acks=0, not even a workload knows where its records are
         if batch.event.acks == 0 and (missing := _missing_from_read_back(evidence, batch, versions)):
             message = f"{batch.log.key}@{missing[0]} was committed, and the read-back did not return it"
@@ -57,26 +57,22 @@ def _missing_from_read_back(evidence: Evidence, batch: Batch, versions: Mapping[
     log = batch.log
     if not evidence.read_back or log.removal is not None or not evidence.ledger.is_visible(batch):
         return []
-    start = max(log.compacted_below, _deleted_below(batch))
+    start = max(log.compacted_below, batch.deleted_below)
     end = evidence.stable_offsets.get(log.key, 0)
     returned = versions[str(log.key)].final_at if str(log.key) in versions else {}
     return [offset for offset in batch.offsets if start <= offset < end and offset not in returned]
 
 
-def _deleted_below(batch: Batch) -> int:
-    deletions = [*batch.log.deletions, *filter(None, [batch.log.removal])]
-    return max(
-        (one.below for one in deletions if one.time_us >= batch.appended_us or one is batch.log.removal), default=0
-    )
-
-
-def _fetched_offsets(evidence: Evidence) -> dict[TopicPartition, set[int]]:
-    """Return what consumers fetched from the partitions in which records were deleted."""
-    fetched: dict[TopicPartition, set[int]] = {}
-    for key in dict.fromkeys(one.log.key for one in evidence.observed if one.log.deletions or one.log.removal):
-        for time_us, fetch in evidence.ledger.fetches[key]:
-            if time_us >= evidence.since_us:
-                fetched.setdefault(key, set()).update(range(fetch.first_offset, fetch.last_offset + 1))
+def _fetched_offsets(evidence: Evidence) -> dict[PartitionLog, set[int]]:
+    """Return what consumers fetched from the logs in which records were deleted. A recreated topic has new logs."""
+    fetched: dict[PartitionLog, set[int]] = {}
+    for batch in evidence.observed:
+        log = batch.log
+        if (log.deletions or log.removal) and log not in fetched:
+            fetched[log] = set()
+            for time_us, fetch in evidence.ledger.fetches[log.key]:
+                if batch.appended_us <= time_us and (log.removal is None or time_us <= log.removal.time_us):
+                    fetched[log].update(range(fetch.first_offset, fetch.last_offset + 1))
     return fetched
 
 
@@ -89,7 +85,7 @@ def _check_kept(evidence: Evidence, batch: Batch, versions: Mapping[str, KeyVers
             message = f"{log.key}@{batch.offsets[0]} was acknowledged to {client}, and for another record too"
             findings.add(_finding("inconsistent-offsets", message, batch, batch.offsets[:1]))
     else:
-        deleted = range(batch.offsets.start, min(batch.offsets.stop, _deleted_below(batch)))
+        deleted = range(batch.offsets.start, min(batch.offsets.stop, batch.deleted_below))
         gone = [[one for one in deleted if one not in fetched], _missing_from_read_back(evidence, batch, versions)]
         if log.removal is None and (reason := _unsettled(evidence, batch)):
             findings.doubts.setdefault("unseen", Doubt(reason, is_pending=True))

@@ -109,6 +109,15 @@ class Expression:
     values: tuple[tuple[str, Callable[[Scope], Value]], ...] = ()
     has_rate: bool = False
     tests_absence: bool = False
+    names: tuple[Callable[[Scope], Value], ...] = ()
+    """Reads each value of a variable, group or transactional ID, which may never come to exist."""
+    basis: tuple[Callable[[Scope], Value], ...] = ()
+    """Reads the record counts of which one must be positive for the condition to say anything."""
+    counts_losses: bool = False
+
+    def is_vacuous(self, scope: Scope) -> bool:
+        """Whether it is about the outcomes of records, as `failed == 0` is, and there were no records."""
+        return bool(self.basis) and not any(read(scope) for read in self.basis)
 
 
 @dataclass(slots=True)
@@ -128,6 +137,8 @@ class _Part:
     in_ms: bool = False
     per_second: Callable[[Scope], Value] | None = None  # what rate() of this value reads
     text: str = ""
+    word: str = ""
+    sent: Callable[[Scope], Value] | None = None  # of a counter: the records that the same clients sent
 
 
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>|in(?=\s))\s*")
@@ -194,7 +205,18 @@ def _expression(text: str, parts: list[_Part], is_true: Callable[[Scope], bool])
         numbers=tuple(part.value for part in parts if part.is_number),
         values=tuple((part.text, part.value) for part in parts if part.text),
         has_rate=any(part.is_rate for part in parts),
+        names=tuple(part.value for part in parts if part.variables or part.word in OF_KEY),
+        basis=_basis(parts),
+        counts_losses=any(part.word == "lost" for part in parts),
     )
+
+
+def _basis(parts: list[_Part]) -> tuple[Callable[[Scope], Value], ...]:
+    """`acked == 0` may be just what a test wants to see, but `failed == 0` and `acked == sent` presume records."""
+    counters = [part for part in parts if part.word in COUNTERS]
+    if len(counters) < 2 and all(part.word not in ("failed", "unknown") for part in counters):
+        return ()
+    return tuple(read for part in counters for read in (part.value, part.sent) if read is not None)
 
 
 class _Parser:
@@ -242,6 +264,7 @@ class _Parser:
         if word.startswith("$"):
             return self._variable(word[1:])
         part = self._call(word) if self.text.startswith("(", self.position) else self._name(word)
+        part.word = word if part.kinds else ""  # a client may be named like a function
         part.is_number |= word in NUMBERS
         part.needs_insight |= bool(part.kinds) and word in NEEDING_INSIGHT
         return part
@@ -267,7 +290,11 @@ class _Parser:
         if word in TOTALS:
             return _Part(lambda scope: scope.totals.get(word), at_end_only=True)
         if word in COUNTERS:
-            return _Part(lambda scope: client_values.total(scope.view, word), COUNTERS[word])
+            return _Part(
+                lambda scope: client_values.total(scope.view, word),
+                COUNTERS[word],
+                sent=lambda scope: client_values.total(scope.view, "sent"),
+            )
         names = (*self.vocabulary.nodes, *self.vocabulary.clients, *STATES)
         if word not in names:
             known = (*names, *PLAIN, *TOTALS, *COUNTERS, *_FUNCTIONS)
@@ -370,6 +397,7 @@ class _Parser:
         counter = "size_bytes" if function == "bytes" else function
         count = reading(lambda scope: client_values.count(scope.view, client, counter))
         part = _Part(count, COUNTERS.get(function, COUNTERS["sent"]))
+        part.sent = lambda scope: client_values.count(scope.view, client, "sent")
         if function in ("acked", "consumed"):
             part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
         return part

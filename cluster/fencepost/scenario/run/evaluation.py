@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
@@ -26,6 +26,7 @@ from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.read_back import READER
 from fencepost.scenario.run.verdicts import (
+    NO_RECORDS,
     CheckEvaluator,
     judged_without,
     missed_steps,
@@ -137,7 +138,7 @@ class Evaluation:
         """Whether any check is a condition over time."""
         return bool(self._watches)
 
-    def expect(self, check: PlannedCheck) -> None:
+    def expect(self, check: PlannedCheck, now_us: int | None = None) -> None:
         """Add a check. An invariant also covers the past. Raises ScenarioError for an ID that is in use."""
         if any(known.id == check.id for known in self._checks):
             raise ScenarioError([f"check {check.id}: the check id {check.id!r} appears twice"])
@@ -146,7 +147,7 @@ class Evaluation:
             if self._sees(INVARIANTS[check.oracle]):
                 self.observer.consult(INVARIANTS[check.oracle]())
         elif check.expression is not None and check.kind != "finally":
-            self._watches[check.id] = Watch(check)
+            self._watches[check.id] = Watch(check, now_us)
             self.observer.watch(self._watches[check.id])
 
     def result(self, evidence: Evidence, further: Sequence[CheckResult] = ()) -> RunResult:
@@ -194,8 +195,18 @@ class Evaluation:
             given_up=given_up(observer.trace, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
             topics=self._topics(evidence, start_us, end_us),
-            warnings=tuple(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
+            warnings=(
+                *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
+                *self._short_repeats(),
+            ),
         )
+
+    def _short_repeats(self) -> Iterator[str]:
+        events = (one.event for one in select(self.observer.trace, StepFired))
+        fired = Counter(one.step.partition("/")[0] for one in events if isinstance(one, StepFired))
+        for step in self._steps:
+            if step.every is not None and 0 < fired[step.id] < (step.every.count or 0):
+                yield f"step {step.id} fired only {fired[step.id]} of {step.every.count} times"
 
     def _sees(self, what: type[Invariant] | Expression) -> bool:
         """Whether the backend provides what an invariant or a condition needs."""
@@ -210,10 +221,19 @@ class Evaluation:
             result = evaluator.of_invariant(check, self._invariants.by_name[check.oracle])
             is_moot = check.is_optional and result.outcome == "unknown" and result.evidence_count == 0
             return replace(result, expected="any") if is_moot else result
+        assert check.expression is not None
+        totals = {word: self._invariants.by_name[name] for word, name in _TOTALS.items()}
+        scope = replace(self.observer.scope)
         if check.kind == "finally":
-            totals = {word: self._invariants.by_name[name] for word, name in _TOTALS.items()}
-            return evaluator.at_end(check, replace(self.observer.scope), totals)
-        return evaluator.of_watch(check, self._watches[check.id])
+            result = evaluator.at_end(check, scope, totals)
+        else:
+            result = evaluator.of_watch(check, self._watches[check.id])
+            is_throughout = check.kind in ("always", "never") and not check.moments
+            if result.outcome != "violated" and is_throughout and check.expression.counts_losses:
+                result = evaluator.at_end(check, scope, totals)  # a loss may show only after the next election
+        if result.outcome == "holds" and check.expression.is_vacuous(scope):
+            return replace(result, outcome="unknown", detail=NO_RECORDS)
+        return result
 
     def _counts(self, evidence: Evidence) -> Counter[str]:
         """Count records by outcome. Brokers cannot tell a retry from a new record, so rejected batches are left out."""

@@ -96,7 +96,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         observer: Observer,
         faults: FaultInjector,
         planner: StepPlanner,
-        expect: Callable[[PlannedCheck], None],
+        expect: Callable[[PlannedCheck, int], None],
         *,
         bindings: dict[str, tuple[str, ...]],
         seed: int,
@@ -116,6 +116,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._hits: dict[str, Hits] = {}
         self._clients: dict[str, CoroutineClient] = {}
         self._unattended: list[CoroutineClient] = []  # no call waits for these any more, but they may be restarted
+        self._unfinished: dict[str, None] = {}  # calls of `do` that have not returned, or were cancelled
         self._seed = seed
         self._count = 0
         self._waiting: list[asyncio.Task[None]] = []
@@ -143,7 +144,12 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         """Whether a condition is true now."""
         scope = self._observer.scope
         scope.now_us = self._target.now_us()
+        self._learn_topics()
         return self._planner.expression(condition).is_true(scope)
+
+    def is_vacuous(self, condition: str) -> bool:
+        """Whether a condition is about the outcomes of records, and there have been none."""
+        return self._planner.expression(condition).is_vacuous(self._observer.scope)
 
     # --- injecting and healing----------------------------------------------------------------------
 
@@ -158,7 +164,13 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         except ValueError as error:
             raise ScenarioError([f"{verb}: {error}"]) from None
         step = self._read({verb: argument, **scenario_keys(options)}, id)
-        broken = await self.perform(step)
+        self._unfinished[step.id] = None
+        try:
+            broken = await self.perform(step)
+        except Exception:
+            self._unfinished.pop(step.id, None)
+            raise
+        self._unfinished.pop(step.id, None)
         if broken is None:
             raise TimeoutError(f"{verb} {argument}: the selector matched nothing in time")
         if step.lasts_us is not None:
@@ -204,6 +216,8 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     async def close(self) -> None:
         """Cancel timed healing, because the run heals everything. Raises what it or a restarted client raised."""
+        for step in self._unfinished:
+            self._target.emit(LAB, FaultHits(step, 0, final=True, reason="had not finished when the test ended"))
         for task in self._waiting:
             task.cancel()
         for outcome in await asyncio.gather(*self._waiting, return_exceptions=True):
@@ -278,11 +292,12 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         An invariant is judged from the beginning of the run, a condition from now on. Raises ScenarioError.
         """
         keys = scenario_keys(statement)
+        self._learn_topics()
         try:
             planned = plan_check(Check.model_validate({"id": id, **keys}), self._planner)
         except (ValidationError, ValueError) as error:
             raise ScenarioError([f"check {id}: {_text(error)}"]) from None
-        self._expect(planned)
+        self._expect(planned, self._target.now_us())
 
     # --- what the scenario's schedule and the calls above have in common ---------------------------
 
@@ -371,8 +386,16 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     # --- inside ------------------------------------------------------------------------------------
 
+    def _learn_topics(self) -> None:
+        """Accept the names of partitions that the program's own clients have created."""
+        topics = dict(self._planner.vocabulary.topics)
+        for topic, index in self._observer.view.partitions:
+            topics[topic] = max(topics.get(topic, 0), index + 1)
+        self._planner.vocabulary = replace(self._planner.vocabulary, topics=topics)
+
     def _read(self, keys: dict[str, Any], id: str | None) -> PlannedStep:  # noqa: A002
         self._count += 1
+        self._learn_topics()
         name = id or f"step-{self._count}"
         try:
             trigger = {} if "when" in keys else {"at": "0s"}

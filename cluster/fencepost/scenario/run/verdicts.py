@@ -20,6 +20,14 @@ from fencepost.scenario.run.observer import Moments
 from fencepost.scenario.run.watches import MomentTimes, Watch, scope_of, told_now
 
 NOT_READ_BACK = "not everything could be read back"
+NO_RECORDS = "no evidence: no record was sent"
+_CUT_SHORT = "the run ended before the time was up"
+
+_TOLERANCE_US = 500_000
+"""Steps fire a little late on real processes, so a window that should end with the run may outlast it."""
+
+_WATCHED_US_MIN = 100_000
+"""A condition that was added so shortly before a program's end has seen only its clean-up."""
 
 VIOLATIONS_TOLD_MAX = 20
 """Violations of one check that a result describes; beyond, it only counts."""
@@ -83,7 +91,7 @@ class CheckEvaluator:
         """Evaluate a condition on the final state. `totals` are the invariants behind words such as `lost`."""
         assert check.expression is not None
         scope.totals = used = _Totals(totals)
-        is_true = check.expression.is_true(scope)
+        holds = check.expression.is_true(scope) != (check.kind == "never")
         for invariant in used.read:
             if not invariant.can_finish(self.evidence):
                 return _result(check, "unknown", NOT_READ_BACK)
@@ -91,7 +99,7 @@ class CheckEvaluator:
                 unproven := _unproven(check, invariant, invariant.subject.count(self.evidence))
             ):
                 return unproven
-        return _result(check, "holds") if is_true else _result(check, "violated", told_now(check.expression, scope))
+        return _result(check, "holds") if holds else _result(check, "violated", told_now(check.expression, scope))
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
@@ -103,6 +111,12 @@ class CheckEvaluator:
             return _result(check, "unknown", f"{missing} never happened")
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
+        _, end_us = scope_of(check, self.moments)
+        has_length = check.within_us is not None or (check.between is not None and check.between[1].plus_us > 0)
+        if has_length and end_us is not None and end_us > self.faults_end_us + _TOLERANCE_US:
+            return _result(check, "unknown", _CUT_SHORT)
+        if watch.added_us is not None and watch.added_us > max(self.start_us, self.faults_end_us - _WATCHED_US_MIN):
+            return _result(check, "unknown", "a condition is watched from the call of check() on: call it earlier")
         return _result(check, "holds")
 
     def _how_soon(self, check: PlannedCheck, seen_us: int) -> str:

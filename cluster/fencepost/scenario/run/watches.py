@@ -71,9 +71,11 @@ def told_now(expression: Expression, scope: Scope) -> str:
 class Watch:
     """What one check has seen. Times are microseconds of the trace, None when it never was."""
 
-    def __init__(self, check: PlannedCheck) -> None:
+    def __init__(self, check: PlannedCheck, added_us: int | None = None) -> None:
         assert check.expression is not None
         self.check = check
+        self.added_us = added_us
+        """When a program added the check, if the run was already under way."""
         self.expression: Expression = check.expression
         self.first_true_us: int | None = None
         self.first_false_us: int | None = None
@@ -86,6 +88,8 @@ class Watch:
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
         needs_numbers = check.kind == "always" or (check.kind == "never" and not self.expression.tests_absence)
         self._awaited = self.expression.numbers if needs_numbers else ()
+        if needs_numbers and check.kind == "never":
+            self._awaited += self.expression.names
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
         """Look at the condition, if the scope is open now."""

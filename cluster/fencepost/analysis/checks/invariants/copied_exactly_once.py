@@ -1,76 +1,90 @@
 """copied-exactly-once: a `transact` workload copies every acknowledged record exactly once.
 
-Copies name their original and the attempt that made them (`p1-000123@t1.7`). Judged on the final reading back, which
-reads committed records: a record without a copy was passed over, one with two was copied again after a crash. What a
-producer without idempotence had stored twice has two copies.
+A copy is named after its original and the attempt that made it (`p1-000123@t1.7`), and may be copied again. Each output
+topic needs one copy of every record of its input topics, or two of a record that its producer stored twice.
 """
 
 from __future__ import annotations
 
 import re
+from collections import Counter, defaultdict
 
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import Observations, Subject
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, Traced
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
+from fencepost.base.trace.selection import select
 
-_ORIGINAL = re.compile(r"[^@]*(?:@[^@]*/[^@]*)?")
-"""A record's name. That of a transactional producer has a suffix with a slash, which the suffix of a copy never has."""
+_COPY = re.compile(r"(.*?)(?:@\d+)?@[^@/]+")
+"""A transactional producer's record also has a suffix, but with a slash."""
 
 
-def _original(value: str) -> str:
-    """Return the name of the record that a value is, or is a copy of."""
-    match = _ORIGINAL.match(value)
-    assert match is not None, "the pattern matches the empty string"
-    return match[0]
+def _original(value: str) -> str | None:
+    """Return the name of the record that a value is a copy of."""
+    match = _COPY.fullmatch(value)
+    return None if match is None else match[1]
 
 
 def _copies(evidence: Evidence) -> Observations:
-    originals = {one.event.value for one in evidence.trace if type(one.event) is RecordAcknowledged}
-    final = (one.event.value for one in evidence.trace if type(one.event) is RecordConsumed and one.event.final)
-    return [(evidence.time_us, sum(value != _original(value) and _original(value) in originals for value in final))]
+    events = [one.event for one in select(evidence.trace, RecordAcknowledged, RecordConsumed)]
+    originals = {one.value for one in events if type(one) is RecordAcknowledged}
+    final = (one.value for one in events if type(one) is RecordConsumed and one.final)
+    return [(evidence.time_us, sum(_original(value) in originals for value in final))]
 
 
 class CopiedExactlyOnce(Invariant):
-    """Every record of a topic that is copied has one copy."""
+    """Every record of a topic that is copied has one copy in each output topic."""
 
     name = "copied-exactly-once"
     subject = Subject("copied record", _copies)
-    kinds = (RecordAcknowledged.kind, RecordConsumed.kind)
+    kinds = (RecordSent.kind, RecordAcknowledged.kind, RecordConsumed.kind)
     needs_read_back = True
     needs_insight = False
 
     def __init__(self) -> None:
         super().__init__()
-        self._originals: dict[str, tuple[int, RecordAcknowledged]] = {}
-        self._copies: dict[str, list[tuple[int, RecordConsumed]]] = {}
-        self._places: dict[str, int] = {}
+        self._acknowledged: dict[str, tuple[int, RecordAcknowledged]] = {}
+        self._copies: dict[tuple[str, str], list[tuple[int, RecordConsumed | RecordAcknowledged]]] = {}
+        """By original and output topic."""
+        self._stored: Counter[str] = Counter()
 
     def on_event(self, traced: Traced) -> None:
-        """Remember what was written, and what was read back of its copies."""
+        """Record what was written and read back. Even an attempt to copy shows which topics belong together."""
         event = traced.event
-        if isinstance(event, RecordAcknowledged) and event.value == _original(event.value):
-            self._originals[event.value] = (traced.time_us, event)
+        if isinstance(event, RecordAcknowledged):
+            self._acknowledged[event.value] = (traced.time_us, event)
+        elif isinstance(event, RecordSent) and (name := _original(event.value)):
+            self._copies.setdefault((name, event.topic), [])
         elif isinstance(event, RecordConsumed) and event.final:
-            name = _original(event.value)
-            if name != event.value:
-                self._copies.setdefault(name, []).append((traced.time_us, event))
-            else:
-                self._places[name] = self._places.get(name, 0) + 1
+            self._stored[event.value] += 1
+            self._add_copy(traced.time_us, event)
+
+    def _add_copy(self, time_us: int, event: RecordConsumed | RecordAcknowledged) -> None:
+        if name := _original(event.value):
+            self._copies.setdefault((name, event.topic), []).append((time_us, event))
 
     def at_end(self, evidence: Evidence) -> None:
-        """Count the copies of each original, in the order of the acknowledgements."""
-        copied = {self._originals[name][1].topic for name in self._copies if name in self._originals}
-        for name, (time_us, event) in self._originals.items():
-            if event.topic not in copied:
-                continue
-            found = self._copies.get(name, [])
-            if not found:
-                partition = TopicPartition(event.topic, event.partition)
-                message = f"{name}, which is {partition}@{event.offset}, was not copied"
-                self.violated(Violation(time_us, message, partition, event.offset, name))
-            for again_us, copy in found[max(1, self._places.get(name, 0)) :]:
-                partition = TopicPartition(copy.topic, copy.partition)
-                message = f"{name} was copied twice: as {found[0][1].value} and as {copy.value}"
-                self.violated(Violation(again_us, message, partition, copy.offset, copy.value))
+        """Count the copies of each original, including those that deletion or compaction removed later."""
+        for time_us, event in self._acknowledged.values():
+            if event.value not in self._stored and evidence.ledger.is_cleaned(event, time_us):
+                self._add_copy(time_us, event)
+        outputs: defaultdict[str, dict[str, None]] = defaultdict(dict)
+        for name, output in self._copies:
+            if name in self._acknowledged:
+                outputs[self._acknowledged[name][1].topic][output] = None
+        for time_us, event in self._acknowledged.values():
+            for output in outputs[event.topic]:
+                self._check(time_us, event, output)
+
+    def _check(self, time_us: int, original: RecordAcknowledged, output: str) -> None:
+        name = original.value
+        found = self._copies.get((name, output), [])
+        if not found:
+            partition = TopicPartition(original.topic, original.partition)
+            message = f"{name}, which is {partition}@{original.offset}, was not copied to {output}"
+            self.violated(Violation(time_us, message, partition, original.offset, name))
+        for again_us, copy in found[max(1, self._stored[name]) :]:
+            partition = TopicPartition(copy.topic, copy.partition)
+            message = f"{name} was copied twice: as {found[0][1].value} and as {copy.value}"
+            self.violated(Violation(again_us, message, partition, copy.offset, copy.value))

@@ -1,7 +1,7 @@
 """transactions-atomic: read_committed consumers can read all records of a transaction or none.
 
 A transaction whose producer was told that it is committed is there as a whole, one that was aborted is not there at
-all, and one of unknown outcome is whole or absent. Judged on the final reading back, which reads committed records.
+all, and one of unknown outcome is whole or absent. Records that deletion or compaction removed later do not count.
 """
 
 from __future__ import annotations
@@ -11,7 +11,10 @@ from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.ledger import Batch
 from fencepost.analysis.checks.subjects import TRANSACTIONAL
-from fencepost.base.trace.events import RecordConsumed, Traced
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import RequestFailed
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed, RecordSent, Traced
+from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 
 
@@ -39,9 +42,11 @@ class TransactionsAtomic(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Count for each transaction what is there of it."""
+        cleaned = self._cleaned(evidence)
         for time_us, event in self._resolved:
             found = sum(value in self._read for value in event.values)
-            wanted = {"committed": (len(event.values),), "aborted": (0,)}.get(event.outcome, (0, len(event.values)))
+            whole = sum(value not in cleaned for value in event.values)
+            wanted = {"committed": (whole,), "aborted": (0,)}.get(event.outcome, (0, whole))
             if found not in wanted:
                 text = f"transaction {event.attempt} of {event.transactional_id} was {event.outcome}"
                 message = f"{text}, and {found} of its {len(event.values)} records can be read"
@@ -52,6 +57,34 @@ class TransactionsAtomic(Invariant):
                 transactions.setdefault((batch.event.producer_id, batch.transaction), []).append(batch)
         for batches in transactions.values():
             self._check_observed(evidence, batches)
+        self._doubt_early_commits(evidence, [batches[-1] for batches in transactions.values()])
+
+    def _cleaned(self, evidence: Evidence) -> set[str]:
+        """Return the records that were not read back, and that deletion or compaction had reached."""
+        ledger, cleaned = evidence.ledger, set()
+        unknown = {value for _, one in self._resolved if one.outcome == "unknown" for value in one.values}
+        for traced in select(evidence.trace, RecordSent, RecordAcknowledged):
+            event = traced.event
+            if isinstance(event, RecordAcknowledged) and ledger.is_cleaned(event, traced.time_us):
+                cleaned.add(event.value)
+            elif isinstance(event, RecordSent) and event.value in unknown:  # its offset is not known
+                own = (one for one in ledger.batches if one.appended_us >= traced.time_us)
+                place = traced.node, (event.topic, event.partition)
+                first = next((one for one in own if (one.event.client, one.log.key) == place), None)
+                if first is not None and first.is_cleaned(first.offsets[0]):
+                    cleaned.add(event.value)
+        return cleaned - self._read
+
+    def _doubt_early_commits(self, evidence: Evidence, last_batches: list[Batch]) -> None:
+        """A producer that finds no open transaction after a commit may not have meant to commit there."""
+        for traced in select(evidence.trace, RequestFailed):
+            event = traced.event
+            if isinstance(event, RequestFailed) and event.error == "INVALID_TXN_STATE" and not event.injected:
+                own = [one for one in last_batches if one.event.client == event.client]
+                before = [one for one in own if one.appended_us <= traced.time_us]
+                if before and evidence.ledger.decision(before[-1]):
+                    cause = "a delayed EndTxn request may have committed a part of its transaction"
+                    self.doubt = Doubt(f"{shown(event.client)} got INVALID_TXN_STATE: {cause}")
 
     def _check_observed(self, evidence: Evidence, batches: list[Batch]) -> None:
         visible = [evidence.ledger.is_visible(batch) for batch in batches]
