@@ -10,7 +10,7 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from fencepost import CheckFailed, Cluster, Inconclusive, LabError, Sim, simulated
+from fencepost import CheckFailed, Cluster, FaultMissed, Inconclusive, LabError, Sim, simulated
 
 ACKS = pytest.mark.parametrize("acks", [1, "all"])
 
@@ -147,3 +147,17 @@ class TestOnProcesses:
         cluster.wait(f"isr({partition}).size == 2")
         cluster.fault("elect", {"preferred": partition})
         cluster.wait(f"leader({partition}) == b3")
+
+    def test_an_optional_fault_may_miss_and_an_unchecked_one_warns(self, fencepost_faults: Cluster) -> None:
+        cluster = fencepost_faults
+        cluster.lose_reply("brokers", apis=["EndTxn"], optional=True)
+        assert cluster.check("brokers.size == 3")["warnings"]
+        cluster.disk_error("b1", files=["*.none"])
+        with pytest.warns(FaultMissed, match="hit no disk operation on b1"):
+            cluster.warn_of_misses()
+
+    def test_a_rejected_step_does_not_affect_the_next_test(self, fencepost_cluster: Cluster, fencepost_topic) -> None:
+        with pytest.raises(LabError):
+            fencepost_cluster.abort_transaction(partition=f"{fencepost_topic}-0")
+        fencepost_cluster.mark()
+        assert fencepost_cluster.check("brokers.size == 3")["verdict"] == "as-expected"

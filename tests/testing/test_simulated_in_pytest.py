@@ -90,6 +90,8 @@ def test_each_test_gets_its_own_outcome(tmp_path: Path) -> None:
     assert (tmp_path / "created").read_text() == "once"
     (report,) = (tmp_path / "reports").glob("test_bad-*.html")
     assert re.search(rf"seed 1 .*\nFaults:\n.*pause b1\n(.*\n)*Report: {re.escape(str(report))}", output)
+    assert re.search(r"test_bad\[seed1\] _+\nseed 1 ", output), "the seed comes before the exception"
+    assert any((tmp_path / "reports").glob("test_timeout_outside*.html")), "an aborted run has a report"
 
 
 @pytest.mark.thorough

@@ -11,10 +11,21 @@ from fencepost.analysis.model.event_text import NOTABLE, phrase
 from fencepost.analysis.model.fault_hits import describe_miss
 from fencepost.analysis.model.wording import count
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.base.trace.events import PartitionRoleChanged, RaftRoleChanged, RaftVoted, StepEnded, StepFired, Traced
+from fencepost.base.trace.events import (
+    BatchAppended,
+    FollowerProgressed,
+    HighWatermarkAdvanced,
+    PartitionRoleChanged,
+    RaftRoleChanged,
+    RaftVoted,
+    StepEnded,
+    StepFired,
+    Traced,
+)
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.units import US_PER_SECOND
 
+_ROUTINE = {BatchAppended, FollowerProgressed, HighWatermarkAdvanced}  # frequent, and never notable
 _KEPT_MAX = 20_000
 _EVENTS_SHOWN_MAX = 40
 
@@ -39,6 +50,8 @@ class Timeline:
     def on_event(self, traced: Traced) -> None:
         """Record an event if it is notable."""
         event = traced.event
+        if type(event) in _ROUTINE:
+            return
         if isinstance(event, FaultHits):
             if event.final and not event.hits:
                 self._faults.append(Entry(traced.time_us, describe_miss(event)))

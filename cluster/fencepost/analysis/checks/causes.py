@@ -159,13 +159,23 @@ class Causes:
                         return found
                 elif one.producer_id >= 0 and original is not copy and one.checksum == other.checksum:
                     # The broker should have recognized this retry, unless the batch took the producer's state with it.
-                    return self._losses.deleted(original, finding.offset, copy.appended_us)
+                    deleted = self._losses.deleted(original, finding.offset, copy.appended_us)
+                    return deleted or self._producer_expired(original, copy)
                 elif one.producer_id < 0 and self._is_resent(finding, original, copy):
                     when = self._losses.at(copy.appended_us)
                     return contract.RETRIES.because(f"{shown(one.client)} resent it to {copy.leader.node} {when}")
         if is_observed:
             return contract.SENT_TWICE.because(f"the copy was appended {self._losses.at(finding.time_us)}")
         return None
+
+    def _producer_expired(self, original: Batch, copy: Batch) -> Permission | None:
+        """Expiry goes by record timestamps, and spares a producer with an open transaction."""
+        period = original.appended_us, copy.appended_us
+        limit_ms = self._ledger.timeline.configs.lowest("producer.id.expiration.ms", copy.leader.node, *period)
+        if copy.event.transactional_id or copy.event.age_ms < limit_ms:
+            return None
+        retry = f"{shown(copy.event.client)} resent a batch that was {copy.event.age_ms:,} ms old"
+        return contract.PRODUCER_EXPIRED.because(f"{retry} {self._losses.at(copy.appended_us)}")
 
     def _is_resent(self, finding: Finding, original: Batch, copy: Batch) -> bool:
         if original.event.client != copy.event.client or not is_retry(original, copy):
@@ -232,7 +242,16 @@ class Causes:
                 for at, fetch in self._ledger.fetches[finding.partition]
             ):
                 return self._losses.deleted(batch, offset, finding.time_us) or self._dropped(batch, offset)
-        return self._unavailable(finding, offset)
+        return self._unavailable(finding, offset) or self._commit_lost(finding, offset)
+
+    def _commit_lost(self, finding: Finding, offset: int) -> Permission | None:
+        """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction."""
+        if self._setting.client(finding.process).isolation == "read_committed":
+            for batch in self._ledger.at(finding.partition, offset):
+                marker = self._ledger.marker(batch)
+                if marker is not None and marker.event.is_commit and self._ledger.is_visible(batch) is False:
+                    return self._losses.dropped(batch.log, marker.leader, marker.event.offset)
+        return None
 
     def _jumped(self, finding: Finding) -> Permission | None:
         skipped = self._versions[finding.key].expected_between(finding.previous, finding.offset)

@@ -54,16 +54,27 @@ class ConfigHistory:
         """Return each configuration that a node may have used in a period. A node that is cut off keeps an old one."""
         if node not in self._static:
             return [self._setting.topic(topic)]
+        return [self._resolve(topic, node, version) for version in self._versions_during(node, since_us, until_us)]
+
+    def lowest(self, name: str, node: str, since_us: int, until_us: int) -> int:
+        """Return the lowest value that a broker config may have had in a period."""
+        return min(
+            self._broker(node, number).integer(name) for number in self._versions_during(node, since_us, until_us)
+        )
+
+    def _versions_during(self, node: str, since_us: int, until_us: int) -> range:
         learned = self._learned.get(node, [])
         count = bisect_right(learned, since_us, key=lambda one: one[0])
         last = bisect_right(self._times_us, until_us) - 1
-        first = min(last, bisect_right(self._offsets, learned[count - 1][1] if count else -1) - 1)
-        return [self._resolve(topic, node, version) for version in range(first, last + 1)]
+        return range(min(last, bisect_right(self._offsets, learned[count - 1][1] if count else -1) - 1), last + 1)
+
+    def _broker(self, node: str, number: int) -> Configs:
+        version = self._versions[number]
+        own = version.get(self._node_ids.get(node, _CLUSTER_DEFAULT), {})
+        return Configs({**self._static.get(node, {}), **version.get(_CLUSTER_DEFAULT, {}), **own})
 
     def _resolve(self, topic: str, node: str, number: int) -> TopicSetting:
         if (topic, node, number) not in self._resolved:
-            version = self._versions[number]
-            own = version.get(self._node_ids.get(node, _CLUSTER_DEFAULT), {})
-            broker = Configs({**self._static[node], **version.get(_CLUSTER_DEFAULT, {}), **own})
-            self._resolved[topic, node, number] = topic_setting(broker.for_topic(version.get(topic, {})))
+            configs = self._broker(node, number).for_topic(self._versions[number].get(topic, {}))
+            self._resolved[topic, node, number] = topic_setting(configs)
         return self._resolved[topic, node, number]

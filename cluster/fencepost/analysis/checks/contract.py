@@ -116,6 +116,10 @@ CONSUMER_MOVED = Permission(
     "a client or an operator moved the group's position", "Kafka documentation, managing consumer groups"
 )
 INJECTED_ERROR = Permission("the client acted on an error that a fault injected", "Kafka protocol guide, error codes")
+PRODUCER_EXPIRED = Permission(
+    "a broker forgets a producer whose latest record is older than producer.id.expiration.ms, and accepts its retry",
+    "KIP-854",
+)
 ACKS_0 = Permission("acks=0: the producer does not wait for a broker to store the record", _ACKS)
 ACKS_1 = Permission("acks=1: the leader acknowledges a record before it is replicated", _ACKS)
 UNCLEAN_ELECTION = Permission(

@@ -107,7 +107,9 @@ def told_anomalies(anomalies: Sequence[Anomaly]) -> list[Anomaly]:
 
 def title(result: RunResult) -> str:
     """Return the verdict as the first word of a report shows it."""
-    fails_on_purpose = result.verdict == "as-expected" and any(check.expected == "violated" for check in result.checks)
+    fails_on_purpose = result.verdict == "as-expected" and any(
+        one.expected == one.outcome == "violated" for one in result.checks
+    )
     return "FAIL-AS-EXPECTED" if fails_on_purpose else _TITLES[result.verdict]
 
 

@@ -178,6 +178,8 @@ log.cleaner.dedupe.buffer.size long 134217728 1048577.. cluster-wide lab:1..
 
 producer.id.expiration.ms int 86400000 1.. cluster-wide
     Idle time after which a leader drops a producer's sequence numbers
+producer.id.expiration.check.interval.ms int 600000 1.. hidden
+    Shortest time between two checks for idle producers
 transaction.partition.verification.enable boolean true cluster-wide
     Verify with the coordinator that a transaction is open before appending to it (KIP-890)
 transaction.state.log.num.partitions int 50 1..
@@ -582,7 +584,6 @@ replica.high.watermark.checkpoint.interval.ms long 5000
 group.consumer.regex.refresh.interval.ms int 600000 10000.. hidden
 group.share.initialize.retry.interval.ms int 30000 1.. hidden
 offsets.topic.compression.codec int 0
-producer.id.expiration.check.interval.ms int 600000 1.. hidden
 share.coordinator.cold.partition.snapshot.interval.ms int 300000 1.. hidden
 share.coordinator.snapshot.update.records.per.snapshot int 500 0..
 share.coordinator.state.topic.compression.codec int 0

@@ -21,7 +21,7 @@ from fencepost.scenario.run.watches import MomentTimes, Watch, scope_of, told_no
 
 NOT_READ_BACK = "not everything could be read back"
 NO_RECORDS = "no evidence: no record was sent"
-_CUT_SHORT = "the run ended before the time was up"
+_CUT_SHORT = "the run ended before the deadline"
 
 _TOLERANCE_US = 500_000
 """Steps fire a little late on real processes, so a window that should end with the run may outlast it."""
@@ -82,7 +82,7 @@ class CheckEvaluator:
             return _result(check, "unknown", f"{missing} never happened")
         _, end_us = scope_of(check, self.moments)
         if end_us is not None and end_us > self.faults_end_us and check.within_us is not None:
-            return _result(check, "unknown", "the run ended before the deadline")
+            return _result(check, "unknown", _CUT_SHORT)
         if watch.evaluations == 0:
             return _result(check, "unknown", _why_unseen(watch))
         return _result(check, "violated", _with_values("never seen", str(watch.seen)))
