@@ -54,7 +54,7 @@ def test_a_run_ends_without_a_step_that_was_refused() -> None:
 
 def test_a_repeated_step_has_fired_though_nobody_was_there_for_it_the_first_time() -> None:
     steps = """steps:
-  - {id: gone, at: 2s, disk-slow: b2, latency: 1ms, as: victim}
+  - {id: gone, at: 2s, clock: b2, bump: 1ms, as: victim}
   - {id: again, at: 500ms, every: {period: 1s, count: 3}, isolate: $victim, timeout: 100ms, for: 500ms}
 expect:
   - {id: begun, sometimes: leader(orders-0) != none, within: 1s, of: again}

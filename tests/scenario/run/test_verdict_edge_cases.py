@@ -48,7 +48,8 @@ def test_conditions_without_evidence_are_unknown():
         "always: failed(p1) == 0",
         "finally: acked == sent",
     )
-    steps = "{id: tick, every: {period: 2s, count: 5}}, {id: k, when: acked > 0, kill: b1, as: unbound, optional: true}"
+    steps = "{id: tick, every: {period: 2s, count: 5}, note: tick}, "
+    steps += "{id: k, when: acked > 0, kill: b1, as: unbound, optional: true}"
     result = run("p1: {produce: t, starts: 1h}", *checks, "finally: acked == 0", steps=steps)
     assert [check.outcome for check in result.checks[:7]] == ["unknown"] * 6 + ["holds"]
     assert result.warnings == ("step tick fired only 1 of 5 times",)
@@ -76,7 +77,8 @@ def test_a_check_that_the_backend_cannot_observe(check, verdict):
 def test_chained_and_parallel_copies_into_a_topic_that_is_cleaned(config):
     clients = "p1: {produce: t, rate: 4/s, keys: 2}, "
     clients += "t1: {transact: t, to: u}, t2: {transact: t, to: v}, t3: {transact: u, to: w}"
-    topics = f"t: {{}}, u: {{}}, v: {{}}, w: {{config: {{segment.ms: 400, {config}}}}}"
+    topics = "t: &keyed {config: {cleanup.policy: compact}}, u: *keyed, v: {}, "
+    topics += f"w: {{config: {{segment.ms: 400, {config}}}}}"
     result = run(clients, "finally: copied-exactly-once", "finally: transactions-atomic", topics=topics)
     assert result.verdict == "as-expected", result.checks
     assert result.checks[0].evidence_count < 3 * result.acked / 4, "some copies were removed"
@@ -98,7 +100,8 @@ def test_chained_and_parallel_copies_into_a_topic_that_is_cleaned(config):
             contract.PRODUCER_EXPIRED,
         ),
         (
-            "p1: {produce: t, transactional-id: x, transaction: 1s, abort-every: 2, config: {request.timeout.ms: 300}}",
+            "p1: {produce: t, rate: 1/s, count: 2, transactional-id: x, transaction: 1s, abort-every: 2, "
+            "config: {request.timeout.ms: 300}}",
             "slow: p1 -> b1, apis: [EndTxn], latency: 900ms",
             contract.LATE_END_TXN,
         ),

@@ -219,6 +219,23 @@ class Causes:
             if at <= finding.time_us and above < event.offset <= up_to and event.client in (finding.process, *clients)
         ]
 
+    def _jumps(self, finding: Finding, skipped: int, up_to: int) -> list[_Position]:
+        """Return the positions that can explain a skip.
+
+        A built-in consumer that had fetched the record, and got no assignment since, has only looked an offset up.
+        """
+        assignments_us = self._ledger.assignments_us
+        holders = {
+            fetch.client
+            for at, fetch in self._ledger.fetches[finding.partition]
+            if at <= finding.time_us
+            and fetch.first_offset <= skipped <= fetch.last_offset
+            and fetch.client in assignments_us
+            and not any(at <= one <= finding.time_us for one in assignments_us[fetch.client])
+        }
+        positions = self._positions(finding, skipped, up_to)
+        return [(at, one) for at, one in positions if isinstance(one, OffsetListed) or one.client not in holders]
+
     def _resumed(self, position: _Position) -> str:
         at, event = position
         place = f"{event.topic}-{event.partition} at offset {event.offset}"
@@ -233,7 +250,12 @@ class Causes:
     def _withheld(self, finding: Finding, offset: int) -> Permission | None:
         """Explain a skip. The loss of an earlier record at the offset does not, if the consumer fetched the new one."""
         clients = (finding.process, *self._ledger.members.get((finding.consumer_group, finding.partition), ()))
-        for batch in self._ledger.at(finding.partition, offset)[1:][-1:]:
+        batches = self._ledger.at(finding.partition, offset)
+        held = [one for one in batches if one.appended_us <= finding.time_us]
+        if len(held) < len(batches) and all(self._ledger.decision(one) is False for one in held):
+            # The consumer passed a marker or an aborted record, whose offset was reused later.
+            return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
+        for batch in batches[1:][-1:]:
             if any(
                 batch.appended_us <= at <= finding.time_us
                 and fetch.client in clients
@@ -258,7 +280,7 @@ class Causes:
         causes = [self._withheld(finding, offset) for offset in skipped]
         if causes and all(causes):
             return causes[0]
-        for position in self._positions(finding, max(skipped, default=finding.previous), finding.offset):
+        for position in self._jumps(finding, max(skipped, default=finding.previous), finding.offset):
             if finding.subscribed:
                 return contract.REBALANCE.because(self._resumed(position))
             if found := self._out_of_range(finding):
@@ -312,7 +334,7 @@ class Causes:
         """Explain a record that a group did not process. The next one that it did is at `again_at`."""
         if found := self._withheld(finding, finding.offset):
             return found
-        for position in self._positions(finding, finding.offset, finding.again_at):
+        for position in self._jumps(finding, finding.offset, finding.again_at):
             is_reset = isinstance(position[1], OffsetListed)
             if (
                 found := self._reset(finding, position)

@@ -11,7 +11,7 @@ from typing import Any
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordSent, Traced
+from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordAcknowledged, RecordSent, Traced
 from fencepost.base.trace.groups import (
     ConsumerAssigned,
     GroupAssigned,
@@ -90,6 +90,8 @@ class Ledger:
         """By group and partition: each member that took it over, and when."""
         self.members: defaultdict[tuple[str, TopicPartition], dict[str, None]] = defaultdict(dict)
         """By group and partition: the client IDs that used it."""
+        self.assignments_us: defaultdict[str, list[int]] = defaultdict(list)
+        """When each built-in consumer started or was assigned partitions."""
         self._by_leader: defaultdict[Leadership, list[Batch]] = defaultdict(list)
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
         self._transactions: defaultdict[int, int] = defaultdict(int)
@@ -106,6 +108,7 @@ class Ledger:
             ConsumerAssigned.kind: self._on_assigned,
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
+            ConsumerPlaced.kind: lambda traced, _: self.assignments_us[traced.node].append(traced.time_us),
             RecordSent.kind: self._on_sent,
             PhaseBegan.kind: self._on_phase,
             **{event.kind: self._on_commit for event in commits},

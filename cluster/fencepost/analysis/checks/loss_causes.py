@@ -72,7 +72,8 @@ class LossCauses:
             for origin in log.appenders(offset):
                 if log.removal is not None and log.removal.time_us <= until_us:
                     return self._describe(log, log.removal)
-                is_gone = any(leader.began_us <= until_us for leader in log.droppers(origin, offset))
+                # The first leader without it may learn of its election only after its successor has taken over.
+                is_gone = any(one.began_us <= until_us and not has for one, has in log.possession(origin, offset))
                 if is_gone and log.was_committed(origin, offset) and (found := self.dropped(log, origin, offset)):
                     return found
         return None

@@ -41,11 +41,11 @@ class LogMatching(Invariant):
         last = event.high_watermark - 1
         if event.high_watermark > committed.end:
             self._wrong(traced, event, committed.end, "has a high watermark past what any leader committed,")
-        elif log.epoch_at(last) != (epoch := committed.epoch_at(last)) and UNKNOWN_EPOCH not in (
-            epoch,
-            log.epoch_at(last),
-        ):
-            self._wrong(traced, event, last, "has a different committed record at")
+        elif (own := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
+            # A leader forgets the epochs of records that it deleted. The follower deletes its own with this response.
+            is_deleted = any(one.log_start_offset > last for one in partition.replicas.values())
+            if UNKNOWN_EPOCH not in (own, epoch) and not is_deleted:
+                self._wrong(traced, event, last, "has a different committed record at")
 
     def _wrong(self, traced: Traced, event: HighWatermarkAdvanced, offset: int, what: str) -> None:
         reported = (traced.node, event.topic, event.partition, event.leader_epoch)

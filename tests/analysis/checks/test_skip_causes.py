@@ -1,0 +1,92 @@
+"""A consumer's skip is permitted only by what happened to the very offset that it passed."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from tests.analysis.checks.traced_partition import (
+    BEGUN,
+    RESIGNED,
+    SETTING,
+    Step,
+    append,
+    commit,
+    down,
+    judge,
+    metadata,
+    role,
+    up,
+)
+
+from fencepost.analysis.checks import Evidence, InvariantSet
+from fencepost.analysis.model.setting import ClientSetting, TopicSetting
+from fencepost.base.trace.clients import ProduceAppended, RecordsFetched
+from fencepost.base.trace.events import ConsumerPlaced, LogStartMoved, RecordConsumed, Traced
+from fencepost.base.trace.groups import OffsetFetched
+from fencepost.base.trace.transactions import TransactionEnded
+
+
+def record(offset: int, epoch: int = 0, transactional_id: str = "") -> list[Step]:
+    batch = ProduceAppended("app", "orders", 0, offset, 1, epoch, -1, producer_id=7, transactional_id=transactional_id)
+    return [append("b1", "leader", offset, offset, epoch), ("b1", batch), commit("b1", offset + 1, epoch)]
+
+
+def marker(offset: int, epoch: int = 0, *, is_commit: bool = True) -> list[Step]:
+    ended = TransactionEnded("orders", 0, offset, 7, 0, is_commit, offset + 1)
+    return [append("b1", "leader", offset, offset, epoch), ("b1", ended), commit("b1", offset + 1, epoch)]
+
+
+def reads(client: str, *offsets: int) -> list[Step]:
+    return [(client, RecordConsumed("orders", 0, offset, f"v{offset}")) for offset in offsets]
+
+
+def restart(how: str, end: int) -> list[Step]:
+    return [down("b1", how), up("b1"), metadata("b1", 1, 1, (1,), at=3), role("b1", "leader", 1, end)]
+
+
+def is_skip_permitted(steps: list[Step]) -> bool:
+    clients = {"r1": ClientSetting(isolation="read_committed")}
+    checker = InvariantSet([], replace(SETTING, topics={"orders": TopicSetting()}, clients=clients))
+    for number, (node, event) in enumerate([*BEGUN, *steps]):
+        checker.on_event(Traced(number, node, event))
+    checker.at_end(Evidence(1000))
+    (skip,) = (one for one in checker.judgements if one.anomaly in ("poll-skip", "int-poll-skip"))
+    return skip.permitted
+
+
+@pytest.mark.parametrize("how", ["powered-off", "killed"])
+def test_a_record_that_outlived_its_commit_marker(how):
+    before = [*record(0), *record(1, 0, "x"), *marker(2), *reads("other", 0, 1)]
+    after = [*marker(2, 1, is_commit=False), *record(3, 1), *reads("r1", 0, 3)]
+    assert is_skip_permitted([*before, *restart(how, 2), *after]) == (how == "powered-off")
+
+
+@pytest.mark.parametrize("passed", [marker, record])
+def test_an_offset_that_was_reused_after_the_consumer_had_passed_it(passed):
+    before = [*record(0), *passed(1), *record(2), *reads("r1", 0, 2)]
+    steps = [*before, *restart("powered-off", 1), *record(1, 1), *reads("other", 1)]
+    assert is_skip_permitted(steps) == (passed is marker)
+
+
+@pytest.mark.parametrize("fetched", [0, 1, 2])
+def test_looking_up_the_committed_offset_is_no_rebalance(fetched):
+    steps = [("r1", ConsumerPlaced(("orders-0",), True)), *record(0), *record(1), *record(2), *reads("other", 1)]
+    steps += [("b1", RecordsFetched("r1", "orders", 0, 0, fetched, fetched + 1, 0, 3, 3)), *reads("r1", 0)]
+    steps += [("b1", OffsetFetched("g", "orders", 0, 2, 0, "r1")), *reads("r1", 2)]
+    assert is_skip_permitted(steps) == (fetched == 0)
+
+
+def test_a_leader_that_learns_of_its_election_after_its_successor():
+    steps = [*record(0), *record(1), *reads("other", 0, 1), *reads("r1", 0), down("b1", "powered-off"), up("b1")]
+    steps += [down("b2", "powered-off"), metadata("b1", 1, 2, (1,), at=3), role("b1", "leader", 2, 1)]
+    steps += [*marker(1, 2), *record(2, 2), *reads("r1", 2), role("b2", "leader", 1, 0)]
+    assert is_skip_permitted(steps)
+
+
+@pytest.mark.parametrize(("start", "violations"), [(11, 1), (12, 0)])
+def test_replicas_may_differ_only_in_records_that_the_leader_has_deleted(start, violations):
+    steps = [*RESIGNED, role("b3", "leader", 1, 10), append("b3", "leader", 10, 11, 1), commit("b3", 12, 1)]
+    steps += [("b3", LogStartMoved("orders", 0, "leader", start, "delete-records"))]
+    steps += [role("b2", "follower", 1, 12), commit("b2", 12, 1, "follower")]
+    assert judge("log-matching", steps).count == violations
