@@ -99,19 +99,22 @@ def test_chained_and_parallel_copies_into_a_topic_that_is_cleaned(config):
             "hold: b1 -> p1, apis: [Produce]",
             contract.PRODUCER_EXPIRED,
         ),
-        (
-            "p1: {produce: t, rate: 1/s, count: 2, transactional-id: x, transaction: 1s, abort-every: 2, "
-            "config: {request.timeout.ms: 300}}",
-            "slow: p1 -> b1, apis: [EndTxn], latency: 900ms",
-            contract.LATE_END_TXN,
-        ),
     ],
-    ids=["reset", "false-duplicate", "expired-producer", "late-end-txn"],
+    ids=["reset", "false-duplicate", "expired-producer"],
 )
 def test_an_anomaly_is_explained_by_its_cause(clients, fault, permission):
     result = run(clients, steps=f"{{id: fault, at: 400ms, count: 1, {fault}}}")
     assert {anomaly.reason for anomaly in result.anomalies} == {permission.reason}
     assert all(anomaly.permitted and anomaly.event for anomaly in result.anomalies)
+
+
+@pytest.mark.thorough
+def test_a_delayed_abort_explains_the_loss_of_half_the_next_transaction():
+    producer = "rate: 2/s, transactional-id: x, transaction: 900ms, abort-every: 2, config: {request.timeout.ms: 200}"
+    steps = "{id: late, at: 1500ms, slow: p1 -> b1, apis: [EndTxn], count: 1, latency: 550ms}"
+    result = run(f"p1: {{produce: t, {producer}}}", steps=steps, topics="t: {partitions: 2}")
+    assert (result.lost, result.verdict) == (1, "as-expected")
+    assert {anomaly.reason for anomaly in result.anomalies} == {contract.LATE_END_TXN.reason}
 
 
 @pytest.mark.thorough
