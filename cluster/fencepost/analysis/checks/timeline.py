@@ -132,12 +132,17 @@ class PartitionLog:
         """Yield the appender and the offset of the last record in each committed range that an election dropped."""
         for origin in self.leaders:
             for offset in dict.fromkeys(min(origin.end, one.high_watermark) - 1 for one in self.leaders):
-                if (
-                    offset >= origin.inherited.end
-                    and self.was_committed(origin, offset)
-                    and self.droppers(origin, offset)
-                ):
+                if offset >= origin.inherited.end and self._is_dropped_after_commit(origin, offset):
                     yield origin, offset
+
+    def _is_dropped_after_commit(self, origin: Leadership, offset: int) -> bool:
+        """An uncommitted record may be dropped, return with a later leader, and be committed only then."""
+        is_committed = False
+        for leader, has_it in self.possession(origin, offset):
+            if is_committed and not has_it:
+                return True
+            is_committed = is_committed or (has_it and leader.high_watermark > offset)
+        return False
 
     def unclean_elections(self) -> Iterator[tuple[MetadataVersion, MetadataVersion]]:
         """Yield the metadata before and after each election of a replica that was in neither the ISR nor the ELR."""
