@@ -99,8 +99,8 @@ def _steps(faults: Sequence[Mapping[str, Any]]) -> tuple[list[dict[str, Any]], f
         step = {"id": fault["id"], "at": f"{begin_ms}ms", **fault["step"]}
         if kind.undo and fault["ended_ms"] is not None:
             step["for"] = f"{max(1, at_ms[fault['ended_ms']] - begin_ms)}ms"
-        if kind.counts_hits:
-            step["optional"] = True  # the workloads may not send the requests that the user's clients did
+        if kind.counts_hits or kind.verb in ("rolling-restart", "bit-rot", "damage"):
+            step["optional"] = True  # the workloads' requests, files and timing differ from the recorded ones
         steps.append(step)
     return steps, max(at_ms.values(), default=0)
 

@@ -23,7 +23,7 @@ from fencepost.analysis.checks import Evidence, InvariantSet
 from fencepost.analysis.model.setting import ClientSetting, TopicSetting
 from fencepost.base.trace.clients import ProduceAppended, RecordsFetched
 from fencepost.base.trace.events import ConsumerPlaced, LogStartMoved, RecordConsumed, Traced
-from fencepost.base.trace.groups import OffsetFetched
+from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched
 from fencepost.base.trace.transactions import TransactionEnded
 
 
@@ -45,13 +45,13 @@ def restart(how: str, end: int) -> list[Step]:
     return [down("b1", how), up("b1"), metadata("b1", 1, 1, (1,), at=3), role("b1", "leader", 1, end)]
 
 
-def is_skip_permitted(steps: list[Step]) -> bool:
-    clients = {"r1": ClientSetting(isolation="read_committed")}
+def is_skip_permitted(steps: list[Step], group: str = "") -> bool:
+    clients = {"r1": ClientSetting(isolation="read_committed", group=group)}
     checker = InvariantSet([], replace(SETTING, topics={"orders": TopicSetting()}, clients=clients))
     for number, (node, event) in enumerate([*BEGUN, *steps]):
         checker.on_event(Traced(number, node, event))
     checker.at_end(Evidence(1000))
-    (skip,) = (one for one in checker.judgements if one.anomaly in ("poll-skip", "int-poll-skip"))
+    (skip,) = (one for one in checker.judgements if one.anomaly in ("poll-skip", "int-poll-skip", "group-skip"))
     return skip.permitted
 
 
@@ -82,6 +82,16 @@ def test_a_leader_that_learns_of_its_election_after_its_successor():
     steps += [down("b2", "powered-off"), metadata("b1", 1, 2, (1,), at=3), role("b1", "leader", 2, 1)]
     steps += [*marker(1, 2), *record(2, 2), *reads("r1", 2), role("b2", "leader", 1, 0)]
     assert is_skip_permitted(steps)
+
+
+@pytest.mark.parametrize("last_fetched", [0, 1])
+def test_a_group_that_resumes_after_a_lost_record(last_fetched):
+    steps = [*record(0), *record(1), ("b1", RecordsFetched("r1", "orders", 0, 0, last_fetched, 1, 0, 2, 2))]
+    steps += [*reads("r1", 0), *restart("powered-off", 1), *record(1, 1), *record(2, 1)]
+    steps += [("b1", RecordsFetched("r1", "orders", 0, 1, 1, 1, 1, 3, 3))]
+    steps += [("b1", OffsetCommitted("g", 1, "orders", 0, 2, 0, "r1")), ("r1", ConsumerPlaced(("orders-0",), True))]
+    steps += [("b1", OffsetFetched("g", "orders", 0, 2, 0, "r1"))]
+    assert is_skip_permitted(steps, "g") == (last_fetched == 1)
 
 
 @pytest.mark.parametrize(("start", "violations"), [(11, 1), (12, 0)])

@@ -86,9 +86,9 @@ class Causes:
         if finding.offset < 0:
             if self._setting.client(finding.process).acks != "0":
                 sender = self._versions[finding.key].senders.get(finding.value)
-                return sender and self._injected(
-                    finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us
-                )
+                if sender is None:
+                    return None
+                return self._injected(finding, "DUPLICATE_SEQUENCE_NUMBER", sender.invoked_us, sender.ended_us)
             return contract.ACKS_0.because(f"no broker acknowledged {finding.value}")
         copies = () if finding.appended_us >= 0 else self._versions[finding.key].repeats.get(finding.value, ())
         causes = [self._removed(finding, offset) for offset in copies or [finding.offset]]
@@ -339,7 +339,7 @@ class Causes:
             if (
                 found := self._reset(finding, position)
                 if is_reset
-                else self._committed_ahead(finding, position[1].offset)
+                else self._committed_ahead(finding, position[1].offset) or self._stale_commit(finding, position)
             ):
                 return found.because("; ".join(filter(None, (found.event, self._resumed(position)))))
         if not self._setting.client(finding.process).group:  # observed: the finding consists of its own request
@@ -348,6 +348,15 @@ class Causes:
             )
         # No member need have resumed from the group's last commit.
         return self._committed_ahead(finding, finding.again_at) if finding.time_us == self._evidence.time_us else None
+
+    def _stale_commit(self, finding: Finding, position: _Position) -> Permission | None:
+        """Explain a committed offset that follows a record which a member had fetched before the log lost it."""
+        last, members = position[1].offset - 1, self._ledger.members[finding.consumer_group, finding.partition]
+        reused_us = max((one.appended_us for one in self._ledger.at(finding.partition, finding.offset)), default=0)
+        for at, fetch in self._ledger.fetches[finding.partition]:
+            if at < reused_us and fetch.client in members and fetch.first_offset <= last <= fetch.last_offset:
+                return self._losses.rewritten(finding.partition, finding.offset, reused_us)
+        return None
 
     def _reset(self, finding: Finding, position: _Position) -> Permission | None:
         """Explain a jump to the log end. The coordinator must not have forgotten a committed offset without cause."""
