@@ -23,6 +23,3 @@ steps:
   - {id: down, after: in-flight + 1s, kill: brokers}
   - {id: release, after: down, heal: in-flight}
   - {id: outage, after: down + 8s, heal: down}
-  # The brokers return together. Otherwise the machine's load would decide which of them the service sees first.
-  - {id: hidden, after: down, hold: service -> brokers, apis: [Metadata], optional: true}
-  - {id: back, after: down.end, when: isr-full, timeout: 3m, heal: hidden}
