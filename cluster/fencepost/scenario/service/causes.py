@@ -203,7 +203,7 @@ def librdkafka_hang(activity: Activity) -> Cause | None:
     if not any("rdkafka" in each.software for each in activity.events(ClientConnected)):
         return None
     fix = "restart the service when it makes no progress, and see https://github.com/confluentinc/librdkafka/issues/"
-    active_us = max(map(activity.latest_us, (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted)))
+    active_us = max(activity.latest_us(kind) for kind in (OffsetFetched, RecordsFetched, JoinRequested, ProgramStarted))
     if any(
         time_us > active_us and (each.api, each.error) == ("OffsetFetch", "NOT_COORDINATOR")
         for time_us, _, each in activity.timed(RequestFailed)
