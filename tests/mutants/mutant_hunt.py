@@ -26,7 +26,7 @@ Plant = Callable[[pytest.MonkeyPatch], None]
 
 @dataclass(frozen=True, slots=True)
 class Mutant:
-    """One bug: how it is planted, the schedule under which it does harm, and who must be among those that notice."""
+    """One bug: how it is planted, the schedule that exposes it, and a check that must catch it."""
 
     plant: Plant
     schedule: str
@@ -47,7 +47,7 @@ class Mutant:
 
 @dataclass(frozen=True, slots=True)
 class Catch:
-    """Under which seed a mutant was noticed, and by whom."""
+    """The seed that exposed a mutant, and the checks that failed."""
 
     seed: int
     checkers: tuple[str, ...]
@@ -66,12 +66,12 @@ def hunt(mutant: Mutant) -> Catch | None:
 
 @cache
 def alarms_without_mutant(schedule: str, seed: int) -> tuple[str, ...]:
-    """Return whom a schedule alarms when nothing is planted: nobody, or the schedule proves nothing."""
+    """Return the checks that fail on correct brokers. If any does, the schedule proves nothing."""
     return alarms(schedule, seed)
 
 
 def alarms(schedule: str, seed: int) -> tuple[str, ...]:
-    """Run a schedule and name every invariant, check and assertion that objects."""
+    """Run a schedule and name every invariant, check and assertion that fails."""
     panels: list[InvariantSet] = []
 
     def watched_panel(invariants: Iterable[Invariant], setting: Setting) -> InvariantSet:

@@ -1,7 +1,4 @@
-"""Write `docs/mutants.md`: `python tests/mutants/table.py`.
-
-Hunts every mutant again.
-"""
+"""Run every mutant under its schedule, and rewrite the last table of `docs/mutants.md`."""
 
 from __future__ import annotations
 
@@ -14,22 +11,7 @@ from mutant_hunt import Catch, Mutant, hunt
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "mutants.md"
 
-HEAD = """# Planted mutants
-
-Mutants test the checks themselves. Each one replaces a function of the brokers with a buggy version (`tests/mutants/`)
-and runs under a schedule that can expose the bug (`tests/mutants/schedules/`), seed after seed until a check fails. The
-same schedule and seeds must pass without the mutant. The test suite fails if a mutant survives, or if the check that is
-named here misses it. `python tests/mutants/table.py` runs them all and writes this page.
-
-The names are [invariants](invariants.md), except `leader-undisturbed`, which is a check of its schedule. If a broker's
-assertion ends a run, the violations until then count.
-
-A second test covers the explanation of anomalies. It generates scenarios with random configs, faults and operator
-steps, in which correct brokers must raise no alarm. It then plants a loss, a duplicate and a skip in each run, which
-must be reported. The test suite runs a sample; this runs 2,000, and resumes if it is interrupted:
-`python -m tests.analysis.checks.generated_runs 2000 results.jsonl`.
-
-| mutant | what it does | schedule | caught by | seeds |
+HEAD = """| Mutant | Bug | Schedule | Caught by | Seeds |
 | --- | --- | --- | --- | ---: |
 """
 
@@ -43,11 +25,12 @@ def row(mutant: Mutant, catch: Catch) -> str:
 
 def page(catches: Iterable[tuple[Mutant, Catch]]) -> str:
     """Return the whole page."""
-    return HEAD + "".join(f"{row(mutant, catch)}\n" for mutant, catch in catches)
+    text = PAGE.read_text()
+    return text[: text.index(HEAD)] + HEAD + "".join(f"{row(mutant, catch)}\n" for mutant, catch in catches)
 
 
 def main() -> None:
-    """Hunt, print what was found, and write the page when nothing survived."""
+    """Print each result, and write the page if no mutant survived."""
     logging.disable(logging.CRITICAL)
     catches: list[tuple[Mutant, Catch]] = []
     for mutant in MUTANTS:

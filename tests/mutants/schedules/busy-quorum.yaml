@@ -1,5 +1,5 @@
-# Metadata changes without a pause, a sync takes as long as an election, and whoever leads is killed again and again: the
-# entries of a dead leader reach the disk while the next one leads.
+# Metadata changes constantly, a sync takes as long as an election, and each leader is killed. A dead leader's entries
+# reach the disk during the next term.
 lab: v1
 name: busy-quorum
 duration: 12s

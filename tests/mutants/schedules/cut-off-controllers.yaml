@@ -1,4 +1,4 @@
-# The active controller is alone, and returns to a quorum that went on without it.
+# The active controller is isolated, and returns after the quorum has replaced it.
 lab: v1
 name: cut-off-controllers
 duration: 12s

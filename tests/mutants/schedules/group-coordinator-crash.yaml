@@ -1,4 +1,4 @@
-# Two workers share a topic, and have more to do than they can. One dies, and its coordinator, whose followers are late.
+# Two overloaded workers share a topic. One crashes, and then so does the coordinator, whose followers lag.
 lab: v1
 name: group-coordinator-crash
 duration: 16s

@@ -1,4 +1,4 @@
-# The leader dies while its followers are late, and comes back to follow; then its heir dies as well.
+# The leader crashes while its followers lag, and returns as a follower. Then its successor is isolated.
 lab: v1
 name: leader-crash
 duration: 16s

@@ -1,4 +1,4 @@
-# The leader and the active controller are cut off together: what the one asks, the other cannot commit.
+# The leader and the active controller are isolated together, so the leader's ISR changes cannot be committed.
 lab: v1
 name: minority-of-two-kinds
 duration: 14s

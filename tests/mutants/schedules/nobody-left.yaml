@@ -1,4 +1,4 @@
-# A replica that left the ISR is the only one that runs: it must wait for those who know more.
+# The only running replica is outside the ISR, and must not be elected.
 lab: v1
 name: nobody-left
 duration: 16s

@@ -1,4 +1,4 @@
-# Everybody loses power while records are synced one by one; nothing that was acknowledged may be gone.
+# All brokers lose power while every record is synced. No acknowledged record may be lost.
 lab: v1
 name: power-loss
 only: [sim]

@@ -1,4 +1,4 @@
-# A voter that heard nobody for a while returns: nobody may notice (PreVote).
+# An isolated voter returns. With PreVote, it causes no election.
 lab: v1
 name: returning-voter
 duration: 10s

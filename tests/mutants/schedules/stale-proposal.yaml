@@ -1,5 +1,5 @@
-# A proposal to shrink the ISR is under way for so long that the ISR is another one when it arrives: whom it keeps was
-# fenced meanwhile, lacks what was committed without it, and is back.
+# A proposal to shrink the ISR arrives after the ISR has changed. It names a replica that was fenced in the meantime,
+# has returned, and lacks committed records.
 lab: v1
 name: stale-proposal
 duration: 14s

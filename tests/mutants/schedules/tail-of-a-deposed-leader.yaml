@@ -1,4 +1,4 @@
-# acks=1: a leader that is cut off appends what nobody else has, and returns to a history that went on without it.
+# With acks=1, an isolated leader appends unreplicated records, and returns with a divergent log.
 lab: v1
 name: tail-of-a-deposed-leader
 duration: 14s

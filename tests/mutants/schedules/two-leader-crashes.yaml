@@ -1,5 +1,5 @@
-# Two leaders die one after the other while followers hear of the high watermark late: whoever follows the second has
-# records that are committed, and does not know that they are.
+# Two leaders crash in a row while followers learn the high watermark late, so a follower has committed records above
+# its own high watermark.
 lab: v1
 name: two-leader-crashes
 duration: 14s

@@ -1,4 +1,4 @@
-# Elections under a slow network and slow disks: whoever leads is killed again and again, and once all power is lost.
+# Elections with a slow network and slow disks. Each leader is killed, and finally all controllers lose power.
 lab: v1
 name: voters
 only: [sim]

@@ -41,7 +41,8 @@ def has_isolate_and_kill(document: Document) -> bool:
 def a_schedule_with_both() -> Document:
     document = read_document(SCENARIO.read_text())
     schedules = (explored(document, seed) for seed in range(1, 200))
-    return next(one for one in schedules if has_isolate_and_kill(one) and len(one["steps"]) >= 6)
+    chained = (one for one in schedules if any("after" in step for step in one["steps"]))
+    return next(one for one in chained if has_isolate_and_kill(one) and len(one["steps"]) >= 6)
 
 
 def test_only_what_the_failure_needs_is_left() -> None:
@@ -72,7 +73,9 @@ def test_shrinking_ends_when_the_patience_does() -> None:
 
 @pytest.mark.parametrize("reduction", REDUCTIONS, ids=lambda reduction: reduction.__name__)
 def test_every_reduction_finds_something_and_comes_to_an_end(reduction: Reduction) -> None:
-    document: Document | None = {**a_schedule_with_both(), "duration": "300s"}
+    schedule = a_schedule_with_both()
+    late = [{**step, "at": "9500ms"} if "at" in step else step for step in schedule["steps"]]
+    document: Document | None = {**schedule, "steps": late, "duration": "300s"}
     applied = -1
     while document is not None:
         applied += 1

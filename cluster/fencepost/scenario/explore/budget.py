@@ -60,6 +60,8 @@ class Promises:
     copies: bool = False
     keeps_offsets: bool = False
     keeps_transactions: bool = False
+    keeps_latest_values: bool = False
+    survives_blackout: bool = False
 
 
 def explored(document: Document, seed: int) -> Document:
@@ -74,11 +76,12 @@ def explored(document: Document, seed: int) -> Document:
     if problems:
         raise ScenarioError(problems)
     changed = {key: value for key, value in document.items() if key not in NOT_EXPLORED}
-    promises = promises_of(make_plan(changed))
+    plan = make_plan(changed)
+    promises = promises_of(plan)
     changed["seed"] = seed
     changed["duration"] = f"{duration_s}s"
-    swarm = ScheduleGenerator(scenario, Random(f"{seed}/explore"), duration_s, promises.losses_max)
-    changed["steps"] = swarm.steps()
+    swarm = ScheduleGenerator(plan, Random(f"{seed}/explore"), duration_s, promises.losses_max)
+    changed["steps"] = swarm.steps(survives_blackout=promises.survives_blackout)
     cluster: Document = changed.get("cluster", {})
     changed["cluster"] = {
         **cluster,
@@ -122,6 +125,13 @@ def promises_of(plan: Plan) -> Promises:
     keeps_state = all(rules_out(COMMITTED_LOST, topic) for topic in internal)
     keeps_all = keeps_state and all(rules_out("vanished", one) and not one.is_compacted for one in topics.values())
     no_lost_acks = spares_producers("unseen") and (keeps_state or not has_transactions)
+    blackout = DiskFault(power_losses=len(plan.cluster.brokers))
+    # Wiping a combined node would also erase a voter's log.
+    survives_blackout = not plan.scenario.cluster.combined and not any(
+        permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, one, setting, blackout))
+        for one in (*topics.values(), *internal)
+    )
+    is_compacted = any(one.is_compacted for one in topics.values())
     return Promises(
         no_lost_acks=no_lost_acks and not plan.programs,
         exactly_once_in_order=spares_producers("duplicate", "nonmonotonic-send") and not plan.programs,
@@ -131,6 +141,8 @@ def promises_of(plan: Plan) -> Promises:
         copies=keeps_all and no_lost_acks and any(client.reads and client.writes for client in clients),
         keeps_offsets=has_groups and keeps_state,
         keeps_transactions=has_transactions and keeps_all,
+        keeps_latest_values=is_compacted and no_lost_acks and not plan.programs,
+        survives_blackout=survives_blackout,
     )
 
 
@@ -162,6 +174,7 @@ def expectations(promises: Promises) -> list[Document]:
     finals += ["no-duplicates", "per-partition-order"] if promises.exactly_once_in_order else []
     finals += TRANSACTIONS_SETTLED if promises.keeps_transactions else []
     finals += ["copied-exactly-once"] if promises.copies else []
+    finals += ["compaction-keeps-the-latest"] if promises.keeps_latest_values else []
     # A stalled client library is reported, but is not what exploring the brokers looks for.
     checks.append({"id": "clients-recover", "finally": "clients-recover", "verdict": "any"})
     checks += [{"id": final, "finally": final} for final in finals]

@@ -1,6 +1,8 @@
 """Generate a fault schedule from a seed: first the kinds of faults that the run uses, then each fault.
 
 This is swarm testing. A run with every kind of fault sees little of any, and one with a few sees how they interact.
+Most runs are built around `chains` of correlated faults. The others have only independent ones, which assume nothing
+about where bugs are.
 """
 
 from __future__ import annotations
@@ -9,22 +11,35 @@ from collections.abc import Callable
 from random import Random
 
 from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.scenario.explore.chains import OFFSETS, TRANSACTIONS, ChainGenerator
+from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_uniform
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.schema import Scenario
 
 FAULTS_MIN, FAULTS_MAX = 2, 8
-LASTS_S_MIN, LASTS_S_MAX = 0.2, 20.0
+LASTS_MS_MIN, LASTS_MS_MAX = 200, 20_000
+WITHOUT_CHAINS, WITH_LOSSES, WITH_BLACKOUT = 0.3, 0.3, 0.2
+"""The shares of runs, where the configuration allows them."""
+
 KIND_IN_PLAY = 0.35
 """The probability that a run uses a kind of fault."""
 
-RPCS = ("Fetch", "BrokerHeartbeat", "AlterPartition", "Deliver", "FollowMetadata", "WriteMarkers")
-"""Traffic between nodes that may be slow or lossy alone."""
+RPCS = {
+    "Fetch": "brokers",
+    "WriteMarkers": "brokers",
+    "BrokerHeartbeat": "controllers",
+    "AlterPartition": "controllers",
+    "FollowMetadata": "controllers",
+    "Deliver": "controllers",
+}
+"""The RPCs that may be slow or lossy on their own, and the nodes that serve them."""
 
 LATENCIES = ("100us", "500us", "2ms", "10ms", "40ms")
-"""What every link of one run has."""
+"""The base latencies, one of which applies to every link of a run."""
 
 PACES = (0.2, 1.0, 1.0, 3.0)
-"""What clients' rates are multiplied with."""
+"""Factors for the clients' rates."""
 
 RETRIABLE = ("NOT_LEADER_OR_FOLLOWER", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS")
 """Errors of a produce request after which every client tries again."""
@@ -36,25 +51,18 @@ WRONG_CLOCKS: tuple[Document, ...] = (
     {"strobe": "2s", "period": "500ms"},
 )
 
-UNCLEAN = ("kill", "crash-loop")
-"""After these a broker looks, to the controller, as it does after a loss of power."""
-
 LOSSES = ("power-off", "damage")
-"""What takes records that a node had. A run knows one of them: a damaged file is found on a disk that kept the rest."""
-
-STRIKES = ("kill", "stop", "pause", "isolate")
-"""The faults for a program, and for a leader whose followers lag, which is when logs diverge."""
-
-LAG_AND_STRIKE_S = 6
-"""How long before the end followers begin to lag at the latest; a run that is shorter has no room for it."""
+"""The faults that destroy data. A run uses one of them: damage is only detectable on a disk that kept the rest."""
 
 
 class ScheduleGenerator:
-    """One run's schedule. `losses_max`: how many nodes may lose records, in the budget of the configuration."""
+    """Generates one run's schedule. `losses_max` is how many brokers may lose data under the configuration."""
 
-    def __init__(self, scenario: Scenario, rng: Random, duration_s: int, losses_max: int) -> None:
+    def __init__(self, plan: Plan, rng: Random, duration_s: int, losses_max: int) -> None:
         self.rng = rng
-        self._scenario = scenario
+        self._plan = plan
+        self._scenario = scenario = plan.scenario
+        self._losses_max = losses_max
         self._duration_s = duration_s
         self._partitions = [
             f"{name}-{number}" for name, topic in scenario.cluster.topics.items() for number in range(topic.partitions)
@@ -65,8 +73,8 @@ class ScheduleGenerator:
             "crash-loop": lambda: {"crash-loop": self._broker(), "up": "3s", "down": "500ms"},
             "partition": self._partition,
             "slow": self._slow,
-            "drop": lambda: {"drop": self._link(), "rate": self._one_of("1%", "10%", "50%"), **self._filter()},
-            "hold": lambda: {"hold": self._link(), **self._filter()},
+            "drop": lambda: {**self._traffic(), "rate": self._one_of("1%", "10%", "50%")},
+            "hold": self._traffic,
             "throttle": lambda: {"throttle": self._link(), "bandwidth": self._one_of("2KB/s", "20KB/s", "200KB/s")},
             "duplicate": lambda: {"duplicate": self._link(), "rate": self._one_of("5%", "50%")},
             "reorder": lambda: {"reorder": self._link(), "rate": self._one_of("5%", "50%")},
@@ -86,33 +94,39 @@ class ScheduleGenerator:
             self._draw["expire-certificate"] = self._nodes_alone
         backend = "local" if scenario.programs else "sim"
         available = [kind for kind in self._draw if backend in BY_VERB[kind].on]
-        self._kinds = [kind for kind in available if rng.random() < KIND_IN_PLAY] or ["kill"]
-        self._losses, self._loss = 0, "power-off"
-        if losses_max and rng.random() < 0.25:
-            # With a loss of records, every other unclean shutdown counts against the same budget.
-            self._losses, self._loss = losses_max, rng.choice([one for one in LOSSES if backend in BY_VERB[one].on])
-            self._kinds = [kind for kind in self._kinds if kind not in UNCLEAN] or ["pause"]
+        self._losses = LossBudget()
+        if losses_max and rng.random() < WITH_LOSSES:
+            self._losses = LossBudget(rng.choice([one for one in LOSSES if backend in BY_VERB[one].on]), losses_max)
+        allowed = filter(self._losses.allows, available)
+        self._kinds = [kind for kind in allowed if rng.random() < KIND_IN_PLAY] or ["pause"]
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """What this run knows."""
+        """The kinds of independent faults that this run uses."""
         return tuple(self._kinds)
 
-    def steps(self) -> list[Document]:
+    def steps(self, *, survives_blackout: bool = False) -> list[Document]:
         """Return the steps, in order of time."""
-        count = self.rng.randrange(FAULTS_MIN, FAULTS_MAX + 1)
-        times_ms = sorted(self._time_ms(2) for _ in range(count))
-        steps = [self._step(number, time_ms) for number, time_ms in enumerate(times_ms, start=1)]
-        for _ in range(self._losses):
-            lost = {self._loss: self._broker(), "for": self._lasts()}
-            steps.append({**_base(len(steps) + 1, self._time_ms(2)), **lost})
-        if self.rng.random() < 0.4 and self._duration_s > LAG_AND_STRIKE_S + 1:
-            steps += self._lag_and_strike(len(steps))
+        rng, steps = self.rng, StepList(self._duration_s * 1_000)
+        chains = ChainGenerator(self._plan, rng, steps, self._losses)
+        if survives_blackout and rng.random() < WITH_BLACKOUT:
+            # No other fault: it could hide a log from the election, and Kafka then permits a loss.
+            chains.blackout(loses_disk=self._losses_max > 0 and rng.random() < 0.7)
+            return steps.documents()
+        count = rng.randint(FAULTS_MIN, FAULTS_MAX)
+        if rng.random() >= WITHOUT_CHAINS / chains.count:  # a few faults would leave a long run mostly undisturbed
+            chains.fill()
+            count = rng.randint(0, FAULTS_MIN)  # more would leave no working cluster for the chains
+        for _ in range(count):
+            self._kind = rng.choice(self._kinds)
+            lasts_ms = 0 if self._kind in ("restart", "elect", "reassign") else self._lasts_ms()
+            steps.at(self._time_ms(), self._draw[self._kind](), lasts_ms)
+        while self._losses.spend():
+            steps.at(self._time_ms(), {self._losses.verb: self._broker()}, self._lasts_ms())
         for name in self._scenario.programs:
-            for _ in range(self.rng.randrange(3)):
-                fault = {self.rng.choice(STRIKES): name, "for": self._lasts()}
-                steps.append({**_base(len(steps) + 1, self._time_ms(2)), **fault})
-        return steps
+            for _ in range(rng.randrange(3)):
+                steps.at(self._time_ms(), {rng.choice(STRIKES): name}, self._lasts_ms())
+        return steps.documents()
 
     def network(self) -> Document:
         """Return the links of this run."""
@@ -123,13 +137,6 @@ class ScheduleGenerator:
         return f"{max(1, round(rate_per_second * self.rng.choice(PACES)))}/s"
 
     # --- one step ----------------------------------------------------------------------------------
-
-    def _step(self, number: int, time_ms: int) -> Document:
-        self._kind = self.rng.choice(self._kinds)
-        step = {**_base(number, time_ms), **self._draw[self._kind]()}
-        if self._kind not in ("restart", "elect", "reassign"):
-            step["for"] = self._lasts()
-        return step
 
     def _nodes_alone(self) -> Document:
         return {self._kind: self._nodes()}
@@ -142,10 +149,9 @@ class ScheduleGenerator:
 
     def _slow(self) -> Document:
         return {
-            "slow": self._link(),
+            **self._traffic(),
             "latency": self._one_of("5ms", "50ms", "300ms", "1500ms"),
             "jitter": self._one_of("1ms", "20ms", "200ms"),
-            **self._filter(),
         }
 
     def _clock(self) -> Document:
@@ -160,39 +166,25 @@ class ScheduleGenerator:
         self.rng.shuffle(names)
         return {"reassign": {"partition": partition, "to": names[:replication]}}
 
-    def _filter(self) -> Document:
-        found: Document = {"direction": self._one_of("forward", "both")}
-        if self.rng.random() < 0.6:
-            found["apis"] = [self.rng.choice(RPCS)]
-        return found
-
-    def _lag_and_strike(self, count: int) -> list[Document]:
-        """Let followers lag, then strike their leader: what it has alone must not survive, nor be missed."""
-        partition = self.rng.choice(self._partitions)
-        time_ms = self._time_ms(LAG_AND_STRIKE_S)
-        strikes = [strike for strike in STRIKES if strike not in UNCLEAN or not self._losses]
-        lag = {
-            **_base(count + 1, time_ms),
-            "slow": f"followers({partition}) -> leader({partition})",
-            "apis": ["Fetch"],
-            "latency": self._one_of("100ms", "400ms", "1500ms"),
-            "for": "4s",
-        }
-        struck_ms = time_ms + self.rng.randrange(1_000, 3_500)
-        strike = {**_base(count + 2, struck_ms), self.rng.choice(strikes): f"leader({partition})"}
-        return [lag, {**strike, "for": self._lasts()}]
+    def _traffic(self) -> Document:
+        """Aim at a whole link, or at one RPC on a link that carries it."""
+        direction = self._one_of("forward", "backward", "both")
+        if self.rng.random() < 0.4:
+            return {self._kind: self._link(), "direction": direction}
+        rpc = self.rng.choice([one for one in RPCS if one != "WriteMarkers" or TRANSACTIONS in self._coordinated])
+        caller = self._one_of("active-controller", "one(controllers)") if rpc == "Deliver" else self._broker()
+        return {self._kind: f"{caller} -> {RPCS[rpc]}", "apis": [rpc], "direction": direction}
 
     # --- what is drawn for a step ------------------------------------------------------------------
 
     def _one_of(self, *words: str) -> str:
         return self.rng.choice(words)
 
-    def _time_ms(self, before_end_s: int) -> int:
-        return self.rng.randrange(1_000, (self._duration_s - before_end_s) * 1_000)
+    def _time_ms(self) -> int:
+        return self.rng.randrange(1_000, (self._duration_s - 2) * 1_000)
 
-    def _lasts(self) -> str:
-        # Uniform in the exponent: short hiccups as often as long outages.
-        return f"{round(1000 * LASTS_S_MIN * (LASTS_S_MAX / LASTS_S_MIN) ** self.rng.random())}ms"
+    def _lasts_ms(self) -> float:
+        return log_uniform(self.rng, LASTS_MS_MIN, LASTS_MS_MAX)
 
     def _broker(self) -> str:
         if self._coordinated and self.rng.random() < 0.4:
@@ -215,10 +207,5 @@ def coordinated_partitions(scenario: Scenario) -> list[str]:
     clients = scenario.clients.values()
     has_transactions = any(client.is_transactional for client in clients)
     has_groups = any(client.commits_offsets for client in clients)
-    found = ["__transaction_state-0"] if has_transactions else []
-    return found + (["__consumer_offsets-0"] if has_groups else [])
-
-
-def _base(number: int, time_ms: int) -> Document:
-    # Whom it is drawn for may not be there just then: that proves nothing, and is no reason to doubt the rest.
-    return {"id": f"f{number}", "at": f"{time_ms}ms", "timeout": "2s", "optional": True}
+    found = [TRANSACTIONS] if has_transactions else []
+    return found + ([OFFSETS] if has_groups else [])

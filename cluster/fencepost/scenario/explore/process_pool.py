@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import signal
@@ -121,6 +122,7 @@ def _end_workers() -> None:
 def _begin_worker() -> None:
     """Silence the logs of clients and nodes: lost connections are the point of the exercise. Let Ctrl-C end it."""
     logging.disable(logging.CRITICAL)
+    gc.freeze()  # or full collections would scan every loaded module, and copy the pages shared with the fork server
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # or it would end the try in hand and begin another
     signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
     Thread(target=_end_with_parent, daemon=True).start()

@@ -22,7 +22,7 @@ AFTER_LAST_STEP_S = 2
 
 DEFAULT_DURATION = "60s"
 DEFAULT_RATE = "50/s"
-STEP_DETAILS = ("apis", "direction", "jitter", "note", "as", "optional")
+STEP_DETAILS = ("apis", "direction", "jitter", "every", "note", "as", "optional")
 SCENARIO_DETAILS = ("lesson", "variants", "only")
 CLUSTER_DETAILS = ("network", "storage", "features", "profile", "legacy")
 
@@ -30,6 +30,33 @@ CLUSTER_DETAILS = ("network", "storage", "features", "profile", "legacy")
 def fewer_steps(document: Document) -> Iterator[Document]:
     """Leave out half of the steps, then quarters, down to single ones."""
     yield from _shorter_lists(document, ("steps",))
+
+
+def fewer_triggers(document: Document) -> Iterator[Document]:
+    """Remove a step that others follow, and give them its trigger."""
+    steps = document.get("steps", [])
+    for number, step in enumerate(steps):
+        rest = [*steps[:number], *steps[number + 1 :]]
+        bypassing = [_bypassing(one, step) for one in rest]
+        if bypassing != rest:
+            yield _with(document, ("steps",), bypassing)
+
+
+def _bypassing(step: Document, removed: Document) -> Document:
+    before, delay_s = _trigger(step)
+    if before != removed["id"]:
+        return step
+    before, earlier_s = _trigger(removed)
+    delay = _duration(earlier_s + delay_s)
+    timed = {} if "when" in step else {"at": delay}  # the language does not combine the two
+    trigger = {"after": f"{before} + {delay}"} if before else timed
+    return {"id": step["id"], **trigger, **{key: value for key, value in step.items() if key != "after"}}
+
+
+def _trigger(step: Document) -> tuple[str, float]:
+    """Return the step that this one follows, if any, and its delay in seconds."""
+    before, _, delay = step.get("after", "").partition("+")
+    return before.strip(), _seconds(delay.strip() or step.get("at", "0s"))
 
 
 def fewer_checks(document: Document) -> Iterator[Document]:
@@ -83,11 +110,9 @@ def fewer_records(document: Document) -> Iterator[Document]:
 
 
 def shorter(document: Document) -> Iterator[Document]:
-    """End the run soon after its last step."""
+    """End the run soon after its last timed step, or halfway there: triggered steps may need longer."""
     duration_s = _seconds(document.get("duration", DEFAULT_DURATION))
     ends_s = [_seconds(step["at"]) + _seconds(step.get("for", "0s")) for step in _timed(document)]
-    if len(ends_s) < len(document.get("steps", ())):
-        return  # steps that wait for others: their times are not known here
     needed_s = int(max(ends_s, default=0.0)) + AFTER_LAST_STEP_S
     for wanted_s in sorted({needed_s, (needed_s + int(duration_s)) // 2}):
         if wanted_s < duration_s:
@@ -122,7 +147,7 @@ def rounder_times(document: Document) -> Iterator[Document]:
 
 
 REDUCTIONS: tuple[Reduction, ...] = (
-    fewer_steps, fewer_clients, fewer_nodes, fewer_partitions, shorter, earlier_steps, fewer_records,
+    fewer_steps, fewer_triggers, fewer_clients, fewer_nodes, fewer_partitions, shorter, earlier_steps, fewer_records,
     shorter_faults, fewer_details, rounder_times, fewer_checks,
 )  # fmt: skip
 """In this order: what makes a run cheapest comes first, so that all the rest is tried on cheap runs."""

@@ -15,7 +15,7 @@ from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Execution
 from fencepost.scenario.run.launch import run_in, run_in_simulation
 
-_MANIFOLD = ("invariants", "contract")
+_COMPOSITE_CHECKS = ("invariants", "contract")
 """Checks of every run whose violations begin with the name of an invariant or of an anomaly."""
 
 
@@ -38,7 +38,7 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """What one try gave. `verdict` is a run's verdict or `crashed`; `failure` is None when all was as expected."""
+    """The outcome of one run. `verdict` is a run's verdict or `crashed`; `failure` is None when all was as expected."""
 
     seed: int
     verdict: str
@@ -84,7 +84,7 @@ def try_document(
 
 
 def fails_alike(document: Document, seed: int, failure: Failure) -> bool:
-    """Whether a document fails in the same way. One that is no scenario does not."""
+    """Whether a document fails in the same way. An invalid one does not."""
     try:
         trial = try_document(document, seed, "", is_hashing=False)
     except ScenarioError:
@@ -102,10 +102,10 @@ def _failure_of(result: RunResult) -> Failure | None:
 
 
 def names_of(check_id: str, violations: Sequence[str]) -> tuple[str, ...]:
-    """Return what failed with a check: one that stands for many things is told by those that it found.
+    """Return the names of a check's failures. A check that covers many invariants is named by the violated ones.
 
-    Or a lost record would be shrunk to whatever else the invariants object to.
+    Otherwise a lost record could be shrunk to any other violation.
     """
-    if check_id not in _MANIFOLD or not violations:
+    if check_id not in _COMPOSITE_CHECKS or not violations:
         return (check_id,)
     return tuple(dict.fromkeys(f"{check_id}/{violation.partition(':')[0]}" for violation in violations))
