@@ -1,4 +1,4 @@
-"""A consumer's skip is permitted only by what happened to the very offset that it passed."""
+"""A skip or a duplicate is permitted only by what happened to that very offset."""
 
 from __future__ import annotations
 
@@ -22,7 +22,14 @@ from tests.analysis.checks.traced_partition import (
 from fencepost.analysis.checks import Evidence, InvariantSet
 from fencepost.analysis.model.setting import ClientSetting, TopicSetting
 from fencepost.base.trace.clients import ProduceAppended, RecordsFetched
-from fencepost.base.trace.events import ConsumerPlaced, LogStartMoved, RecordConsumed, Traced
+from fencepost.base.trace.events import (
+    ConsumerPlaced,
+    LogStartMoved,
+    RecordAcknowledged,
+    RecordConsumed,
+    RecordSent,
+    Traced,
+)
 from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched
 from fencepost.base.trace.transactions import TransactionEnded
 
@@ -46,13 +53,17 @@ def restart(how: str, end: int) -> list[Step]:
 
 
 def is_skip_permitted(steps: list[Step], group: str = "") -> bool:
+    return is_permitted(steps, ("poll-skip", "int-poll-skip", "group-skip"), group)
+
+
+def is_permitted(steps: list[Step], anomalies: tuple[str, ...], group: str = "") -> bool:
     clients = {"r1": ClientSetting(isolation="read_committed", group=group)}
     checker = InvariantSet([], replace(SETTING, topics={"orders": TopicSetting()}, clients=clients))
     for number, (node, event) in enumerate([*BEGUN, *steps]):
         checker.on_event(Traced(number, node, event))
     checker.at_end(Evidence(1000))
-    (skip,) = (one for one in checker.judgements if one.anomaly in ("poll-skip", "int-poll-skip", "group-skip"))
-    return skip.permitted
+    (found,) = (one for one in checker.judgements if one.anomaly in anomalies)
+    return found.permitted
 
 
 @pytest.mark.parametrize("how", ["powered-off", "killed"])
@@ -100,3 +111,13 @@ def test_replicas_may_differ_only_in_records_that_the_leader_has_deleted(start, 
     steps += [("b3", LogStartMoved("orders", 0, "leader", start, "delete-records"))]
     steps += [role("b2", "follower", 1, 12), commit("b2", 12, 1, "follower")]
     assert judge("log-matching", steps).count == violations
+
+
+@pytest.mark.parametrize("acks", [0, 1])
+def test_a_producer_that_awaits_no_response_does_not_resend_later(acks):
+    steps: list[Step] = [("p1", RecordSent("orders", 0, "tea")), ("p1", RecordAcknowledged("orders", 0, "tea", -1))]
+    for offset in (0, 1):
+        batch = ProduceAppended("p1", "orders", 0, offset, 1, 0, acks, checksum=offset, connection=offset)
+        steps += [append("b1", "leader", offset, offset), ("b1", batch), commit("b1", offset + 1)]
+        steps += [("r1", RecordConsumed("orders", 0, offset, "tea"))]
+    assert is_permitted(steps, ("duplicate",)) == (acks == 1)

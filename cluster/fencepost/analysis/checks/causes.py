@@ -187,7 +187,8 @@ class Causes:
         if are_first and original.event.first_record != copy.event.first_record:
             return False
         sender = None if finding.appended_us >= 0 else self._versions[finding.key].senders.get(finding.value)
-        return sender is None or copy.appended_us <= sender.ended_us or copy.acknowledged_us is None
+        is_unanswered = copy.acknowledged_us is None and copy.event.acks != 0
+        return sender is None or copy.appended_us <= sender.ended_us or is_unanswered
 
     def _reordered(self, finding: Finding) -> Permission | None:
         """Explain a record whose predecessor in the order of sending is at the later offset `previous`."""
