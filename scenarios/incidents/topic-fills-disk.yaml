@@ -25,5 +25,7 @@ expect:
   - {id: metric, sometimes: "metric(Size, clicks) > 4000000"}
 variants:
   fix:
-    patch: {cluster: {topics: {clicks: {config: {retention.bytes: 1048576}}}}}
+    patch:
+      cluster: {topics: {clicks: {config: {retention.bytes: 1048576}}}}
+      steps: {small-disk: {optional: true}}    # the disk never fills
     verdicts: {orders-writable: holds, metric: violated}
