@@ -34,7 +34,7 @@ async def checks_too_late(sim: Sim) -> None:
 async def recreates_the_topic(sim: Sim) -> None:
     await produce(sim)
     await sim.delete_topic(topic="t")
-    await sim.create_topic("t")
+    await sim.create_topic(topic="t", replicas=[["b1"]])
     await produce(sim)
     sim.check("no-lost-acks")
 

@@ -24,7 +24,7 @@ from typing import Any, Self
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
-from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys
+from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys, topic_keys
 from fencepost.lab.supervisor.client import ask
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.testing.expectations import FaultMissed, expectations, verdict_error
@@ -218,12 +218,20 @@ class Cluster(FaultVerbs[Fault]):
 
     def create_topic(
         self,
-        name: str,
+        name: str | Mapping[str, Any] = "",
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
+        **keys: Any,
     ) -> None:
-        """Create a topic; every replica is in sync when this returns. Raises LabError."""
+        """Create a topic; every replica is in sync when this returns. Raises LabError.
+
+        With the keys of a create-topic step, such as `topic` or `replicas`, it performs that step instead.
+        """
+        if keys or not isinstance(name, str):
+            step = topic_keys(name, partitions, replication_factor=replication_factor, config=config, **keys)
+            self.fault("create-topic", step)
+            return
         configs = {key: config_text(value) for key, value in (config or {}).items()}
         factor = self._replicas if replication_factor is None else replication_factor
         topic = {"name": name, "partitions": partitions, "replication_factor": factor, "configs": configs}
@@ -340,13 +348,14 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
 
     async def create_topic(
         self,
-        name: str,
+        name: str | Mapping[str, Any] = "",
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
+        **keys: Any,
     ) -> None:
         """Create a topic; every replica is in sync when this returns."""
-        await asyncio.to_thread(self.cluster.create_topic, name, partitions, replication_factor, config)
+        await asyncio.to_thread(self.cluster.create_topic, name, partitions, replication_factor, config, **keys)
 
 
 def config_text(value: object) -> str:

@@ -9,7 +9,7 @@ from contextvars import copy_context
 from pathlib import Path
 from typing import Any, TypeVar
 
-from fencepost.lab.faults.verbs import FaultVerbs
+from fencepost.lab.faults.verbs import FaultVerbs, topic_keys
 from fencepost.lab.selectors import SelectorError
 from fencepost.scenario import Broken, Lab
 from fencepost.scenario.language.values import TOTALS
@@ -66,14 +66,16 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
 
     async def create_topic(
         self,
-        name: str,
+        name: str | Mapping[str, Any] = "",
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
+        **keys: Any,
     ) -> None:
-        """Create a topic."""
-        factor = {} if replication_factor is None else {"replication-factor": replication_factor}
-        await self.fault("create-topic", {"topic": name, "partitions": partitions, "config": config or {}, **factor})
+        """Create a topic. It also takes the keys of a create-topic step, such as `replicas`."""
+        await self.fault(
+            "create-topic", topic_keys(name, partitions, replication_factor=replication_factor, config=config, **keys)
+        )
 
     @must_await
     async def wait(self, condition: str, timeout: str = "30s", **names: Broken) -> None:  # noqa: ASYNC109

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from fencepost.base.fault_catalogue import CATALOGUE, FaultKind
@@ -64,3 +64,10 @@ def _method(kind: FaultKind) -> Callable[..., Any]:
 
 for _kind in CATALOGUE:
     setattr(FaultVerbs, _kind.verb.replace("-", "_"), _method(_kind))
+
+
+def topic_keys(name: str | Mapping[str, Any], partitions: int, **keys: Any) -> dict[str, Any]:
+    """Return the mapping of a create-topic step for a call of `create_topic`, which also has positional arguments."""
+    given = scenario_keys({"partitions": None if partitions == 1 else partitions, **keys})
+    first = {"topic": name} if isinstance(name, str) else name
+    return {**first, **{key: value for key, value in given.items() if value is not None}}
