@@ -25,7 +25,7 @@ from fencepost.lab import LAB
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import SelectorError
 from fencepost.lab.supervisor.server import Command, Supervisor
-from fencepost.runtime.live.order import LOG_FILE
+from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.testing.timeline import Entry, Timeline, section
 from fencepost.testing.variables import unbound_variable
 

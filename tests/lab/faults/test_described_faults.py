@@ -12,7 +12,7 @@ import pytest
 from fencepost.base.fault_catalogue import CATALOGUE, FaultKind
 from fencepost.base.security.listeners import SSL
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.lab.faults.orders import FaultOrder
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.spec import numbered_cluster
 from fencepost.lab.targets.sim import SimTarget
 from fencepost.runtime.sim import Simulation, run_simulation
@@ -54,7 +54,7 @@ def test_a_fault_is_what_it_is_described_as(kind: FaultKind) -> None:
         process = simulation.machine("b1").process
         table = FaultInjector(target, (), Random(1))
         needed = {name: SETTINGS[name] for name in kind.needs[:1]}
-        await table.break_("f1", FaultOrder(kind.verb, ("b1",), settings=needed))
+        await table.break_("f1", ResolvedFault(kind.verb, ("b1",), settings=needed))
         await asyncio.sleep(0.5)
         if kind.takes_down:
             assert not target.is_running("b1")

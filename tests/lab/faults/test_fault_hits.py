@@ -17,8 +17,8 @@ from fencepost.base.trace.faults import FaultHits
 from fencepost.lab import USAGE, LabError, numbered_cluster
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.faults.actions import parse_action, resolve_action
-from fencepost.lab.faults.orders import FaultOrder
 from fencepost.lab.faults.parsing import fault_request
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder
 from fencepost.protocol.wire import ApiKey
 from fencepost.runtime.links import judge
@@ -138,7 +138,7 @@ def test_a_program_stands_for_its_client_ids() -> None:
         (one, to) for one in ("rdkafka", "", "p1", OPERATOR) for to in facts.brokers if judge(rules, one, to, None).cut
     ]
     assert cut == [("rdkafka", "b2"), ("", "b2"), ("p1", "b1")]
-    assert not builder.build("f2", FaultOrder("lose-reply", ("b1",), settings={"clients": ["silent"]})).nodes
+    assert not builder.build("f2", ResolvedFault("lose-reply", ("b1",), settings={"clients": ["silent"]})).nodes
 
 
 def plan(**step: Any) -> None:

@@ -13,7 +13,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.trace.events import StepFired
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.lab.faults.orders import FaultOrder
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.targets.node_directory import NodeDirectory
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from scripted_target import ScriptedTarget
@@ -46,7 +46,7 @@ def test_a_node_that_is_restarted_twice_at_once_is_restarted_twice_in_turn() -> 
     faults = FaultInjector(target, (), Random(1))
 
     async def overlap() -> None:
-        await asyncio.gather(*(faults.break_(step, FaultOrder("restart", ("b1",))) for step in ("one", "other")))
+        await asyncio.gather(*(faults.break_(step, ResolvedFault("restart", ("b1",))) for step in ("one", "other")))
 
     asyncio.run(overlap())
     assert [verb for _, verb, _ in target.done] == ["stop", "start_node", "stop", "start_node"]
@@ -57,7 +57,7 @@ def test_what_a_cancelled_step_began_is_finished_before_it_is_healed() -> None:
     faults = FaultInjector(target, (), Random(1))
 
     async def end_in_the_middle() -> None:
-        stopping = asyncio.create_task(faults.break_("one", FaultOrder("stop", ("b1",))))
+        stopping = asyncio.create_task(faults.break_("one", ResolvedFault("stop", ("b1",))))
         await target.began.wait()
         stopping.cancel()
         await faults.heal_all()
@@ -117,9 +117,9 @@ MOMENTS = {"down": 1_000, "up": 1_000}
 
 
 @pytest.mark.parametrize(
-    "order", [FaultOrder("stop", ("b1", "b2")), FaultOrder("rolling-restart", ("b1", "b2"), settings=MOMENTS)]
+    "order", [ResolvedFault("stop", ("b1", "b2")), ResolvedFault("rolling-restart", ("b1", "b2"), settings=MOMENTS)]
 )
-def test_what_is_healed_while_it_is_being_broken_is_whole_in_the_end(order: FaultOrder) -> None:
+def test_what_is_healed_while_it_is_being_broken_is_whole_in_the_end(order: ResolvedFault) -> None:
     target = Hesitating()
     faults = FaultInjector(target, (), Random(1), strict=True)
 
@@ -137,8 +137,8 @@ def test_a_fault_that_ends_by_itself_while_another_is_healed_is_healed() -> None
     faults = FaultInjector(Refusing(), (), Random(1))
 
     async def heal_while_it_ends() -> None:
-        await faults.break_("cut", FaultOrder("isolate", ("b3",)))
-        await faults.break_("roll", FaultOrder("rolling-restart", ("b1",), settings=MOMENTS))
+        await faults.break_("cut", ResolvedFault("isolate", ("b3",)))
+        await faults.break_("roll", ResolvedFault("rolling-restart", ("b1",), settings=MOMENTS))
         await faults.heal_all()
 
     asyncio.run(heal_while_it_ends())
@@ -150,7 +150,7 @@ def test_a_crash_loop_goes_on_when_somebody_else_kills_its_node() -> None:
     faults = FaultInjector(target, (), Random(1), strict=True)
 
     async def kill_between() -> None:
-        await faults.break_("loop", FaultOrder("crash-loop", ("b1",), settings=MOMENTS))
+        await faults.break_("loop", ResolvedFault("crash-loop", ("b1",), settings=MOMENTS))
         async with asyncio.timeout(5):
             for _ in range(2):
                 await target.started.wait()
@@ -167,7 +167,7 @@ def test_a_fault_that_failed_on_its_way_is_undone_before_that_is_said() -> None:
     faults = FaultInjector(target, (), Random(1))
 
     async def fail_and_heal() -> None:
-        await faults.break_("loop", FaultOrder("crash-loop", ("b1", "b2"), settings=MOMENTS))
+        await faults.break_("loop", ResolvedFault("crash-loop", ("b1", "b2"), settings=MOMENTS))
         await target.kill("b2")
         await asyncio.sleep(0.01)
         with pytest.raises(LabError, match="b2 is not running"):
@@ -180,14 +180,14 @@ def test_a_fault_that_failed_on_its_way_is_undone_before_that_is_said() -> None:
 @pytest.mark.parametrize(
     "order",
     [
-        FaultOrder("ring", ("b1", "b2", "b3")),
-        FaultOrder("partition", sides=(("b1",), ("b1",))),
-        FaultOrder("slow", ("b1",), ("b1",), settings={"latency": 1_000}),
-        FaultOrder("bit-rot", ("b1",), settings={"files": ("orders-9/*.log",)}),
+        ResolvedFault("ring", ("b1", "b2", "b3")),
+        ResolvedFault("partition", sides=(("b1",), ("b1",))),
+        ResolvedFault("slow", ("b1",), ("b1",), settings={"latency": 1_000}),
+        ResolvedFault("bit-rot", ("b1",), settings={"files": ("orders-9/*.log",)}),
     ],
     ids=lambda order: order.verb,
 )
-def test_by_hand_nothing_is_said_to_be_broken_that_is_whole(order: FaultOrder, tmp_path: Path) -> None:
+def test_by_hand_nothing_is_said_to_be_broken_that_is_whole(order: ResolvedFault, tmp_path: Path) -> None:
     target = Refusing()
     target.disks["b1"] = NodeDirectory(tmp_path)
     faults = FaultInjector(target, (), Random(1), strict=True)

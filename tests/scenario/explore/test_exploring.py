@@ -8,7 +8,7 @@ from random import Random
 import pytest
 
 from fencepost.scenario import ExploredSeeds, ScenarioError, explored, make_plan, read_document
-from fencepost.scenario.explore.budget import promises_of
+from fencepost.scenario.explore.budget import guarantees_of
 from fencepost.scenario.explore.generate import ScheduleGenerator
 from fencepost.scenario.language.document import with_override
 
@@ -84,7 +84,7 @@ def test_brokers_lose_records_within_the_budget_only() -> None:
     ],
 )
 def test_promises_are_read_off_the_configuration(override: str, expected: tuple[bool, bool, int]) -> None:
-    promises = promises_of(make_plan(with_override(DOCUMENT, override)))
+    promises = guarantees_of(make_plan(with_override(DOCUMENT, override)))
     assert (promises.no_lost_acks, promises.exactly_once_in_order, promises.losses_max) == expected
 
 

@@ -12,8 +12,8 @@ from fencepost.analysis.report import (
     CheckResult,
     Outcome,
     RunResult,
-    Sighting,
     Story,
+    ViolationLocation,
     tell_story,
     terminal_text,
     verdict_of,
@@ -247,7 +247,7 @@ def test_a_violation_says_where_it_can_be_looked_up() -> None:
     result = CheckEvaluator(moments, 1_000_000, 10_000_000, Evidence(0, read_back=True)).of_invariant(
         planned("finally: no-lost-acks"), invariant
     )
-    assert result.sightings == (Sighting(2.5, "orders-0", 7, "p1-000007"),)
+    assert result.sightings == (ViolationLocation(2.5, "orders-0", 7, "p1-000007"),)
     led = judged("never: leader(orders-0) == b2", [leader(-1, 1, 0), leader(2, 2, 1)])
     assert [sighting.at_s for sighting in led.sightings] == [2.0]
 

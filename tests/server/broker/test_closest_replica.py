@@ -12,7 +12,7 @@ from test_fetch import FETCH, append, error_of, fetch, part_of, values
 
 from fencepost.base.ids import NodeId
 from fencepost.server.replication import FollowerFetch
-from fencepost.server.replication.follower_progress import FetchPulse
+from fencepost.server.replication.follower_progress import LastFetchTime
 
 RACKS = {1: "east", 2: "west", 3: "west"}
 RACK_AWARE = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
@@ -28,7 +28,7 @@ def followed(broker: LoneBroker, *ends: tuple[int, int]) -> None:
     partition = broker.partition("orders")
     for node, end in ends:
         fetched = FollowerFetch(NodeId(node), 7, partition.leader_epoch, end, 0 if end else -1)
-        partition.follower_fetched(fetched, FetchPulse(), broker.runtime.clock.monotonic_ms())
+        partition.follower_fetched(fetched, LastFetchTime(), broker.runtime.clock.monotonic_ms())
 
 
 async def preferred(broker: LoneBroker, rack: str, offset: int = 0, version: int = 12) -> Any:

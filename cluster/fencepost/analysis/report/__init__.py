@@ -11,9 +11,9 @@ from fencepost.analysis.report.result import (
     Outcome,
     RecordHistory,
     RunResult,
-    Sighting,
     TopicResult,
     Verdict,
+    ViolationLocation,
     verdict_of,
 )
 from fencepost.analysis.report.story import Story, tell_story
@@ -31,11 +31,11 @@ __all__ = [
     "RecordHistory",
     "RunPage",
     "RunResult",
-    "Sighting",
     "Story",
     "TopicResult",
     "UnacknowledgedRecords",
     "Verdict",
+    "ViolationLocation",
     "boil_down",
     "comparison_text",
     "differences",

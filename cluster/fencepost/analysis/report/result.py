@@ -12,7 +12,7 @@ Verdict = Literal["as-expected", "different", "inconclusive"]
 
 
 @dataclass(frozen=True, slots=True)
-class Sighting:
+class ViolationLocation:
     """Where a violation can be looked up: seconds since the faults began; a record's place when it is about one."""
 
     at_s: float
@@ -33,7 +33,7 @@ class CheckResult:
     detail: str = ""
     violations: tuple[str, ...] = ()
     violation_count: int = 0
-    sightings: tuple[Sighting, ...] = ()
+    sightings: tuple[ViolationLocation, ...] = ()
     unseen: bool = False
     """Unknown because the cluster cannot be looked into; the verdict is made of the other checks, and says so."""
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import typer
 
-from fencepost.cli.scenarios.kept_runs import KeptRuns
 from fencepost.cli.scenarios.lesson_pages import figures, wrapped
 from fencepost.cli.scenarios.run import complain, load
+from fencepost.cli.scenarios.saved_runs import SavedRuns
 
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
@@ -81,7 +81,7 @@ def _one_run(document: Document, seed: int, report: Path | None) -> list[str]:
 
     plan = make_plan(document)
     directory = None if report == Path("runs") else report
-    kept = None if report is None else KeptRuns.of(directory, plan, seed, has_variants=False)
+    kept = None if report is None else SavedRuns.of(directory, plan, seed, has_variants=False)
     done = run_and_save("sim", plan, seed, "", kept)
     lines = [*wrapped(figures(done.result), "  "), *_unmet_goals(done.result)]
     if kept is not None:

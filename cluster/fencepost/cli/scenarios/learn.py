@@ -18,8 +18,8 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fencepost.cli.scenarios import lesson_pages
-from fencepost.cli.scenarios.kept_runs import KeptRuns
 from fencepost.cli.scenarios.run import complain, load, prepare, replay_command, worse
+from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.lab.errors import USAGE, LabError
 
 if TYPE_CHECKING:
@@ -182,7 +182,7 @@ class _Session:
         self._seed = self._scenario.seed if seed is None else seed
         self._answer = answer
         self._variants = variants
-        self._kept: KeptRuns | None = None
+        self._kept: SavedRuns | None = None
         self.code = 0
         self.is_asking = answer is None and variants is None and sys.stdin.isatty()
         for name in variants or ():
@@ -208,7 +208,7 @@ class _Session:
         except ScenarioError as error:
             complain(self._file.path, error.problems)
         if not no_report:
-            self._kept = KeptRuns.of(report, plan, self._seed, has_variants=True)
+            self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
         place = f" {self._file.number} · {self._lesson.chapter}" if self._file.number else f": {self._scenario.name}"
         title = f" · {self._lesson.title}" if self._lesson.title else ""
         self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson))

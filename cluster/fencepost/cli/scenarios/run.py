@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Annotated, Any, cast
 import typer
 
 from fencepost.base.fault_catalogue import TARGETS
-from fencepost.cli.scenarios.kept_runs import KeptRuns
+from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.show import say_wrong
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.docker.engine import IMAGE
@@ -129,7 +129,7 @@ def run(
         kept = (
             None
             if no_report
-            else KeptRuns.of(report, plans[0], chosen, has_variants=len(plans) > 1, has_targets=len(targets) > 1)
+            else SavedRuns.of(report, plans[0], chosen, has_variants=len(plans) > 1, has_targets=len(targets) > 1)
         )
         code = 0
         by_variant = []
@@ -205,7 +205,7 @@ def _run_one(
     seed: int | None,
     overrides: Sequence[str],
     *,
-    kept: KeptRuns | None,
+    kept: SavedRuns | None,
     where: Mapping[str, Any],
     show: Callable[[RunResult], None] = lambda _: None,
 ) -> Run:

@@ -8,7 +8,7 @@ from typing import Any
 
 from fencepost.analysis.report import RunResult
 from fencepost.base.trace.event import Traced
-from fencepost.cli.scenarios.kept_runs import KeptRuns
+from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.scenarios.screen import Progress
 from fencepost.scenario import Plan, Run, World, run_in
 from fencepost.scenario.run.background_replay import BackgroundReplay
@@ -21,7 +21,7 @@ def run_and_save(
     plan: Plan,
     seed: int,
     command: str,
-    kept: KeptRuns | None,
+    kept: SavedRuns | None,
     *,
     show: Callable[[RunResult], None] = lambda _: None,
     **options: Any,

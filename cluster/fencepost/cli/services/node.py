@@ -22,7 +22,7 @@ from fencepost.lab.private_files import in_turn
 from fencepost.lab.security.credentials import ClientAccess, prepare_access, security_protocol
 
 if TYPE_CHECKING:
-    from fencepost.runtime.live.order import NodeOrder
+    from fencepost.runtime.live.launch_spec import LaunchSpec
 
 
 def register(app: typer.Typer) -> None:
@@ -91,7 +91,7 @@ def node(
 ) -> None:
     """Run one node until SIGTERM or Ctrl-C."""
     from fencepost.base.ids import NodeId
-    from fencepost.runtime.live.order import NodeOrder
+    from fencepost.runtime.live.launch_spec import LaunchSpec
     from fencepost.server.node.config import NodeConfig, Voter
 
     check_profile(profile)
@@ -122,7 +122,7 @@ def node(
         protocol=protocol,
     )
     known = {NodeId(number): called for number, called in _names(names).items()}
-    order = NodeOrder(
+    order = LaunchSpec(
         node_config, str(data_dir), names=known, trace=trace, bind_host=bind_host, identity=access.identity
     )
     _serve(order, access.users if node_config.is_controller else {})
@@ -146,7 +146,7 @@ def _access(
         raise LabError(f"{folder} cannot be used: {error.strerror}.", "Choose another --security-dir.") from error
 
 
-def _serve(order: NodeOrder, users: Mapping[str, str]) -> NoReturn:
+def _serve(order: LaunchSpec, users: Mapping[str, str]) -> NoReturn:
     from fencepost.runtime.live.process import prepare_for_nodes
 
     prepare_for_nodes()  # before what follows loads gRPC

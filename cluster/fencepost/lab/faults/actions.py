@@ -15,7 +15,7 @@ from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
 from fencepost.lab.faults.api_names import check_apis, check_error, kafka_names, rpc_names
-from fencepost.lab.faults.orders import FaultOrder
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.selectors import (
     Bindings,
     ClusterFacts,
@@ -163,7 +163,7 @@ def _check_link(action: FaultAction, clients: Sequence[str]) -> None:
 
 def resolve_action(
     action: FaultAction, facts: ClusterFacts, everyone: Sequence[str], rng: Rng, bindings: Bindings | None = None
-) -> FaultOrder:
+) -> ResolvedFault:
     """Name the current targets of a fault. Raises NothingSelected if a selector other than `rest` matches nothing."""
     kind = BY_VERB[action.verb]
     groups: dict[str, list[str]] = {name: [] for name in action.groups}
@@ -181,7 +181,7 @@ def resolve_action(
                     raise NothingSelected(f"{describe(selector)} selects nothing at the moment")
                 groups[side] += names
     sides = tuple(tuple(dict.fromkeys(group)) for group in groups.values())
-    return FaultOrder(
+    return ResolvedFault(
         action.verb,
         names=() if kind.takes == "sides" else sides[0],
         towards=sides[1] if kind.takes == "link" else (),

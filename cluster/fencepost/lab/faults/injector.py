@@ -14,10 +14,10 @@ from fencepost.base.trace.events import StepEnded
 from fencepost.base.trace.faults import ClientFaulted, FaultHits
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.clients import ClientControl
-from fencepost.lab.faults.orders import FaultOrder
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder, Rules
 from fencepost.lab.targets import damage
-from fencepost.lab.targets.interface import LAB, Certified, CountsHits, Expandable, Networked, Target
+from fencepost.lab.targets.interface import LAB, CountsHits, Expandable, HasCertificates, Networked, Target
 from fencepost.lab.targets.topology import TOPOLOGY, rack_rules
 from fencepost.runtime.links import judge
 from fencepost.server.node.shared_future import result_of
@@ -46,7 +46,7 @@ class Fault:
     """An injected fault. `targets` are those that it still affects; `hits` is None if it does not count them."""
 
     fault_id: str
-    order: FaultOrder
+    order: ResolvedFault
     targets: tuple[str, ...]
     non_clients: tuple[str, ...]
     rules: Rules = field(default_factory=Rules)
@@ -174,7 +174,7 @@ class FaultInjector:
         is_blocked = judge(rules, one, other, None).stops or judge(rules, other, one, None).stops
         return is_blocked, sum(rule.covers(one, other) or rule.covers(other, one) for rule in rules)
 
-    def check(self, order: FaultOrder) -> None:
+    def check(self, order: ResolvedFault) -> None:
         """Raise LabError (usage) if this backend lacks a fault, or cannot apply it to its targets."""
         kind = BY_VERB[order.verb]
         if reason := kind.lacking.get(self._target.kind):
@@ -187,12 +187,12 @@ class FaultInjector:
         if self._strict and kind.counts_hits and not any(self._rules_of(self.prepare("", order))):
             raise _no_effect(order)
 
-    def prepare(self, fault_id: str, order: FaultOrder) -> Fault:
+    def prepare(self, fault_id: str, order: ResolvedFault) -> Fault:
         """Return a fault for `inject`. It fixes the known clients, so that ANY_CLIENT covers all that appear later."""
         order = replace(order, clients=(*self._clients, *order.clients))
         return Fault(fault_id, order, order.targets, (*self._target.node_names, LAB, OPERATOR))
 
-    async def break_(self, fault_id: str, order: FaultOrder) -> Fault:
+    async def break_(self, fault_id: str, order: ResolvedFault) -> Fault:
         """Check, prepare and inject a fault. Raises LabError."""
         self.check(order)
         return await self.inject(self.prepare(fault_id, order))
@@ -252,7 +252,7 @@ class FaultInjector:
                 await self._break_nodes(fault)
 
     async def _expire_certificates(self, fault: Fault) -> None:
-        assert isinstance(self._target, Certified), "the catalogue says which targets have it"
+        assert isinstance(self._target, HasCertificates), "the catalogue says which targets have it"
         try:
             keystores = self._target.expired_keystores(fault.targets)
         except LabError:
@@ -546,7 +546,7 @@ class FaultInjector:
             self.on_end(fault_id)
 
 
-def _no_effect(order: FaultOrder) -> LabError:
+def _no_effect(order: ResolvedFault) -> LabError:
     cause = f"{order.verb} changes nothing at {', '.join(order.targets)}."
     return LabError(cause, f"See `fencepost break {order.verb} --help`.", USAGE)
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 from fencepost.base.fault_hits import ANY_CLIENT, OPERATOR
 from fencepost.base.request_faults import RequestRule
 from fencepost.lab.faults import links
-from fencepost.lab.faults.orders import FaultOrder, named
+from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.interface import LAB
 from fencepost.runtime.faulty_disk import DiskRule
@@ -37,7 +37,7 @@ class RuleBuilder:
         self._clients = self._ids((*client_ids, ANY_CLIENT))
         self._exempt = (*self._nodes, LAB, OPERATOR, *named(self._clients))
 
-    def build(self, fault_id: str, order: FaultOrder) -> Rules:
+    def build(self, fault_id: str, order: ResolvedFault) -> Rules:
         """Return a fault's rules, which are none if it cannot affect its targets. Raises LabError (usage)."""
         if order.verb.startswith("disk-"):
             return self._disk_rules(fault_id, order)
@@ -65,7 +65,7 @@ class RuleBuilder:
     def _ids(self, names: Iterable[str]) -> tuple[str, ...]:
         return tuple(dict.fromkeys(each for name in names for each in self._client_ids.get(name, (name,))))
 
-    def _groups(self, order: FaultOrder) -> list[tuple[str, ...]]:
+    def _groups(self, order: ResolvedFault) -> list[tuple[str, ...]]:
         """Names can share a client ID, as a program and its instances do. An explicit mention then beats `rest`."""
         explicit = [self._ids(name for name in group if name not in order.rest) for group in order.groups]
         taken = [each for group in explicit for each in group]
@@ -74,7 +74,7 @@ class RuleBuilder:
             for group, own in zip(order.groups, explicit, strict=True)
         ]
 
-    def _traffic_rules(self, order: FaultOrder) -> tuple[Sequence[LinkRule], Sequence[RequestRule]]:
+    def _traffic_rules(self, order: ResolvedFault) -> tuple[Sequence[LinkRule], Sequence[RequestRule]]:
         groups, direction = self._groups(order), order.setting("direction")
         match order.verb:
             case "fail" | "lose-reply":
@@ -96,7 +96,7 @@ class RuleBuilder:
         """Clients connect to brokers only."""
         return all(end in self._nodes for end in ends) or any(end in self._brokers for end in ends)
 
-    def _disk_rules(self, fault_id: str, order: FaultOrder) -> Rules:
+    def _disk_rules(self, fault_id: str, order: ResolvedFault) -> Rules:
         disks = [replace(_disk_rule(name, order), fault=fault_id) for name in order.names]
         if order.verb != "disk-slow" or not {"read", "write"} & {*(order.setting("operations") or ())}:
             return Rules(nodes=disks)
@@ -107,7 +107,7 @@ class RuleBuilder:
         )
 
 
-def _disk_rule(name: str, order: FaultOrder) -> DiskRule:
+def _disk_rule(name: str, order: ResolvedFault) -> DiskRule:
     return DiskRule(
         name,
         order.verb.removeprefix("disk-"),
@@ -120,7 +120,7 @@ def _disk_rule(name: str, order: FaultOrder) -> DiskRule:
     )
 
 
-def _clock_rule(name: str, order: FaultOrder) -> ClockRule:
+def _clock_rule(name: str, order: ResolvedFault) -> ClockRule:
     strobe = order.setting("strobe")
     offset_us = (order.setting("bump") or 0) if strobe is None else strobe
     return ClockRule(
@@ -131,7 +131,7 @@ def _clock_rule(name: str, order: FaultOrder) -> ClockRule:
     )
 
 
-def _request_rule(name: str, clients: tuple[str, ...], order: FaultOrder) -> RequestRule:
+def _request_rule(name: str, clients: tuple[str, ...], order: ResolvedFault) -> RequestRule:
     return RequestRule(
         name,
         clients=clients,

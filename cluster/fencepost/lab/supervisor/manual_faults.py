@@ -22,7 +22,7 @@ from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
 from fencepost.lab.faults.actions import check_action, parse_action, resolve_action
 from fencepost.lab.faults.injector import Fault, FaultInjector
-from fencepost.lab.faults.orders import FaultOrder
+from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.security.credentials import ADMIN
 from fencepost.lab.selectors import NothingSelected
 from fencepost.lab.targets.interface import LAB
@@ -157,7 +157,7 @@ class ManualFaults:
         raise LabError(f"{', '.join(brokers)} has not joined the cluster.", "See `fencepost ps` and `fencepost logs`.")
 
     @contextmanager
-    def _recorded(self, request: BreakRequest, order: FaultOrder) -> Iterator[ManualFault]:
+    def _recorded(self, request: BreakRequest, order: ResolvedFault) -> Iterator[ManualFault]:
         """Record a step before it is performed, because a slow one can be listed and healed meanwhile."""
         self._count += 1
         manual = ManualFault(request, _now_ms(), self._table.prepare(f"f{self._count}", order))
@@ -188,7 +188,7 @@ class ManualFaults:
             validation.check_operation(operation, cluster.brokers, cluster.topics(), self._target.access.users or None)
         except ValueError as error:
             raise LabError(sentence(f"{verb}: {error}"), f"Example: {BY_VERB[verb].example}", USAGE) from None
-        with self._recorded(request, FaultOrder(verb)) as manual:
+        with self._recorded(request, ResolvedFault(verb)) as manual:
             if isinstance(operation, models.Produce):
                 await _all_acknowledged(
                     self._operator.produce(manual.fault_id, operation, cluster.partition_count(operation.topic))
@@ -238,7 +238,7 @@ class ManualFaults:
         asked = [fault.request.verb for fault in self.active if name in fault.targets]
         return "stopped" if "stop" in asked or "remove-broker" in asked or not asked else "killed"
 
-    def _resolve(self, request: BreakRequest, cluster: Observation) -> FaultOrder:
+    def _resolve(self, request: BreakRequest, cluster: Observation) -> ResolvedFault:
         nodes = self._target.node_names
         groups = {str(number): text for number, text in enumerate(request.selectors)}
         try:

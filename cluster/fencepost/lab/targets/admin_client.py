@@ -8,7 +8,7 @@ from typing import Protocol, runtime_checkable
 from fencepost.lab.client.kafka_client import KafkaClient
 from fencepost.lab.client.security import NO_SECURITY, ClientSecurity
 from fencepost.lab.security.credentials import ADMIN
-from fencepost.lab.targets.interface import Certified, Target
+from fencepost.lab.targets.interface import HasCertificates, Target
 from fencepost.protocol.wire import ApiKey, Fields
 
 
@@ -33,7 +33,7 @@ def client_security(target: Target, user: str = ADMIN, mechanism: str = "PLAIN")
     users = target.spec.users
     if not users:
         return NO_SECURITY
-    authority = target.authority if isinstance(target, Certified) else ""
+    authority = target.authority if isinstance(target, HasCertificates) else ""
     user = user if user in users else ADMIN
     return ClientSecurity(create_default_context(cafile=authority) if authority else None, mechanism, user, users[user])
 

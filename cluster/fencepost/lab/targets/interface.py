@@ -151,7 +151,7 @@ class Expandable(Protocol):
 
 
 @runtime_checkable
-class Certified(Protocol):
+class HasCertificates(Protocol):
     """A target that can have its nodes show certificates."""
 
     authority: str

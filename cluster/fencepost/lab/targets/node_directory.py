@@ -12,7 +12,7 @@ from typing import Protocol
 
 from fencepost.lab.targets.damage import NodeFiles
 from fencepost.runtime.live.disk import UNSYNCED_FILE
-from fencepost.runtime.live.order import LOG_FILE
+from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.runtime.live.trace_file import TRACE_FILE
 
 _NOT_OURS = (LOG_FILE, TRACE_FILE, UNSYNCED_FILE)

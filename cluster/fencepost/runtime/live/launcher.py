@@ -9,7 +9,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from fencepost.runtime.live.order import NodeOrder
+from fencepost.runtime.live.launch_spec import LaunchSpec
 from fencepost.runtime.live.zygote_start import StartedZygote, start_zygote
 from fencepost.server.node.shared_future import result_of
 
@@ -42,7 +42,7 @@ class NodeLauncher(Protocol):
     def pid(self, name: str) -> int | None:
         """Return the process id of a node that runs."""
 
-    async def spawn(self, order: NodeOrder) -> int:
+    async def spawn(self, order: LaunchSpec) -> int:
         """Start a node and return its process id."""
 
     async def signal(self, name: str, number: int) -> None:
@@ -80,7 +80,7 @@ class Launcher:
         """Return the process id of a node that runs."""
         return self._pids.get(name)
 
-    async def spawn(self, order: NodeOrder) -> int:
+    async def spawn(self, order: LaunchSpec) -> int:
         """Start a node and return its process id. Raises ZygoteGone."""
         name = order.config.name
         assert name not in self._pids and name not in self._spawning, f"{name} runs already"

@@ -21,10 +21,10 @@ def linked_factory(
     table: LinkTable, protocol_factory: Callable[[], asyncio.BaseProtocol]
 ) -> Callable[[], asyncio.BaseProtocol]:
     """Return a factory of protocols that go by the rules."""
-    return lambda: Introduction(table, protocol_factory())
+    return lambda: UnidentifiedConnection(table, protocol_factory())
 
 
-class Introduction(asyncio.Protocol):
+class UnidentifiedConnection(asyncio.Protocol):
     """The protocol of a new connection until its client has said who it is."""
 
     def __init__(self, table: LinkTable, inner: asyncio.BaseProtocol) -> None:
@@ -49,7 +49,7 @@ class Introduction(asyncio.Protocol):
         if client_id is None:
             feed(self._inner, data)
             return
-        gate = Gate(self._table, client_id, self._transport, self._linked, self._inner)
+        gate = LinkFilter(self._table, client_id, self._transport, self._linked, self._inner)
         if gate.attach():
             gate.data_received(data)
         else:
@@ -110,7 +110,7 @@ class LinkedTransport(asyncio.Transport):
     def __init__(self, bare: asyncio.Transport) -> None:
         super().__init__()
         self.bare = bare
-        self.gate: Gate | None = None
+        self.gate: LinkFilter | None = None
         self.reading_paused = False
         self.open()
 
@@ -171,7 +171,7 @@ class LinkedTransport(asyncio.Transport):
         self.bare.write_eof()
 
 
-class Gate(asyncio.Protocol):
+class LinkFilter(asyncio.Protocol):
     """Stands between the socket and the broker while there are rules about the client."""
 
     def __init__(

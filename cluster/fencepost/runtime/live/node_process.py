@@ -16,7 +16,7 @@ from typing import Protocol
 from fencepost.base.errors import KafkaError
 from fencepost.base.plain_text import shown
 from fencepost.runtime.live.event_loop import NodeLoop
-from fencepost.runtime.live.order import NodeOrder
+from fencepost.runtime.live.launch_spec import LaunchSpec
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.runtime import Runtime
@@ -44,7 +44,7 @@ _MESSAGE_LENGTH_MAX = 4_000
 NodeFactory = Callable[[NodeConfig, Runtime], RunningNode]
 
 
-def run_node(order: NodeOrder, factory: NodeFactory, say_cause: Callable[[str], None]) -> int:
+def run_node(order: LaunchSpec, factory: NodeFactory, say_cause: Callable[[str], None]) -> int:
     """Run a node to its end and return the exit code. `say_cause` is told why, when it ends by an error."""
     handler = logging.StreamHandler()
     handler.addFilter(on_one_line)
@@ -94,7 +94,7 @@ def _first(error: BaseException) -> BaseException:
     return error
 
 
-async def _serve(order: NodeOrder, factory: NodeFactory) -> None:
+async def _serve(order: LaunchSpec, factory: NodeFactory) -> None:
     config = order.config
     runtime = LiveRuntime(
         config.name,

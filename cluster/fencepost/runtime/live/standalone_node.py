@@ -15,11 +15,11 @@ from fencepost.runtime.live.process import prepare_for_nodes
 def main() -> int:
     """Run the node that the order describes and return its exit code; its log says why it ended."""
     prepare_for_nodes()  # before what follows loads gRPC
+    from fencepost.runtime.live.launch_spec import ORDER, LaunchSpec
     from fencepost.runtime.live.node_process import run_node
-    from fencepost.runtime.live.order import ORDER, NodeOrder
     from fencepost.server.node.node import Node
 
-    return run_node(NodeOrder.from_json(json.loads(os.environ[ORDER])), Node, lambda _cause: None)
+    return run_node(LaunchSpec.from_json(json.loads(os.environ[ORDER])), Node, lambda _cause: None)
 
 
 if __name__ == "__main__":

@@ -47,7 +47,7 @@ class Zygote:
         gc.disable()  # imports create many objects and little garbage
         self._factory = getattr(importlib.import_module(module), attribute)
         self._node_process = importlib.import_module("fencepost.runtime.live.node_process")
-        self._order = importlib.import_module("fencepost.runtime.live.order")
+        self._order = importlib.import_module("fencepost.runtime.live.launch_spec")
         self._woken, wake = os.pipe()
         os.set_blocking(wake, False)
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
@@ -110,7 +110,7 @@ class Zygote:
         for child in self._children.values():
             os.close(child.cause)
         self._children.clear()
-        order = self._order.NodeOrder.from_json(row)
+        order = self._order.LaunchSpec.from_json(row)
         name_process(f"fencepost-{order.config.name}")
         directory = Path(order.directory)
         directory.mkdir(parents=True, exist_ok=True)

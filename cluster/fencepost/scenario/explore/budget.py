@@ -49,7 +49,7 @@ _RUN_MS_MAX = 86_400_000
 
 
 @dataclass(frozen=True, slots=True)
-class Promises:
+class Guarantees:
     """What a configuration promises, and so what may be injected and must hold."""
 
     no_lost_acks: bool
@@ -77,7 +77,7 @@ def explored(document: Document, seed: int) -> Document:
         raise ScenarioError(problems)
     changed = {key: value for key, value in document.items() if key not in NOT_EXPLORED}
     plan = make_plan(changed)
-    promises = promises_of(plan)
+    promises = guarantees_of(plan)
     changed["seed"] = seed
     changed["duration"] = f"{duration_s}s"
     swarm = ScheduleGenerator(plan, Random(f"{seed}/explore"), duration_s, promises.losses_max)
@@ -99,7 +99,7 @@ def explored(document: Document, seed: int) -> Document:
     return changed
 
 
-def promises_of(plan: Plan) -> Promises:
+def guarantees_of(plan: Plan) -> Guarantees:
     """Return what a plan's configuration guarantees. Legacy switches weaken nothing: exploring is to expose them."""
     setting = replace(setting_of(plan), legacy=())
     clients = plan.clients.values()
@@ -132,7 +132,7 @@ def promises_of(plan: Plan) -> Promises:
         for one in (*topics.values(), *internal)
     )
     is_compacted = any(one.is_compacted for one in topics.values())
-    return Promises(
+    return Guarantees(
         no_lost_acks=no_lost_acks and not plan.programs,
         exactly_once_in_order=spares_producers("duplicate", "nonmonotonic-send") and not plan.programs,
         losses_max=losses_max,
@@ -162,7 +162,7 @@ def _internal_topics(plan: Plan, default: TopicSetting) -> list[TopicSetting]:
     return topics
 
 
-def expectations(promises: Promises) -> list[Document]:
+def expectations(promises: Guarantees) -> list[Document]:
     """Return the checks of a run: what is promised, and that the healed cluster is consistent."""
     checks: list[Document] = [{"id": name, "always": name} for name in ALWAYS_PROMISED]
     name = "replicas-identical-below-high-watermark"

@@ -33,7 +33,7 @@ def plan_check(
         id=check.id,
         kind=kind,
         statement=statement,
-        oracle=statement if is_invariant else None,
+        invariant=statement if is_invariant else None,
         expression=expression,
         within_us=check.within,
         of=None if check.of is None else steps.moment(check.of),

@@ -71,12 +71,12 @@ class PlannedStep:
 
 @dataclass(frozen=True, slots=True)
 class PlannedCheck:
-    """One check. Exactly one of `oracle` (a name in the registry) and `expression` is set."""
+    """One check. Exactly one of `invariant` (a name in the registry) and `expression` is set."""
 
     id: str
     kind: str
     statement: str
-    oracle: str | None
+    invariant: str | None
     expression: Expression | None
     within_us: int | None
     of: Moment | None

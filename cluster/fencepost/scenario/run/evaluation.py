@@ -143,9 +143,9 @@ class Evaluation:
         if any(known.id == check.id for known in self._checks):
             raise ScenarioError([f"check {check.id}: the check id {check.id!r} appears twice"])
         self._checks.append(check)
-        if check.oracle is not None and check.oracle not in self._invariants.by_name:
-            if self._sees(INVARIANTS[check.oracle]):
-                self.observer.consult(INVARIANTS[check.oracle]())
+        if check.invariant is not None and check.invariant not in self._invariants.by_name:
+            if self._sees(INVARIANTS[check.invariant]):
+                self.observer.consult(INVARIANTS[check.invariant]())
         elif check.expression is not None and check.kind != "finally":
             self._watches[check.id] = Watch(check, now_us)
             self.observer.watch(self._watches[check.id])
@@ -163,7 +163,7 @@ class Evaluation:
             check_contract(invariants.judgements, evidence.read_back or evidence.is_running),
             *further,
         ]
-        if evidence.stalled and all(check.oracle != _CLIENTS_RECOVER for check in self._checks):
+        if evidence.stalled and all(check.invariant != _CLIENTS_RECOVER for check in self._checks):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
         optional = self.optional_steps
         misses = missed_faults(one for one in select(observer.trace, FaultHits) if one.time_us >= evidence.since_us)
@@ -214,11 +214,11 @@ class Evaluation:
         return has_disks and (self._sees_inside or not what.needs_insight)
 
     def _evaluate(self, evaluator: CheckEvaluator, check: PlannedCheck) -> CheckResult:
-        wanted = check.expression if check.oracle is None else INVARIANTS[check.oracle]
+        wanted = check.expression if check.invariant is None else INVARIANTS[check.invariant]
         if wanted is not None and not self._sees(wanted):
             return evaluator.unseen(check)
-        if check.oracle is not None:
-            result = evaluator.of_invariant(check, self._invariants.by_name[check.oracle])
+        if check.invariant is not None:
+            result = evaluator.of_invariant(check, self._invariants.by_name[check.invariant])
             is_moot = check.is_optional and result.outcome == "unknown" and result.evidence_count == 0
             return replace(result, expected="any") if is_moot else result
         assert check.expression is not None

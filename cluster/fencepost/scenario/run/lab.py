@@ -40,8 +40,8 @@ from fencepost.lab import LAB, LabError, Target
 from fencepost.lab.faults.actions import FaultAction, join_selectors, resolve_action
 from fencepost.lab.faults.clients import ClientControl, CoroutineClient
 from fencepost.lab.faults.injector import FaultInjector
-from fencepost.lab.faults.orders import FaultOrder, named
 from fencepost.lab.faults.parsing import check_client_ids
+from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys
 from fencepost.lab.operations.models import Operation, Produce
 from fencepost.lab.operations.operator import Operator
@@ -351,9 +351,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 self._target.emit(LAB, FaultHits(step, 0, final=True, reason=reason))
             raise
 
-    async def _resolve(self, action: FaultAction, rng: Random, timeout_us: int) -> FaultOrder | None:
+    async def _resolve(self, action: FaultAction, rng: Random, timeout_us: int) -> ResolvedFault | None:
         """Resolve a fault's selectors, waiting while one of them matches nothing. Returns None on timeout."""
-        found: list[FaultOrder] = []
+        found: list[ResolvedFault] = []
 
         def matches() -> bool:
             with suppress(NothingSelected):
@@ -362,7 +362,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
         return found[0] if await self._observer.until_true(matches, _ROLE_CHANGES, timeout_us) else None
 
-    async def _break(self, step: PlannedStep, fault_id: str, action: FaultAction, order: FaultOrder) -> tuple[str, ...]:
+    async def _break(
+        self, step: PlannedStep, fault_id: str, action: FaultAction, order: ResolvedFault
+    ) -> tuple[str, ...]:
         self.faults.check(order)
         sides = dict(zip(action.sides, map(named, order.sides), strict=True))
         targets = order.targets if sides else named(order.names)

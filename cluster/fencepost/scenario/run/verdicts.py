@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.checks import WHITE_BOX, Evidence, Invariant, Violation
-from fencepost.analysis.report import CheckResult, Outcome, Sighting
+from fencepost.analysis.report import CheckResult, Outcome, ViolationLocation
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.expressions import RATE_WINDOW_US, Scope
@@ -66,7 +66,7 @@ class CheckEvaluator:
         It makes the run inconclusive, unless it is optional or merely repeats an invariant that every run has.
         """
         detail = "not observable on this backend"
-        if check.is_optional or check.expected == "any" or (check.oracle in WHITE_BOX and check.expected == "holds"):
+        if check.is_optional or check.expected == "any" or (check.invariant in WHITE_BOX and check.expected == "holds"):
             return replace(_result(check, "unknown", detail), unseen=True)
         return _result(check, "unknown", f"{detail}: add `optional: true` to pass without it")
 
@@ -104,7 +104,7 @@ class CheckEvaluator:
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
         if wrong_us is not None:
-            sighting = Sighting(self._seconds(wrong_us))
+            sighting = ViolationLocation(self._seconds(wrong_us))
             detail = _with_values(f"first at {self._when(wrong_us)}", str(watch.seen))
             return _result(check, "violated", detail, sightings=(sighting,))
         if missing := self._missing(check):
@@ -137,9 +137,9 @@ class CheckEvaluator:
                 return _moment_text(moment)
         return ""
 
-    def _sighting(self, violation: Violation) -> Sighting:
+    def _sighting(self, violation: Violation) -> ViolationLocation:
         partition = "" if violation.partition is None else str(violation.partition)
-        return Sighting(self._seconds(violation.time_us), partition, violation.offset, violation.value)
+        return ViolationLocation(self._seconds(violation.time_us), partition, violation.offset, violation.value)
 
     def _seconds(self, time_us: int) -> float:
         return (time_us - self.start_us) / US_PER_SECOND
@@ -232,7 +232,7 @@ def _result(
     violations: tuple[str, ...] = (),
     *,
     count: int = 0,
-    sightings: tuple[Sighting, ...] = (),
+    sightings: tuple[ViolationLocation, ...] = (),
 ) -> CheckResult:
     return CheckResult(
         check.id, check.kind, check.statement, outcome, check.expected, detail, violations, count, sightings

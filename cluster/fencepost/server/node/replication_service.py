@@ -71,9 +71,9 @@ class _FollowerStream:
         self._has_ended = False
         self._news_until_ms: int | None = None  # while there is only a high watermark to tell
         self._due: asyncio.Future[None] | None = None  # while the sender waits
-        self._gathering = _Gathering()
+        self._gathering = _ResponseLinger()
         self._loop = asyncio.get_running_loop()
-        self._alarm = _Alarm(self._look)
+        self._alarm = _FetchTimer(self._look)
 
     async def read(self, context: grpc.aio.ServicerContext[FetchRequest, FetchResponse]) -> None:
         """Take requests until the follower ends the stream or the connection breaks."""
@@ -138,7 +138,7 @@ class _FollowerStream:
         return False
 
 
-class _Gathering:
+class _ResponseLinger:
     """How long a response that has records waits for those that are still coming.
 
     Under a pipelined load each small batch would otherwise make an exchange of its own with each follower, at fifteen
@@ -170,7 +170,7 @@ class _Gathering:
         return min(self._until_ms, self._grew_ms + GATHERING_PAUSE_MS_MAX)
 
 
-class _Alarm:
+class _FetchTimer:
     """One shared timer. Most fetches complete before it fires, so it may fire early and is then rearmed."""
 
     def __init__(self, ring: Callable[[], None]) -> None:

@@ -9,7 +9,7 @@ UNKNOWN_END = -1
 """The log end offset of a follower that has not fetched under this epoch."""
 
 
-class FetchPulse:
+class LastFetchTime:
     """When a follower's stream last asked for anything.
 
     A fetch session names only partitions that moved, but each of its requests is a sign of life for all of them.
@@ -42,7 +42,7 @@ class FollowerProgress:
         self.broker_epoch = -1
         # A member of the ISR is given the full lag time under a new leader (Kafka: `resetReplicaState`).
         self.caught_up_ms = now_ms if in_sync else NEVER_MS
-        self.pulse: FetchPulse | None = None
+        self.pulse: LastFetchTime | None = None
         self._end_offset_at_last_fetch = UNKNOWN_END
         self._last_fetch_ms = NEVER_MS
 

@@ -12,7 +12,7 @@ from uuid import UUID
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.rpc.replication_pb2 import FetchPartition, FetchRequest, FetchResponse
-from fencepost.server.replication.follower_progress import FetchPulse
+from fencepost.server.replication.follower_progress import LastFetchTime
 from fencepost.server.replication.outcomes import FOLLOWER_IS_FINE, FollowerFetch, FollowerVerdict, PartitionKey
 from fencepost.server.replication.partition import Partition, StreamNotice
 from fencepost.server.replication.replicas import Replicas
@@ -49,7 +49,7 @@ class FollowerSession:
         self._replicas = replicas
         self._partition_bytes_max = partition_bytes_max
         self._wake = wake
-        self._pulse = FetchPulse()
+        self._pulse = LastFetchTime()
         self._positions: dict[PartitionKey, _Position] = {}
         self._news: dict[PartitionKey, _Position] = {}  # in the order in which they are served
         self._said: dict[PartitionKey, _Position] = {}  # in the last response, and not named again since

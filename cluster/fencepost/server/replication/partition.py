@@ -27,7 +27,7 @@ from fencepost.base.trace.transactions import TransactionEnded, TransactionFound
 from fencepost.protocol.records import EndMarker, iterate_headers
 from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.divergence import truncation_offset
-from fencepost.server.replication.follower_progress import FetchPulse
+from fencepost.server.replication.follower_progress import LastFetchTime
 from fencepost.server.replication.high_watermark import follower_high_watermark, high_watermark_after_truncation
 from fencepost.server.replication.leadership import Leadership
 from fencepost.server.replication.legacy import Legacy
@@ -396,7 +396,7 @@ class Partition:
 
     # --- what followers ask --------------------------------------------------------------------------
 
-    def follower_fetched(self, fetch: FollowerFetch, pulse: FetchPulse, now_ms: int) -> FollowerVerdict:
+    def follower_fetched(self, fetch: FollowerFetch, pulse: LastFetchTime, now_ms: int) -> FollowerVerdict:
         """Take note that a follower holds everything below its fetch offset, unless it is fenced or diverges.
 
         The fetch is the acknowledgement: the high watermark may move and the follower may join the ISR. A replica

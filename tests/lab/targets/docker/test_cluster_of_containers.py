@@ -17,7 +17,7 @@ from fencepost.base.ids import NodeId
 from fencepost.base.security.listeners import Listener
 from fencepost.lab.targets.docker.engine import CLUSTER_LABEL
 from fencepost.lab.targets.docker.launcher import mounts, order_inside
-from fencepost.runtime.live.order import NodeOrder
+from fencepost.runtime.live.launch_spec import LaunchSpec
 from fencepost.server.node.config import NodeConfig, Voter
 
 UP = ("up", "-d", "--on", "docker", "--port", "0", "--profile", "fast", "--combined", "--topic", "orders:1:3")
@@ -26,7 +26,7 @@ UP = ("up", "-d", "--on", "docker", "--port", "0", "--profile", "fast", "--combi
 def test_a_node_has_the_same_ports_in_every_container_and_goes_by_its_name() -> None:
     voters = (Voter(NodeId(101), "127.0.0.1", 20001),)
     config = NodeConfig("id", NodeId(1), "b1", True, False, "127.0.0.1", 20002, voters, kafka_port=9093)
-    inside = order_inside(NodeOrder(config, "/data/b1", {NodeId(1): "b1", NodeId(101): "c1"}))
+    inside = order_inside(LaunchSpec(config, "/data/b1", {NodeId(1): "b1", NodeId(101): "c1"}))
     assert inside.config.voters == (Voter(NodeId(101), "c1", 19092),)
     assert (inside.config.host, inside.config.rpc_port, inside.bind_host) == ("b1", 19092, "0.0.0.0")
     assert inside.config.listeners == (
@@ -53,7 +53,7 @@ def test_a_container_sees_the_data_of_its_cluster_and_the_files_that_configs_nam
         "log.dirs": "/elsewhere",
     }
     config = NodeConfig("id", NodeId(1), "b1", True, False, "127.0.0.1", 20002, (), properties=properties)
-    mounted = mounts(NodeOrder(config, "/data/b1", {NodeId(1): "b1"}))
+    mounted = mounts(LaunchSpec(config, "/data/b1", {NodeId(1): "b1"}))
     assert {path: each["mode"] for path, each in mounted.items()} == {keys: "ro", given: "ro", "/data": "rw"}
 
 

@@ -43,7 +43,7 @@ from fencepost.analysis.report.player import (
     page_shell,
     script_json,
 )
-from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, Sighting
+from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, ViolationLocation
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.terminal import summary, told_anomalies
 from fencepost.base.ids import TopicPartition
@@ -225,11 +225,11 @@ def _same(result: RunResult, wanted: CheckResult) -> CheckResult | None:
     return next((check for check in result.checks if check.id == wanted.id), None)
 
 
-def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, str, Sighting]]:
+def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, str, ViolationLocation]]:
     """What diagrams are drawn of: each second with a violation, or the first fault when nothing was violated."""
-    found: list[tuple[str, str, Sighting]] = []
+    found: list[tuple[str, str, ViolationLocation]] = []
     for check in result.checks:
-        groups: list[list[Sighting]] = []
+        groups: list[list[ViolationLocation]] = []
         for sighting in sorted(check.sightings, key=lambda sighting: sighting.at_s):
             if groups and sighting.at_s - groups[-1][0].at_s < 1.0:
                 groups[-1].append(sighting)
@@ -243,11 +243,13 @@ def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, 
         return found
     broken = [band for band in bands if not band.is_moment]
     severe = [band for band in broken if band.action in _SEVERE] or broken
-    return [(f"{band.step}: {band.text}", "no check was violated", Sighting(band.begin_s)) for band in severe[:1]]
+    return [
+        (f"{band.step}: {band.text}", "no check was violated", ViolationLocation(band.begin_s)) for band in severe[:1]
+    ]
 
 
 def _subject(
-    trace: Sequence[Traced], clock: RunClock, sighting: Sighting, partitions: Sequence[TopicPartition]
+    trace: Sequence[Traced], clock: RunClock, sighting: ViolationLocation, partitions: Sequence[TopicPartition]
 ) -> Subject:
     """A sighting's moment and record; without one, the record that was acknowledged last before it."""
     at_us = clock.start_us + round(sighting.at_s * US_PER_SECOND)

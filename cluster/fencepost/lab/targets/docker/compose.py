@@ -24,7 +24,7 @@ from fencepost.lab.targets.docker.launcher import RPC_PORT, Containers
 from fencepost.lab.targets.docker.target import DockerTarget
 from fencepost.lab.targets.docker.volume_files import VolumeFiles
 from fencepost.lab.targets.node_layout import NodeAddress
-from fencepost.runtime.live.order import LOG_FILE, NodeOrder
+from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
 
 _PROJECT = "com.docker.compose.project"
 _SERVICE = "com.docker.compose.service"
@@ -102,7 +102,7 @@ class _Found(Containers):
     async def connect(self) -> None:
         """Nothing is to be made."""
 
-    async def spawn(self, order: NodeOrder) -> int:
+    async def spawn(self, order: LaunchSpec) -> int:
         """Start a node, unless it runs."""
         name, directory = order.config.name, Path(order.directory)
         await asyncio.to_thread(self._start, name, directory)

@@ -25,8 +25,8 @@ from typing import Any
 from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.docker.engine import CLUSTER_LABEL, IMAGE, engine_errors, open_engine
+from fencepost.runtime.live.launch_spec import LOG_FILE, ORDER, LaunchSpec
 from fencepost.runtime.live.launcher import NodeExit, ZygoteGone
-from fencepost.runtime.live.order import LOG_FILE, ORDER, NodeOrder
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.shared_future import result_of
 
@@ -56,7 +56,7 @@ class Containers(ABC):
         """Get ready to start nodes."""
 
     @abstractmethod
-    async def spawn(self, order: NodeOrder) -> int:
+    async def spawn(self, order: LaunchSpec) -> int:
         """Start a node and return its process id."""
 
     def pid(self, name: str) -> int | None:
@@ -163,14 +163,14 @@ class ContainerLauncher(Containers):
         with engine_errors(f"The network {self.cluster} cannot be created"):
             self.engine.networks.create(self.cluster, driver="bridge", check_duplicate=True, labels=self._labels)
 
-    async def spawn(self, order: NodeOrder) -> int:
+    async def spawn(self, order: LaunchSpec) -> int:
         """Start a node and return its process id. Raises LabError."""
         name = order.config.name
         assert name not in self._pids, f"{name} runs already"
         await asyncio.to_thread(self._run, order)
         return self.watch(name, Path(order.directory) / LOG_FILE)
 
-    def _run(self, order: NodeOrder) -> None:
+    def _run(self, order: LaunchSpec) -> None:
         name, inside = order.config.name, order_inside(order)
         Path(order.directory).mkdir(parents=True, exist_ok=True)  # or the engine makes it, as root
         with engine_errors(f"{name} could not start"):
@@ -203,7 +203,7 @@ class ContainerLauncher(Containers):
         await super().close()
 
 
-def order_inside(order: NodeOrder) -> NodeOrder:
+def order_inside(order: LaunchSpec) -> LaunchSpec:
     """Return the order as the container needs it: nodes go by their names there, and have the same ports."""
     config = order.config
     outside = tuple(
@@ -232,7 +232,7 @@ def _absolute(name: str, value: str) -> str:
     return str(Path(value).absolute()) if name.endswith(".location") and value else value
 
 
-def mounts(order: NodeOrder) -> Mapping[str, Mapping[str, str]]:
+def mounts(order: LaunchSpec) -> Mapping[str, Mapping[str, str]]:
     """Return what a container sees of this machine, where it is here: the cluster's data, and files of its configs."""
     data = str(Path(order.directory).parent)  # with the certificates that all nodes have
     files = {

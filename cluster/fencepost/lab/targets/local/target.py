@@ -47,8 +47,8 @@ from fencepost.lab.targets.topology import apply_topology
 from fencepost.lab.targets.trace_merge import TraceMerge
 from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.links import LinkRule
+from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
 from fencepost.runtime.live.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
-from fencepost.runtime.live.order import LOG_FILE, NodeOrder
 from fencepost.runtime.live.trace_file import TRACE_FILE
 from fencepost.runtime.live.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
@@ -562,7 +562,7 @@ class LocalTarget:
         self._collector.restarted(name)
         names = {node_id: other for other, node_id in self.node_ids.items()}
         directory = str(self.directory(name))
-        order = NodeOrder(
+        order = LaunchSpec(
             self._configs[name],
             directory,
             names,

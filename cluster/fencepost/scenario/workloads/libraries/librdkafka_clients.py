@@ -20,7 +20,7 @@ from aiokafka import errors as kafka_errors
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
-from fencepost.lab.targets.interface import Certified
+from fencepost.lab.targets.interface import HasCertificates
 from fencepost.scenario.language.client_configs import (
     ASSIGNORS,
     LIBRDKAFKA_CONSUMER,
@@ -116,7 +116,7 @@ class RemoteClient:
         if security.mechanism:
             config["sasl.mechanism"] = security.mechanism
             config |= {"sasl.username": security.user, "sasl.password": security.password}
-        if security.tls and isinstance(target, Certified):
+        if security.tls and isinstance(target, HasCertificates):
             config["ssl.ca.location"] = target.authority
         self._role, self._config = role, config
         self._ids = count()

@@ -13,7 +13,7 @@ from fencepost.lab.quantities import parse_duration_us
 
 
 @dataclass(frozen=True, slots=True)
-class FaultOrder:
+class ResolvedFault:
     """`names` are the targets, or the sources of a link that leads `towards` others. `sides` belong to a partition.
 
     A name may be ANY_CLIENT: every client other than the known `clients`. `rest` are the names that only the selector

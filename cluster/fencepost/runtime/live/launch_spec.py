@@ -16,7 +16,7 @@ ORDER = "FENCEPOST_ORDER"
 
 
 @dataclass(frozen=True, slots=True)
-class NodeOrder:
+class LaunchSpec:
     """One node's process. `rules` are in effect before its first message; `names` are those of all nodes.
 
     With `trace` it writes all that it does, with `is_watched` what the UI shows of it.
@@ -39,7 +39,7 @@ class NodeOrder:
         return {**asdict(self), "config": self.config.to_json(), "names": names, "rules": rules}
 
     @classmethod
-    def from_json(cls, row: dict[str, Any]) -> NodeOrder:
+    def from_json(cls, row: dict[str, Any]) -> LaunchSpec:
         """Read that form back."""
         names = {NodeId(int(node_id)): name for node_id, name in row["names"].items()}
         rules = tuple(

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from fencepost.scenario.run.run_files import MessageLog
 
 
-class KeptRuns:
+class SavedRuns:
     """The runs of one command. A folder that nobody asked for may fail to be written: that is said, no more."""
 
     def __init__(self, folder: RunFolder, *, is_asked_for: bool) -> None:
@@ -30,7 +30,7 @@ class KeptRuns:
     @classmethod
     def of(
         cls, directory: Path | None, plan: Plan, seed: int, *, has_variants: bool, has_targets: bool = False
-    ) -> KeptRuns:
+    ) -> SavedRuns:
         """Choose the folder of a command that begins with this plan.
 
         Raises OSError when one that was asked for cannot be created: that is better known before a run than after it.
