@@ -14,7 +14,7 @@ from typing import Any
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
-from fencepost.lab.faults.api_names import check_apis, check_error, kafka_names, rpc_names
+from fencepost.lab.faults.api_names import RPC_OF_API, check_apis, check_error, kafka_names, rpc_names
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.selectors import (
     Bindings,
@@ -155,7 +155,7 @@ def _check_link(action: FaultAction, clients: Sequence[str]) -> None:
         what = verb if verb == "blackhole" else "count"
         raise ValueError(f"{what} applies to client connections only, such as clients -> brokers")
     for api in apis:
-        if not has_client_links and api not in rpc_names():
+        if not has_client_links and RPC_OF_API.get(api, api) not in rpc_names():
             raise ValueError(f"only clients send {api}, and this link connects nodes: try clients -> brokers")
         if not has_node_links and api not in kafka_names():
             raise ValueError(f"only nodes send {api}, and this link is a client's")

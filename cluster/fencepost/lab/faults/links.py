@@ -11,6 +11,7 @@ from typing import Any
 
 from fencepost.base.request_faults import RequestRule
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.faults.api_names import RPC_OF_API
 from fencepost.runtime.links import LinkRule
 
 _LOSS_MS = 200.0
@@ -119,7 +120,7 @@ def _rules(
         "duplicate": {"duplicate_rate": rate},
         "reorder": {"reorder_rate": rate},
     }[verb]
-    return hamper(directions, apis=apis, **fields)
+    return hamper(directions, apis=[RPC_OF_API.get(api, api) for api in apis], **fields)
 
 
 def _request_rule(

@@ -17,6 +17,7 @@ from dataclasses import dataclass
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestVerdict
+from fencepost.lab.faults.api_names import RPC_OF_API
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.protocol.wire import (
     ApiKey,
@@ -35,13 +36,6 @@ _NODE = re.compile(r"(?:broker|controller|raft-client|node)-(\d+)(?:-.*)?|(\d+)"
 """Client ids of Kafka's nodes: of fetchers, of Raft, of markers of transactions; a plain number asks controllers."""
 
 _RAFT = ("Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "Fetch", "FetchSnapshot")
-_OWN_NAMES = {
-    "BrokerRegistration": "RegisterBroker",
-    "WriteTxnMarkers": "WriteMarkers",
-    "AddPartitionsToTxn": "AddPartitions",
-}
-"""What travels between nodes under another name in Fencepost, by which faults name it."""
-
 _FRAME_BYTES_MAX = 104_857_600
 """`socket.request.max.bytes`."""
 
@@ -197,7 +191,7 @@ class _Connection:
             header = _header(frame)
             api = api_name(header.api_key)
             if client is None:
-                api = "Deliver" if is_controller and api in _RAFT else _OWN_NAMES.get(api, api)
+                api = "Deliver" if is_controller and api in _RAFT else RPC_OF_API.get(api, api)
             verdict = None if client is None else await self._judged(client, api)
             self._asked.append(_Request(header.correlation_id, api, verdict, _joining(header, frame)))
             await lane.send(api, frame)
