@@ -37,6 +37,7 @@ parity: $(READY) ## Send the same requests to Apache Kafka and Fencepost, and co
 bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.service_suite
+	$(BIN)/python tests/mutants/explore_benchmark.py
 
 SEEDS ?= 10000
 explore: $(READY) ## Random faults, from where the last `make explore` stopped

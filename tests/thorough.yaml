@@ -6,7 +6,7 @@
 
 # --- no live cluster ---------------------------------------------------------------------------------------------------
 
-- {tests: tests/scenario/course/test_lessons.py::test_a_lesson_keeps_its_word, keeps: 13-|28-, instead: two lessons}
+- {tests: tests/scenario/course/test_lessons.py::test_a_lesson_keeps_its_word, keeps: 13-acks-1-loses-as-written|28-, instead: two lessons}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_shipped_scenario, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_same_seed_gives, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/scenario/run/test_run_command.py::test_every_scenario_gives, instead: tests/runtime/sim/test_determinism.py}
@@ -14,14 +14,13 @@
 - {tests: tests/scenario/explore/test_shrinking.py::test_a_real_loss_is_shrunk, instead: the other tests of that file}
 - {tests: tests/scenario/run/test_legacy_switches.py::test_the_mistake_does_harm, instead: tests/server/replication has the rules that these switches break}
 - {tests: tests/scenario/course/test_exercises.py, keeps: 3-each, instead: one exercise}
-- {tests: tests/mutants/test_mutants.py, keeps: vote-twice|acknowledge-before-the-isr|give-a, instead: 'one mutant each in Raft, replication and groups'}
+- {tests: tests/mutants/test_mutants.py, keeps: vote-twice, instead: one mutant}
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_the_last_value, keeps: '\[1\]', instead: one seed}
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_a_deposed_controller, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transactions_end, keeps: leader-kill, instead: one fault}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_coordinator_that_was_replaced, keeps: '\[1\]', instead: one seed}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_transaction_coordinator, instead: tests/mutants has similar bugs}
 - {tests: tests/protocol/records/test_record_pieces.py::test_what_is_cut_short, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
@@ -73,6 +72,14 @@
 - {tests: tests/scenario/workloads/test_copying_workloads.py, named: [round_trips_of, a_plain_producer], instead: the other tests of that file}
 - {tests: tests/testing/test_python_page.py, instead: tests/application}
 - {tests: tests/testing/test_simulated_application.py, named: [repeats_in_a_program], instead: tests/runtime/sim/test_determinism.py}
+- {tests: tests/ui/test_exported_course.py::test_an_exercise_of_ones_own, instead: the other tests of that file}
+- {tests: tests/ui/test_page_server.py, named: [a_what_if_has, a_saved_scenario_expects, mistakes_are_told], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_run_command.py::test_a_kept_run_is_replayed, instead: tests/analysis/report/test_run_folder.py}
+- {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_die, instead: tests/runtime/sim/test_compaction_in_simulation.py}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_coordinator_that_was_replaced, instead: the other test of that file}
+- {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_only], instead: the other tests of that file}
+- {tests: tests/cli/test_known_scenarios.py::test_a_copy_is_a_scenario, instead: tests/cli/test_command_line.py}
+- {tests: tests/runtime/sim/test_simulated_time.py::test_a_livelock, instead: the other tests of that file}
 
 # --- live clusters --------------------------------------------------------------------------------------------------------
 
@@ -81,7 +88,7 @@
 - {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one kind of exit}
 - {tests: tests/parity, instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
-- {tests: tests/ui/test_page_in_browser.py, keeps: stays_text|link_opens, instead: tests/ui/test_page_server.py}
+- {tests: tests/ui/test_page_in_browser.py, keeps: stays_text, instead: tests/ui/test_page_server.py}
 - {tests: tests/lab/faults/test_faults_on_processes.py, instead: tests/lab/faults/test_faults_in_simulation.py}
 - {tests: tests/scenario/run/test_interrupted_runs.py, instead: tests/runtime/live/test_live_processes.py ends whole clusters}
 - {tests: tests/scenario/explore/test_explore_on_workers.py, instead: tests/scenario/explore/test_exploring.py}
@@ -126,3 +133,5 @@
 - {tests: tests/runtime/live/test_live_processes.py, named: [outlives_a_killed_parent], instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced], instead: the other tests of that file}
 - {tests: tests/scenario/importer/test_import_command.py, named: [a_running_cluster], instead: imports from files}
+- {tests: tests/cli/test_live_cluster.py::test_a_killed_leader_loses_nothing, instead: tests/testing/test_cluster_in_python.py}
+- {tests: tests/cli/test_several_listeners.py::test_clients_find_brokers, instead: tests/server/broker/test_listeners.py}

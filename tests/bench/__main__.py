@@ -31,7 +31,7 @@ from tests.bench.measures import (
     produced_mb_per_s,
     resident_mb,
 )
-from tests.bench.simulator_speed import explored_per_hour, simulator_rooms, simulator_speed
+from tests.bench.simulator_speed import explored_per_hour, simulator_packages, simulator_speed
 from tests.bench.tracing import tracing_cost
 from tests.bench.transport import round_trip_ms
 
@@ -40,7 +40,7 @@ from fencepost.lab.targets.kafka.distribution import KafkaDistribution, find_dis
 
 REPEATS = 3
 WARM_UP_S = 300.0
-ROOM_SHARE_MIN = 0.02
+PACKAGE_SHARE_MIN = 0.02
 
 
 @dataclass(frozen=True)
@@ -195,7 +195,7 @@ def _simulator() -> None:
     print(f"| virtual seconds a second, with 100 records a second written and read | {speed:.0f} |")
     explored = f"{explored_per_hour():,.0f}"
     print(f"| explored runs an hour on all cores (`explore standard-cluster`, all checks) | {explored} |\n")
-    shares = [f"{room} {share:.0%}" for room, share in simulator_rooms().items() if share >= ROOM_SHARE_MIN]
+    shares = [f"{package} {share:.0%}" for package, share in simulator_packages().items() if share >= PACKAGE_SHARE_MIN]
     print(f"Where the simulator's time goes: {', '.join(shares)}.")
 
 

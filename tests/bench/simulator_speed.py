@@ -18,9 +18,9 @@ def simulator_speed() -> float:
     return float(subprocess.run(run, capture_output=True, text=True, check=True).stdout)
 
 
-def simulator_rooms() -> dict[str, float]:
-    """Return the share of each room in the simulator's time, the largest first."""
-    run = [sys.executable, "-m", "tests.bench.rooms"]
+def simulator_packages() -> dict[str, float]:
+    """Return the share of each package in the simulator's time, the largest first."""
+    run = [sys.executable, "-m", "tests.bench.package_profile"]
     shares: dict[str, float] = json.loads(subprocess.run(run, capture_output=True, text=True, check=True).stdout)
     return shares
 

@@ -47,8 +47,10 @@ def test_the_reference_lists_every_client_config() -> None:
 
 
 def test_the_steps_for_client_bugs_are_valid() -> None:
-    steps = re.findall(r"`(\{id: .*?\})`", (DOCS / "incidents.md").read_text())
-    assert len(steps) == 5
-    for step in steps:
-        text = "lab: v1\nname: bug\ncluster: {topics: {orders: {}}}\nclients: {p1: {produce: orders}}\n"
-        assert make_plan(read_document(f"{text}steps: [{step}]")).steps[0].action is not None
+    page = (DOCS / "incidents.md").read_text()
+    (scenario,) = (block for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL) if "working(app)" in block)
+    recipes = [steps for line in page.splitlines() if (steps := re.findall(r"`(\{id: .*?\})`", line))]
+    assert len(recipes) == 4
+    for steps in recipes:
+        text = scenario + "".join(f"  - {step}\n" for step in steps)
+        assert make_plan(read_document(text)).steps[-1].action is not None

@@ -132,6 +132,7 @@ def test_a_topic_can_be_created_right_after_a_full_outage(cluster: fencepost.Clu
 
 
 def test_what_does_not_come_true_says_how_things_stand(cluster: fencepost.Cluster) -> None:
+    cluster.wait("leader(orders-0) != none")
     with pytest.raises(TimeoutError, match=r"not true that isr\(orders-0\)\.size == 1:\n(.*\n)*  orders-0: leader b"):
         cluster.wait("isr(orders-0).size == 1", timeout="100ms")
 

@@ -17,18 +17,18 @@ from tests.bench.simulator import simulate_steady_load
 
 SAMPLE_EVERY_S = 0.001
 
-ROOMS_OF_ROOMS = ("fencepost.analysis", "fencepost.protocol", "fencepost.runtime", "fencepost.server")
+SPLIT_PACKAGES = ("fencepost.analysis", "fencepost.protocol", "fencepost.runtime", "fencepost.server")
 """Packages whose parts are told apart."""
 
 
 @contextmanager
-def sampled_rooms() -> Iterator[Counter[str]]:
-    """Count in which room the main thread is while the block runs, each millisecond of processor time."""
+def sampled_packages() -> Iterator[Counter[str]]:
+    """Count in which package the main thread is while the block runs, each millisecond of processor time."""
     counts: Counter[str] = Counter()
 
     def sample(_: int, frame: FrameType | None) -> None:
         if frame is not None:
-            counts[room_of(frame.f_globals.get("__name__", "?"))] += 1
+            counts[package_of(frame.f_globals.get("__name__", "?"))] += 1
 
     before = signal.signal(signal.SIGPROF, sample)
     signal.setitimer(signal.ITIMER_PROF, SAMPLE_EVERY_S, SAMPLE_EVERY_S)
@@ -39,12 +39,12 @@ def sampled_rooms() -> Iterator[Counter[str]]:
         signal.signal(signal.SIGPROF, before)
 
 
-def room_of(module: str) -> str:
-    """Return the room of a module: a package of ours, or a library's name."""
+def package_of(module: str) -> str:
+    """Return the package of a module: a package of ours, or a library's name."""
     parts = module.split(".")
     if parts[0] != "fencepost":
         return parts[0]
-    depth = 3 if ".".join(parts[:2]) in ROOMS_OF_ROOMS else 2
+    depth = 3 if ".".join(parts[:2]) in SPLIT_PACKAGES else 2
     return ".".join(parts[:depth])
 
 
@@ -52,9 +52,9 @@ def main() -> None:
     """Sample and print; the first run, which loads what is loaded late, does not count."""
     logging.disable(logging.CRITICAL)
     simulate_steady_load()
-    with sampled_rooms() as counts:
+    with sampled_packages() as counts:
         simulate_steady_load()
-    print(json.dumps({room: count / counts.total() for room, count in counts.most_common()}))
+    print(json.dumps({package: count / counts.total() for package, count in counts.most_common()}))
 
 
 if __name__ == "__main__":
