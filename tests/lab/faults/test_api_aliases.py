@@ -8,7 +8,7 @@ lab: v1
 name: markers
 duration: 3s
 cluster: {profile: fast, brokers: 3, controllers: 1, topics: {t: {partitions: 3, replication-factor: 3}}}
-clients: {p1: {produce: t, rate: 20/s, transactional-id: tx}}
+clients: {p1: {produce: t, rate: 20/s, transactional-id: tx, transaction: 200ms}}
 steps: [{id: late, at: 0s, slow: brokers -> brokers, apis: [WriteTxnMarkers], latency: 10ms}]
 """
 
