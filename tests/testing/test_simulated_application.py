@@ -76,7 +76,7 @@ def test_a_seed_repeats_in_pytest_whatever_the_hashes_are_and_with_the_suites_ow
     assert len(outcomes[0]) == 2, told[0]
     assert outcomes[0] == outcomes[1]
     assert outcomes[0][1:] == outcomes[2]
-    assert re.search(r"seed 2 .*\nE +Faults:\n(E .*\n)*E .* .*: isolate app", told[2])
+    assert re.search(r"_\nseed 2 .*\n *Faults:\n(.+\n)*.*: isolate app", told[2])
 
 
 PROGRAM = """
