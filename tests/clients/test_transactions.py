@@ -43,16 +43,20 @@ class Copier(threading.Thread):
         self.aborted = 0
         self.errors: list[str] = []
         self.may_finish = threading.Event()
+        self._last_commit_s = time.monotonic()
+
+    def _should_copy(self) -> bool:
+        """Give up only on a stall: how long 400 transactions take depends on the machine."""
+        return self.committed < RECORDS and time.monotonic() - self._last_commit_s < TIMEOUT_S
 
     def run(self) -> None:
-        deadline = time.monotonic() + TIMEOUT_S
-        while self.committed < RECORDS and time.monotonic() < deadline:
+        while self._should_copy():
             try:
-                self._copy(deadline)
+                self._copy()
             except KafkaException as error:
                 self.errors.append(str(error))
 
-    def _copy(self, deadline: float) -> None:
+    def _copy(self) -> None:
         producer = Producer(
             {
                 "bootstrap.servers": self._servers,
@@ -75,7 +79,7 @@ class Copier(threading.Thread):
             self.committed = position = max(place.offset, 0)
             consumer.assign([Place(self._source, 0, position)])
             attempt = 0
-            while self.committed < RECORDS and time.monotonic() < deadline:
+            while self._should_copy():
                 messages = [each for each in consumer.consume(5, 1.0) if each.error() is None]
                 if not messages:
                     continue
@@ -94,6 +98,7 @@ class Copier(threading.Thread):
                 else:
                     producer.commit_transaction(CALL_S)
                     self.committed = messages[-1].offset() + 1
+                    self._last_commit_s = time.monotonic()
         finally:
             consumer.close()
 
