@@ -65,7 +65,7 @@ def test_nothing_iterates_over_a_set() -> None:
                 assert not is_set_call, where
 
 
-def test_rooms_import_downwards_only() -> None:
+def test_packages_import_downwards_only() -> None:
     run = subprocess.run(
         [str(Path(sys.executable).parent / "lint-imports")], cwd=ROOT, capture_output=True, text=True, check=False
     )

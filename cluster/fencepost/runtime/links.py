@@ -15,6 +15,13 @@ Effect = Literal["always", "drop", "duplicate", "reorder"]
 MESSAGE_APIS = ("Deliver",)
 """Streams whose messages are independent of one another, as datagrams: Raft's. They may be doubled and overtaken."""
 
+RPC_OF_API = {
+    "BrokerRegistration": "RegisterBroker",
+    "WriteTxnMarkers": "WriteMarkers",
+    "AddPartitionsToTxn": "AddPartitions",
+}
+"""Kafka's APIs that have another name between Fencepost's nodes. A fault on such a link accepts either."""
+
 
 @dataclass(frozen=True, slots=True)
 class LinkRule:

@@ -14,7 +14,7 @@ from typing import Any
 from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
-from fencepost.lab.faults.api_names import RPC_OF_API, check_apis, check_error, kafka_names, rpc_names
+from fencepost.lab.faults.api_names import check_apis, check_error, kafka_names, rpc_names
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.selectors import (
     Bindings,
@@ -33,6 +33,7 @@ from fencepost.lab.selectors import (
     parts_of,
     resolve,
 )
+from fencepost.runtime.links import RPC_OF_API
 
 _REST = Name("rest")
 

@@ -8,13 +8,6 @@ from functools import lru_cache
 from fencepost.base.errors import ErrorCode
 from fencepost.lab.selectors import did_you_mean
 
-RPC_OF_API = {
-    "BrokerRegistration": "RegisterBroker",
-    "WriteTxnMarkers": "WriteMarkers",
-    "AddPartitionsToTxn": "AddPartitions",
-}
-"""Kafka's APIs that have another name between Fencepost's nodes. A fault on such a link accepts either."""
-
 
 @lru_cache(maxsize=1)
 def rpc_names() -> tuple[str, ...]:

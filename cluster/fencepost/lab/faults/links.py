@@ -11,8 +11,7 @@ from typing import Any
 
 from fencepost.base.request_faults import RequestRule
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.faults.api_names import RPC_OF_API
-from fencepost.runtime.links import LinkRule
+from fencepost.runtime.links import RPC_OF_API, LinkRule
 
 _LOSS_MS = 200.0
 """What a lost message costs on a stream: TCP's shortest retransmission timeout."""

@@ -17,7 +17,6 @@ from dataclasses import dataclass
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.base.request_faults import RequestFaults, RequestVerdict
-from fencepost.lab.faults.api_names import RPC_OF_API
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.protocol.wire import (
     ApiKey,
@@ -30,6 +29,7 @@ from fencepost.protocol.wire import (
     is_flexible,
     read_request_header,
 )
+from fencepost.runtime.links import RPC_OF_API
 from fencepost.runtime.live.link_table import ClientConnection, LinkTable
 
 _NODE = re.compile(r"(?:broker|controller|raft-client|node)-(\d+)(?:-.*)?|(\d+)")
