@@ -28,7 +28,9 @@ import aiokafka.admin
 import aiokafka.producer.message_accumulator as accumulator
 import aiokafka.util
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
+from aiokafka.protocol.struct import Struct
 
+from fencepost.runtime.sim import aiokafka_codec
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.sorted_sets import SortedFrozenSet, SortedSet
 from fencepost.runtime.sim.waiting import wait
@@ -197,6 +199,8 @@ def _aiokafka_patches() -> Iterator[Patch]:
         stamp = int(time.time() * 1000) if timestamp is None else timestamp  # its C code would read the real clock
         return append(builder, timestamp=stamp, **rest)
 
+    yield Struct, "encode", aiokafka_codec.encode
+    yield Struct, "decode", classmethod(aiokafka_codec.decode)
     yield accumulator.BatchBuilder, "append", append_stamped
     yield accumulator.MessageBatch, "__hash__", stand_in(object.__hash__, lambda _, batch: hash(batch.future))
     yield aiokafka.AIOKafkaProducer, "_PRODUCER_CLIENT_ID_SEQUENCE", 0  # part of the default client.id
