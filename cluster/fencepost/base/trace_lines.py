@@ -1,57 +1,57 @@
-"""Encodes and decodes trace events as lines of JSON, in the form of `Traced.to_json` but without building dicts."""
+"""Encodes and decodes trace events as lines of JSON, in the form of `Traced.to_json`.
+
+msgspec nests an event inside its stamp, but the lines are flat. Replacing bytes converts between the two forms without
+running Python code per event. The patterns cannot occur inside a JSON string, where quotes and newlines are escaped.
+"""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
-from functools import cache, lru_cache
+from collections.abc import Sequence
+from functools import cache, reduce
+from operator import or_
+from typing import Any
 
 import msgspec
 
-from fencepost.base.trace.event import Traced, TraceEvent, event_class
+from fencepost.base.trace.event import Traced, event_classes
+
+_NESTED, _FLAT = b',"event":{"kind":"', b',"kind":"'
+_encode = msgspec.json.Encoder().encode_lines
 
 
-class _Stamp(msgspec.Struct, gc=False):
-    t: int
-    node: str
-    kind: str
-
-
-_encode = msgspec.json.Encoder().encode
-_decode_stamp = msgspec.json.Decoder(_Stamp).decode
-
-
-def encode_line(time_us: int, node: str, event: TraceEvent) -> bytes:
-    """Return one line of ASCII, with its newline."""
+def encode_lines(trace: Sequence[Traced]) -> bytes:
+    """Return a line of ASCII for each event."""
     try:
-        fields = _encode(event)
-    except UnicodeEncodeError:  # a lone surrogate, which only the standard library escapes
-        fields = b""
-    if len(fields) > 2 and fields.isascii():
-        return b'{"t":%d,%b,%b\n' % (time_us, _origin(node, event.kind), fields[1:])
-    return json.dumps(Traced(time_us, node, event).to_json(), separators=(",", ":")).encode() + b"\n"
+        nested = _encode(trace)
+    except UnicodeEncodeError:  # a lone surrogate
+        return _encode_escaped(trace)
+    return nested.replace(_NESTED, _FLAT).replace(b"}\n", b"\n") if nested.isascii() else _encode_escaped(trace)
 
 
-def encode_lines(trace: Iterable[Traced]) -> bytes:
-    """Return a line for each event."""
-    return b"".join([encode_line(traced.time_us, traced.node, traced.event) for traced in trace])
+def _encode_escaped(trace: Sequence[Traced]) -> bytes:
+    if len(trace) > 1:
+        return b"".join([encode_lines((traced,)) for traced in trace])
+    return json.dumps(trace[0].to_json(), separators=(",", ":")).encode() + b"\n"
+
+
+def decode_lines(lines: bytes, origin_us: int = 0) -> list[Traced]:
+    """Read whole lines, with times relative to `origin_us`. Raises ValueError, or what `Traced.from_json` raises."""
+    try:
+        rows = _decoder().decode_lines(lines.replace(_FLAT, _NESTED).replace(b"\n", b"}\n"))
+    except msgspec.DecodeError:  # the lenient reader decides whether a line is really invalid
+        rows = [Traced.from_json(json.loads(line)) for line in lines.splitlines()]
+    return [Traced(row.time_us - origin_us, row.node, row.event) for row in rows]
 
 
 def decode_line(line: bytes | str, origin_us: int = 0) -> Traced:
-    """Read a line, with its time relative to `origin_us`. Raises ValueError, or what `Traced.from_json` raises."""
-    try:
-        stamp = _decode_stamp(line)
-        return Traced(stamp.t - origin_us, stamp.node, _decoder(stamp.kind).decode(line))
-    except msgspec.DecodeError:  # the lenient reader decides whether the line is really invalid
-        traced = Traced.from_json(json.loads(line))
-        return Traced(traced.time_us - origin_us, traced.node, traced.event)
-
-
-@lru_cache(maxsize=4096)
-def _origin(node: str, kind: str) -> bytes:
-    return f'"node":{json.dumps(node)},"kind":"{kind}"'.encode()
+    """Read one line, with or without its newline."""
+    (traced,) = decode_lines((line.encode() if isinstance(line, str) else line).rstrip() + b"\n", origin_us)
+    return traced
 
 
 @cache
-def _decoder(kind: str) -> msgspec.json.Decoder[TraceEvent]:
-    return msgspec.json.Decoder(event_class(kind))
+def _decoder() -> msgspec.json.Decoder[Any]:
+    fields = [("time_us", int), ("node", str), ("event", reduce(or_, event_classes()))]
+    row = msgspec.defstruct("Row", fields, rename={"time_us": "t"}, forbid_unknown_fields=True, gc=False)
+    return msgspec.json.Decoder(row)

@@ -10,15 +10,16 @@ from dataclasses import replace
 import pytest
 import typer
 
+from fencepost.analysis.model import merged
 from fencepost.analysis.report import boil_down
 from fencepost.analysis.report.html import page
+from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.cli.scenarios.check import check
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import file_lines
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
-from fencepost.scenario.run import background_replay, run_files, run_folder
-from fencepost.scenario.run.background_replay import BackgroundReplay
-from fencepost.scenario.run.run_files import MessageLog
+from fencepost.scenario.run import recorder, run_files, run_folder
+from fencepost.scenario.run.recorder import Recorder
 from fencepost.ui import worker
 from fencepost.ui.sources import Source
 
@@ -41,19 +42,20 @@ def finished():
 
 
 @pytest.fixture
-def fold_in_background(finished, monkeypatch):
+def record(finished, monkeypatch):
     monkeypatch.setattr("os.cpu_count", lambda: 2)
-    monkeypatch.setattr(background_replay, "_BATCH_SIZE", 100)
-    monkeypatch.setattr(background_replay, "_EVENTS_MIN", 0)
-    plan, run, _ = finished
+    monkeypatch.setattr(recorder, "_BATCH_SIZE", 100)
+    monkeypatch.setattr(recorder, "_EVENTS_MIN", 0)
+    plan, run, messages = finished
 
-    def fold():
-        with closing(BackgroundReplay(plan, 1)) as replay:
-            for traced in run.trace:
-                replay.on_event(traced)
-            return replay.finish(run.result.to_json()).result()
+    def run_through(plan=plan):
+        with closing(Recorder(plan, 1)) as recording:
+            for traced in merged(messages, run.trace):  # a message arrives before the events that it causes
+                is_message = isinstance(traced.event, MessageArrived | MessageLost)
+                (recording.on_message if is_message else recording.on_event)(traced)
+            return recording.messages, recording.finish(run.result.to_json())
 
-    return fold
+    return run_through
 
 
 def unpacked(report):
@@ -61,12 +63,12 @@ def unpacked(report):
     return replace(report, packed=""), head, [frame for batch in batches for frame in batch["steps"]], end
 
 
-def test_the_background_fold_gives_the_same_report(finished, fold_in_background):
-    plan, run, _ = finished
-    replay = fold_in_background()
+def test_the_background_fold_gives_the_same_report(finished, record):
+    plan, run, messages = finished
+    replay = record()[1].replay.result()
     early = boil_down(run.result, plan.document, run.trace, replay=replay)
     assert early.packed is replay.packed
-    assert unpacked(early) == unpacked(boil_down(run.result, plan.document, run.trace))
+    assert unpacked(early) == unpacked(boil_down(run.result, plan.document, run.trace, messages))
 
 
 @pytest.mark.parametrize(
@@ -75,13 +77,27 @@ def test_the_background_fold_gives_the_same_report(finished, fold_in_background)
         ("_WORKER", (sys.executable, "-c", "raise SystemExit(1)")),
         ("_WORKER", ("/no/such/python",)),
         ("_EVENTS_MIN", 10**9),
-        ("PLAYED_EVENTS_MAX", 300),
     ],
-    ids=["crashed", "missing", "short", "long"],
+    ids=["crashed", "missing", "short"],
 )
-def test_without_a_worker_the_report_is_left_to_the_caller(fold_in_background, monkeypatch, name, value):
-    monkeypatch.setattr(background_replay, name, value)
-    assert fold_in_background() is None
+def test_without_a_worker_the_report_is_left_to_the_caller(record, monkeypatch, name, value):
+    monkeypatch.setattr(recorder, name, value)
+    assert record()[1].replay.result() is None
+
+
+@pytest.mark.parametrize("duration", ["2s", "60s"], ids=["longer than estimated", "estimated"])
+def test_the_worker_folds_a_long_run_without_frames(finished, record, monkeypatch, duration):
+    plan, run, _ = finished
+    monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
+    replay = record(make_plan(plan.document, None, [f"duration={duration}", "steps=[]"]))[1].replay.result()
+    full = boil_down(run.result, plan.document, run.trace)
+    assert boil_down(run.result, plan.document, run.trace, replay=replay) == replace(full, packed="")
+
+
+def test_a_run_that_is_shorter_than_estimated_does_not_lose_its_frames(finished, record, monkeypatch):
+    plan, run, _ = finished
+    monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace))
+    assert record(make_plan(plan.document, None, ["duration=60s"]))[1].replay.result() is None
 
 
 def test_a_long_run_has_the_same_report_without_frames(finished, monkeypatch):
@@ -91,21 +107,21 @@ def test_a_long_run_has_the_same_report_without_frames(finished, monkeypatch):
     assert boil_down(run.result, plan.document, run.trace) == replace(full, packed="")
 
 
-def test_a_compressed_run_opens_like_a_plain_one(finished, tmp_path, monkeypatch, capfd):
+def test_a_compressed_run_opens_like_a_plain_one(finished, record, tmp_path, monkeypatch, capfd):
     plan, run, messages = finished
     monkeypatch.setattr(run_folder, "PLAYED_EVENTS_MAX", 0)
     monkeypatch.setattr(run_files, "_BATCH_SIZE", 100)
     monkeypatch.setattr("gc.disable", lambda: None)
-    log = MessageLog()
-    for message in messages:
-        log.append(message)
     plain, packed = tmp_path / "plain", tmp_path / "packed"
     RunFolder(plain, has_variants=False).add(plan, run, messages)
-    RunFolder(packed, has_variants=False, may_compress=True).add(plan, run, log)
+    RunFolder(packed, has_variants=False, may_compress=True).add(plan, run, *record())
+    RunFolder(tmp_path / "recorded", has_variants=False).add(plan, run, *record())
     for name in ("events.jsonl", "messages.jsonl", "operations.jsonl"):
         assert gzip.decompress((packed / f"{name}.gz").read_bytes()) == (plain / name).read_bytes()
+        assert (tmp_path / "recorded" / name).read_bytes() == (plain / name).read_bytes()
     outputs = []
     for folder in (plain, packed):
+        (folder / run_folder.PLAYED_FILE).unlink()  # so that the events are read
         worker._replay(Source(run=str(folder)))
         with pytest.raises(typer.Exit) as stop:
             check(folder, as_json=True)

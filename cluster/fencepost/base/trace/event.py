@@ -25,7 +25,7 @@ def _dataclass_fields(struct: Any) -> Any:
     return vars(make_dataclass(struct.__name__, specs))["__dataclass_fields__"]
 
 
-class TraceEvent(Struct, frozen=True, gc=False):
+class TraceEvent(Struct, frozen=True, gc=False, tag_field="kind"):
     """The base of every event; `kind` is its name in JSON. Fields hold scalars or tuples of them.
 
     A run keeps hundreds of thousands of events. Structs are built in C, and the garbage collector ignores them.
@@ -39,7 +39,7 @@ class TraceEvent(Struct, frozen=True, gc=False):
         _REGISTRY[cls.__name__] = cls
 
 
-class Traced(Struct, frozen=True, gc=False):
+class Traced(Struct, frozen=True, gc=False, rename={"time_us": "t"}):
     """One event with its stamp: when (microseconds on the run's clock) and on which node (`b1`, `c1`, `p1`, `lab`)."""
 
     __dataclass_fields__ = _DataclassFields()
@@ -69,6 +69,11 @@ class Traced(Struct, frozen=True, gc=False):
                 raise KeyError(name)
             values.append(tuple(value) if type(value) is list else value)
         return cls(row["t"], row["node"], _REGISTRY[kind](*values))
+
+
+def event_classes() -> list[type[TraceEvent]]:
+    """Return the class of every kind of event."""
+    return list(_REGISTRY.values())
 
 
 def event_class(kind: str) -> type[TraceEvent]:

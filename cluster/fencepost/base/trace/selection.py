@@ -113,6 +113,7 @@ class Trace(Sequence[Traced]):
 
 def select(trace: Iterable[Traced], *kinds: type[TraceEvent]) -> Iterator[Traced]:
     """Return the events of some kinds, in order."""
+    wanted = frozenset(kinds)
     if isinstance(trace, Trace):
-        return trace.select(kinds)
-    return (traced for traced in trace if type(traced.event) in kinds)
+        return trace.select(wanted)
+    return (traced for traced in trace if type(traced.event) in wanted)

@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import typer
 
 if TYPE_CHECKING:
-    from concurrent.futures import Future
-
-    from fencepost.analysis.report.html.replay import Replay
     from fencepost.base.trace.events import Traced
     from fencepost.scenario import Plan, Run, RunFolder
-    from fencepost.scenario.run.run_files import MessageLog
+    from fencepost.scenario.run.recorder import Recording
 
 
 class SavedRuns:
@@ -51,15 +48,9 @@ class SavedRuns:
         """The folder of the run that was kept last."""
         return None if self._is_broken else self._folder.newest
 
-    def add(
-        self,
-        plan: Plan,
-        done: Run,
-        messages: Sequence[Traced] | MessageLog = (),
-        replay: Future[Replay | None] | None = None,
-    ) -> None:
+    def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), recording: Recording | None = None) -> None:
         """Keep one run. Raises OSError when the folder that was asked for cannot be written."""
-        self._try(lambda: self._folder.add(plan, done, messages, replay))
+        self._try(lambda: self._folder.add(plan, done, messages, recording))
 
     def write(self) -> Path | None:
         """Write the report of what was added so far, and return where it is. Raises OSError as `add` does."""

@@ -11,9 +11,8 @@ from fencepost.base.trace.event import Traced
 from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.scenarios.screen import Progress
 from fencepost.scenario import Plan, Run, World, run_in
-from fencepost.scenario.run.background_replay import BackgroundReplay
 from fencepost.scenario.run.launch import Listener
-from fencepost.scenario.run.run_files import MessageLog
+from fencepost.scenario.run.recorder import Recorder
 
 
 def run_and_save(
@@ -27,12 +26,12 @@ def run_and_save(
     **options: Any,
 ) -> Run:
     """Return the run. `command` repeats it, and `options` go to `run_in`."""
-    progress, messages = Progress(plan.scenario.duration), MessageLog()
-    on_event, on_message, replay = progress.listener, None, None
+    progress = Progress(plan.scenario.duration)
+    on_event, on_message, recorder = progress.listener, None, None
     with ExitStack() as stack:
         if kept is not None and backend == "sim":
-            replay = stack.enter_context(closing(BackgroundReplay(plan, seed)))
-            on_event, on_message = _both(replay.on_event, on_event), _both(replay.on_message, messages.append)
+            recorder = stack.enter_context(closing(Recorder(plan, seed)))
+            on_event, on_message = _both(recorder.on_event, on_event), recorder.on_message
         try:
             done = run_in(backend, plan, seed, command, on_event, on_message=on_message, **options)
         finally:
@@ -40,8 +39,10 @@ def run_and_save(
         try:
             show(done.result)
         finally:  # save the run even if nobody reads the output any more
-            if kept is not None:
-                kept.add(plan, done, messages, replay.finish(done.result.to_json()) if replay else None)
+            if kept is not None and recorder is not None:
+                kept.add(plan, done, recorder.messages, recorder.finish(done.result.to_json()))
+            elif kept is not None:
+                kept.add(plan, done)
     return done
 
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from fencepost.base.trace.events import Traced
-from fencepost.base.trace_lines import decode_line, encode_lines
+from fencepost.base.trace_lines import decode_lines, encode_lines
 from fencepost.lab.targets.local.target import LocalTarget
 
 _READ_BYTES = 1 << 20
@@ -51,7 +51,7 @@ def follow_events(path: Path) -> Iterator[list[Traced]]:
     with path.open("rb") as file:
         while True:
             content = partial + file.read(_READ_BYTES)
-            *lines, partial = content.split(b"\n")
-            yield [decode_line(line) for line in lines]
+            lines, newline, partial = content.rpartition(b"\n")
+            yield decode_lines(lines + newline)
             if os.fstat(file.fileno()).st_size < file.tell():  # the cluster was restarted
                 return

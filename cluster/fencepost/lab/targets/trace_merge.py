@@ -17,7 +17,7 @@ from operator import attrgetter
 from pathlib import Path
 
 from fencepost.base.trace.events import Traced, TraceEvent
-from fencepost.base.trace_lines import decode_line
+from fencepost.base.trace_lines import decode_lines
 from fencepost.runtime.live.trace_file import monotonic_us
 
 _POLL_S = 0.02
@@ -119,10 +119,8 @@ class TraceMerge:
 
     def _read(self) -> None:
         for file in self._files:
-            for line in file.lines():
-                traced = decode_line(line, self._origin_us)
-                if traced.time_us >= 0:  # an earlier run may have left events in the file
-                    self._pending.append(traced)
+            # An earlier run may have left events in the file.
+            self._pending += [traced for traced in decode_lines(file.lines(), self._origin_us) if traced.time_us >= 0]
 
     def _deliver(self, until_us: int) -> None:
         self._pending.sort(key=_TIME)
@@ -147,18 +145,18 @@ class _FollowedFile:
         self._descriptor: int | None = None
         self._partial = b""
 
-    def lines(self) -> list[bytes]:
+    def lines(self) -> bytes:
         """Return the lines that came since the last call."""
         if self._descriptor is None:
             try:
                 self._descriptor = os.open(self._path, os.O_RDONLY | os.O_CLOEXEC)
             except FileNotFoundError:
-                return []
+                return b""
         content = self._partial
         while more := os.read(self._descriptor, _READ_BYTES):
             content += more
-        *lines, self._partial = content.split(b"\n")
-        return lines
+        lines, newline, self._partial = content.rpartition(b"\n")
+        return lines + newline
 
     def close(self) -> None:
         if self._descriptor is not None:

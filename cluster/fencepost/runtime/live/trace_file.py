@@ -12,8 +12,8 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from fencepost.base.trace.events import TraceEvent
-from fencepost.base.trace_lines import encode_line
+from fencepost.base.trace.events import Traced, TraceEvent
+from fencepost.base.trace_lines import encode_lines
 
 TRACE_FILE = "trace.jsonl"
 
@@ -39,11 +39,11 @@ class TraceFile:
 
     def emit(self, event: TraceEvent) -> None:
         """Record what happened, now."""
-        self._write(self._unwritten + encode_line(monotonic_us(), self._node, event))
+        self._write(self._unwritten + encode_lines([Traced(monotonic_us(), self._node, event)]))
 
     def emit_at(self, events: Iterable[tuple[int, TraceEvent]]) -> None:
         """Record what happened at the times that are given."""
-        self._write(self._unwritten + b"".join([encode_line(time_us, self._node, event) for time_us, event in events]))
+        self._write(self._unwritten + encode_lines([Traced(time_us, self._node, event) for time_us, event in events]))
 
     def flush(self) -> None:
         """Write what found no room before."""

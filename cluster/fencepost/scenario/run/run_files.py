@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import gzip
-from collections.abc import Iterable, Iterator
-from itertools import islice
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, islice
 from pathlib import Path
 from typing import TypeVar
 
 from fencepost.base.trace.event import Traced
-from fencepost.base.trace_lines import decode_line, encode_lines
+from fencepost.base.trace_lines import decode_lines, encode_lines
 
 _T = TypeVar("_T")
 _BATCH_SIZE = 4096
@@ -28,32 +28,26 @@ def write_chunks(path: Path, chunks: Iterable[bytes], *, compress: bool) -> None
             file.write(chunk)
 
 
-class MessageLog:
-    """The network messages of a run. No check reads them, so they stay compressed until the run is saved."""
+class EncodedEvents:
+    """Events as gzipped JSON Lines, ready to be saved."""
 
     def __init__(self) -> None:
-        self._packed: list[bytes] = []
-        self._recent: list[Traced] = []
+        self.members: list[bytes] = []
+        """Together they form one gzip file."""
 
-    def append(self, traced: Traced) -> None:
-        """Add a message."""
-        self._recent.append(traced)
-        if len(self._recent) == _BATCH_SIZE:
-            self._packed.append(gzip.compress(encode_lines(self._recent), compresslevel=1, mtime=0))
-            self._recent.clear()
-
-    def chunks(self) -> Iterator[bytes]:
-        """Yield the messages as JSON Lines."""
-        yield from map(gzip.decompress, self._packed)
-        yield encode_lines(self._recent)
+    def add(self, events: Sequence[Traced]) -> None:
+        """Add one member."""
+        self.members.append(gzip.compress(encode_lines(events), compresslevel=1, mtime=0))
 
     def __iter__(self) -> Iterator[Traced]:
-        return (decode_line(line) for chunk in self.chunks() for line in chunk.splitlines())
-
-    def __bool__(self) -> bool:
-        return bool(self._packed or self._recent)
+        return chain.from_iterable(map(decode_lines, map(gzip.decompress, self.members)))
 
 
-def event_chunks(events: Iterable[Traced]) -> Iterator[bytes]:
-    """Return events as JSON Lines."""
-    return events.chunks() if isinstance(events, MessageLog) else map(encode_lines, in_batches(events))
+def write_events(path: Path, events: Iterable[Traced], *, compress: bool) -> None:
+    """Write events as JSON Lines to a file, or to its `.gz` form."""
+    if not isinstance(events, EncodedEvents):
+        write_chunks(path, map(encode_lines, in_batches(events)), compress=compress)
+    elif compress:
+        write_chunks(Path(f"{path}.gz"), events.members, compress=False)
+    else:
+        write_chunks(path, map(gzip.decompress, events.members), compress=False)

@@ -13,9 +13,7 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Sequence
-from concurrent.futures import Future
-from functools import partial
+from collections.abc import Iterable
 from itertools import chain
 from pathlib import Path
 
@@ -25,13 +23,14 @@ from fencepost.analysis.checks import setting_to_json
 from fencepost.analysis.checks.history import history_of, to_lines
 from fencepost.analysis.model.metrics.series import metrics_csv
 from fencepost.analysis.report import RunPage, RunResult, boil_down, junit_xml, render_page
-from fencepost.analysis.report.html.replay import PLAYED_EVENTS_MAX, Replay
+from fencepost.analysis.report.html.replay import PLAYED_EVENTS_MAX
 from fencepost.base.trace.events import Traced
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.guarantees import setting_of
-from fencepost.scenario.run.run_files import MessageLog, event_chunks, in_batches, write_chunks
+from fencepost.scenario.run.recorder import Recording
+from fencepost.scenario.run.run_files import in_batches, write_chunks, write_events
 from fencepost.scenario.run.runner import Run
 
 REPORT = "report.html"
@@ -60,13 +59,7 @@ class RunFolder:
         """The path of the HTML report, which `finish` writes."""
         return self.place / REPORT
 
-    def add(
-        self,
-        plan: Plan,
-        done: Run,
-        messages: Sequence[Traced] | MessageLog = (),
-        replay: Future[Replay | None] | None = None,
-    ) -> None:
+    def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), recording: Recording | None = None) -> None:
         """Save one run and its network messages."""
         result = done.result
         place = self.place / (result.variant or result.scenario) if self._has_variants else self.place
@@ -77,14 +70,15 @@ class RunFolder:
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
-        write = partial(write_chunks, compress=self._may_compress and len(done.trace) > PLAYED_EVENTS_MAX)
-        write(place / "events.jsonl", event_chunks(done.trace))
+        compress = self._may_compress and len(done.trace) > PLAYED_EVENTS_MAX
+        write_events(place / "events.jsonl", recording.events if recording else done.trace, compress=compress)
         if messages:
-            write(place / MESSAGES_FILE, event_chunks(messages))
+            write_events(place / MESSAGES_FILE, messages, compress=compress)
         lines = chain([json.dumps(setting_to_json(setting_of(plan)))], to_lines(done.history or history_of(done.trace)))
-        write(place / "operations.jsonl", ("\n".join([*batch, ""]).encode() for batch in in_batches(lines)))
+        chunks = ("\n".join([*batch, ""]).encode() for batch in in_batches(lines))
+        write_chunks(place / "operations.jsonl", chunks, compress=compress)
         self._results.append(result)
-        page = boil_down(result, resolved, done.trace, messages, replay.result() if replay else None)
+        page = boil_down(result, resolved, done.trace, messages, recording.replay.result() if recording else None)
         (place / "metrics.csv").write_text(metrics_csv(page.metric_rows), encoding="utf-8")
         if page.packed:
             (place / PLAYED_FILE).write_bytes(base64.b64decode(page.packed))

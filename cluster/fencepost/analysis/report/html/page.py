@@ -47,22 +47,15 @@ from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, Vi
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.analysis.report.terminal import summary, told_anomalies
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import (
-    FollowerProgressed,
     NodeStarted,
     RecordAcknowledged,
-    RecordConsumed,
-    RecordSent,
     Traced,
 )
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
 
 DIAGRAMS_MAX = 4
-
-_ONLY_IN_FRAMES = frozenset((RecordSent, RecordConsumed, FollowerProgressed))
-"""Frequent events that no metric or snapshot depends on."""
 
 _SEVERE = ("kill", "stop", "power-off", "isolate", "partition", "pause")
 """Faults that say more about a cluster than a slow link does."""
@@ -126,7 +119,7 @@ def boil_down(
         if len(trace) <= PLAYED_EVENTS_MAX:
             builder.add(merged(trace, messages))
         else:
-            builder.skim(select(trace, *(kind for kind in TraceEvent.__subclasses__() if kind not in _ONLY_IN_FRAMES)))
+            builder.skim(trace)
         replay = builder.finish(result.to_json(), clock.end_us)
     clients = client_points(trace, clock)
     subjects = _subjects(result, bands)

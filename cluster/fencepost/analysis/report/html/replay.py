@@ -14,12 +14,17 @@ from fencepost.analysis.model.metrics.series import Sample
 from fencepost.analysis.report.html.snapshots import Snapshot, Snapshots
 from fencepost.analysis.report.player import encode_message, frame_messages
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.event import Traced
+from fencepost.base.trace.event import Traced, event_classes
+from fencepost.base.trace.events import FollowerProgressed, RecordConsumed, RecordSent
+from fencepost.base.trace.selection import select
 
 PARTITIONS_MAX = 4
 
 PLAYED_EVENTS_MAX = 200_000
 """How long a trace may be to be played inside the report; `fencepost ui` plays longer ones."""
+
+_ONLY_IN_FRAMES = frozenset((RecordSent, RecordConsumed, FollowerProgressed))
+"""Frequent events that no metric or snapshot depends on."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,7 @@ class ReplayBuilder:
     def skim(self, events: Iterable[Traced]) -> None:
         """Fold events without making frames."""
         self._has_frames = False
-        self._frames.skim(self._snapshots.observe(events))
+        self._frames.skim(self._snapshots.observe(select(events, *set(event_classes()) - _ONLY_IN_FRAMES)))
 
     def finish(self, result: Mapping[str, Any], end_us: int) -> Replay:
         """Return the replay of a run that ended with this result."""

@@ -1,24 +1,31 @@
-"""The process that folds a run while it is simulated. `scenario/run/background_replay.py` is the other side.
+"""The process that folds a run while it is simulated. `scenario/run/recorder.py` is the other side.
 
-Standard input carries pickles: the builder's arguments, batches of events as JSON Lines, and the arguments of `finish`.
+Standard input carries pickles: the builder's arguments, batches, and the arguments of `finish`. A batch is a list of
+events and network messages, each as gzipped JSON Lines. The messages are None if the run is too long for frames.
 """
 
 from __future__ import annotations
 
 import gc
+import gzip
 import pickle
 import sys
 
+from fencepost.analysis.model import merged
 from fencepost.analysis.report.html.replay import ReplayBuilder
-from fencepost.base.trace_lines import decode_line
+from fencepost.base.trace_lines import decode_lines
 
 
 def main() -> None:
     """Write the pickled replay to standard output."""
     gc.disable()  # frames have no cycles
     builder = ReplayBuilder(*pickle.load(sys.stdin.buffer))
-    while isinstance(item := pickle.load(sys.stdin.buffer), bytes):
-        builder.add(map(decode_line, item.splitlines()))
+    while isinstance(item := pickle.load(sys.stdin.buffer), list):
+        events, messages = decode_lines(gzip.decompress(item[0])), item[1]
+        if messages is None:
+            builder.skim(events)
+        else:
+            builder.add(merged(events, decode_lines(gzip.decompress(messages))))
     pickle.dump(builder.finish(*item), sys.stdout.buffer)
     sys.stdout.flush()
 
