@@ -9,7 +9,7 @@ from typing import Any, get_args, get_type_hints
 import pytest
 
 from fencepost.base.trace.event import Traced, TraceEvent, event_class
-from fencepost.base.trace.events import LogStartMoved, RecordSent
+from fencepost.base.trace.events import BatchAppended, LogStartMoved, RecordConsumed, RecordSent
 from fencepost.base.trace_lines import decode_line, decode_lines, encode_lines
 
 KINDS = sorted({each.kind for each in TraceEvent.__subclasses__() if each.__module__.startswith("fencepost.")})
@@ -56,3 +56,9 @@ def test_the_layout_of_a_line_does_not_matter(separators, ending) -> None:
 def test_a_truncated_line_is_rejected(line) -> None:
     with pytest.raises(json.JSONDecodeError):
         decode_line(line)
+
+
+def test_events_round_trip_through_dicts() -> None:
+    for event in (BatchAppended("orders", 0, "leader", 1, 2, 3), RecordConsumed("orders", 0, 1, "p1-1")):
+        traced = Traced(5, "b1", event)
+        assert Traced.from_json(traced.to_json()) == traced

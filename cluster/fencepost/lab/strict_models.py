@@ -32,7 +32,10 @@ class Strict(BaseModel):
     """A mapping whose keys are all known: a typing error must not become a setting that does nothing."""
 
     model_config = ConfigDict(
-        extra="forbid", frozen=True, alias_generator=lambda name: name.rstrip("_").replace("_", "-")
+        extra="forbid",
+        frozen=True,
+        alias_generator=lambda name: name.rstrip("_").replace("_", "-"),
+        defer_build=True,  # nested models need no validator of their own
     )
 
     @model_validator(mode="before")

@@ -11,7 +11,7 @@ from xml.etree import ElementTree
 
 from fencepost.analysis.report.result import RunResult
 
-_NOT_XML = re.compile("[^\t\n\r -\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Characters that no XML document may hold, not even escaped (XML 1.0, section 2.2)."""
 
 

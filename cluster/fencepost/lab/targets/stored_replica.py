@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from fencepost.base.fast_dataclass import unguarded
+from msgspec import Struct
+
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records import Record, read_records
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class StoredBatch:
+class StoredBatch(Struct, frozen=True):
     """A record batch as it lies on a node's disk."""
 
     base_offset: int

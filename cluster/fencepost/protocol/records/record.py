@@ -6,10 +6,10 @@ Used for timestamp searches, internal topics and checks. The data path treats re
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.long_work import LongWork, finish
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records.chunks import PIECE_BYTES, record_pieces, unpack
@@ -35,9 +35,7 @@ RecordHeaders = Sequence[tuple[str, bytes | None]]
 _VARINT_BYTES_MAX = 10
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class Record:
+class Record(Struct, frozen=True):
     """One record as a consumer sees it; `timestamp` is in milliseconds since 1970."""
 
     offset: int

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import is_dataclass
-from functools import lru_cache
+from functools import cache, lru_cache
 from struct import Struct
 from typing import Any, get_args, get_origin
 
-from kio.index import load_request_schema, load_response_schema
+from kio import index
 from kio.schema.index import api_key_map, schema_name_map
 
 from fencepost.base.ports import Buffer
@@ -21,6 +21,10 @@ from fencepost.protocol.wire.primitives import NO_TAGS, Cursor, request_cursor
 from fencepost.protocol.wire.schema import prepare_reader, read_message
 
 _REQUEST_HEADER = Struct(">hhih")
+
+# kio goes through the import system for every lookup.
+load_request_schema = cache(index.load_request_schema)
+load_response_schema = cache(index.load_response_schema)
 
 Message = Any
 """A decoded request: an instance of kio's class for its version, with the fields of that version."""

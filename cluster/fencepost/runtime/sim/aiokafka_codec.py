@@ -75,9 +75,10 @@ class _Source:
     def __init__(self) -> None:
         self._globals: dict[str, Any] = {}
 
-    def function(self, parameters: str, body: Sequence[str]) -> Any:
+    def function(self, parameters: str, body: Sequence[str]) -> Callable[..., Any]:
         exec("\n    ".join([f"def compiled({parameters}):", *body]), self._globals)
-        return self._globals["compiled"]
+        compiled: Callable[..., Any] = self._globals["compiled"]
+        return compiled
 
     def write(self, fields: Sequence[Any], values: Sequence[str]) -> Iterator[str]:
         """Yield the lines that append values to `out`."""

@@ -2,32 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextvars import Context
 from typing import Any
 
+from msgspec import Struct
 
-class SimHandle(list[Any]):
-    """A callback to be run: [callback, arguments, context], the callback None once it is cancelled.
 
-    A list, because the interpreter builds one without running Python code, and this is built for every step.
-    It has what callers of `call_soon` use of asyncio's handles.
-    """
+class SimHandle(Struct, eq=False):
+    """A scheduled callback. Every step needs one, and a struct is built without running Python code."""
 
-    __slots__ = ()
+    callback: Callable[..., object] | None
+    arguments: tuple[Any, ...]
+    context: Context
 
     def cancel(self) -> None:
-        """Never run the callback, and let go what it holds."""
-        self[0] = None
-        self[1] = ()
+        """Never run the callback, and release its arguments."""
+        self.callback = None
+        self.arguments = ()
 
     def cancelled(self) -> bool:
         """Whether it was cancelled."""
-        return self[0] is None
+        return self.callback is None
 
 
 class SimTimer(SimHandle):
     """A callback to be run at a virtual time. A cancelled one keeps its place in the heap until then."""
 
-    __slots__ = ("due",)
     due: float
 
     def when(self) -> float:

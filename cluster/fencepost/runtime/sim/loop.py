@@ -108,6 +108,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._heap: list[tuple[float, int, SimTimer]] = []
         self._heap_size_limit = HEAP_SIZE_MIN
         self.now = START_S
+        self.elapsed_us = 0
         self._time_limit = START_S + time_limit_s
         self._timers_set = 0
         self.next_number: Callable[[], int] = count(1).__next__  # serial numbers of this run
@@ -146,8 +147,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         when = ceil(when * TICKS_PER_S) * TICK_S
         if when <= self.now:
             when = self.now + TICK_S
-        timer = SimTimer((callback, arguments, copy_context() if context is None else context))
-        timer.due = when
+        timer = SimTimer(callback, arguments, copy_context() if context is None else context, when)
         self._timers_set += 1
         heappush(self._heap, (when, self._timers_set, timer))
         return timer
@@ -162,7 +162,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> SimHandle:
         """Run a callback in this instant, after those that wait already."""
-        handle = SimHandle((callback, args, copy_context() if context is None else context))
+        handle = SimHandle(callback, args, copy_context() if context is None else context)
         self._ready.append(handle)
         return handle
 
@@ -255,7 +255,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
                 self.steps = steps
                 handle = self._advance()
                 limit = steps + STEPS_AT_ONE_INSTANT_MAX
-            callback, arguments, context = handle
+            callback, arguments, context = handle.callback, handle.arguments, handle.context
             if callback is None:
                 continue
             process = context.get(PROCESS)
@@ -294,13 +294,14 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             self._drop_cancelled()
         while heap:
             when, _, timer = heappop(heap)
-            if timer[0] is not None:
+            if timer.callback is not None:
                 break
         else:
             raise SimDeadlock(self._report("nothing is ready and no timer is set"))
         if when > self._time_limit:
             raise SimTimeExhausted(self._report(f"the budget of {self._time_limit - START_S:g} virtual s is used up"))
         self.now = when
+        self.elapsed_us = int((when - START_S) * 1e6)
         recorder = self._recorder
         if recorder.is_hashing:
             recorder.notes.append(when)
@@ -312,7 +313,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
 
     def _drop_cancelled(self) -> None:
         """Rebuild the heap without cancelled timers: most are timeouts, which would stay for their whole time."""
-        self._heap[:] = [entry for entry in self._heap if entry[2][0] is not None]
+        self._heap[:] = [entry for entry in self._heap if entry[2].callback is not None]
         heapify(self._heap)
         self._heap_size_limit = 2 * len(self._heap) + HEAP_SIZE_MIN
 

@@ -432,7 +432,6 @@ class Network:
                 end.reset_peer()
 
     def _undelivered(self, handle: SimHandle) -> None:
-        callback, arguments, _ = handle
-        lane = getattr(callback, "__self__", None)
+        lane = getattr(handle.callback, "__self__", None)
         if isinstance(lane, Pipe):
-            lane.undelivered(*arguments)
+            lane.undelivered(*handle.arguments)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import marshal
 from collections.abc import Callable
 from hashlib import blake2b
+from typing import Protocol
 
 from fencepost.base.trace.events import Traced, TraceEvent
 
@@ -37,13 +38,17 @@ class StepRecorder:
         return self._hash.hexdigest() if self.is_hashing else ""
 
 
+class _Clock(Protocol):
+    elapsed_us: int
+
+
 class TraceRecorder:
     """All trace events of a run in order, told to subscribers as they happen."""
 
-    def __init__(self, now_us: Callable[[], int]) -> None:
+    def __init__(self, clock: _Clock) -> None:
         self.keeps_events = True
         self.events: list[Traced] = []
-        self._now_us = now_us
+        self._clock = clock
         self._subscribers: list[Callable[[Traced], None]] = []
 
     def subscribe(self, on_event: Callable[[Traced], None]) -> None:
@@ -52,7 +57,7 @@ class TraceRecorder:
 
     def emit(self, node: str, event: TraceEvent) -> None:
         """Enter an event, now."""
-        traced = Traced(self._now_us(), node, event)
+        traced = Traced(self._clock.elapsed_us, node, event)
         if self.keeps_events:
             self.events.append(traced)
         for on_event in self._subscribers:

@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Generator
-from dataclasses import dataclass
 from typing import Any
 from zlib import crc32
 
 import grpc
 import grpc.aio
+from msgspec import Struct
 
 from fencepost.runtime.links import MESSAGE_APIS
 from fencepost.runtime.sim.handles import SimTimer
@@ -21,8 +21,7 @@ WINDOW_BYTES = 64 * 1024
 """Bytes of one direction of a call that may be sent and not read before a writer waits (HTTP/2's default window)."""
 
 
-@dataclass(frozen=True, slots=True)
-class Method:
+class Method(Struct, frozen=True):
     """What generated code says about one RPC."""
 
     path: str
@@ -34,8 +33,7 @@ class Method:
     """The bare name, by which link rules go."""
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome(Struct, frozen=True):
     """How a call ended."""
 
     code: grpc.StatusCode

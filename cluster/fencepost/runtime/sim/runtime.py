@@ -32,7 +32,7 @@ class SimClock:
 
     def wall_ms(self) -> int:
         """Milliseconds since 1970; every run begins at the same moment."""
-        return int((EPOCH_S + self._loop.time()) * 1000)
+        return int((EPOCH_S + self._loop.now) * 1000)
 
 
 class SimRuntime:

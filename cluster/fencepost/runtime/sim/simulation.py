@@ -55,7 +55,7 @@ class Simulation:
         self.loop = loop
         self.is_tracing = is_tracing
         self.network = Network(loop, steps, str(seed), latency)
-        self.trace = TraceRecorder(self.now_us)
+        self.trace = TraceRecorder(loop)
         self._tracers: list[SimTracer] = []
         self.errors: list[str] = []
         self.on_crash: Callable[[str], None] = lambda _name: None  # a process ended whose disk was made to fail
@@ -66,7 +66,7 @@ class Simulation:
 
     def now_us(self) -> int:
         """Microseconds of virtual time since the run began."""
-        return int((self.loop.now - START_S) * 1e6)
+        return self.loop.elapsed_us
 
     def rng(self, purpose: str) -> Random:
         """Return dice for one purpose: they do not depend on how often others were thrown."""
@@ -88,7 +88,7 @@ class Simulation:
 
     def watch_messages(self, on_message: Callable[[Traced], None]) -> None:
         """Call back with an event for each message that arrives or is lost, on connections that are opened later."""
-        self.network.make_lane = Watch(self.now_us, on_message).lane
+        self.network.make_lane = Watch(on_message).lane
 
     def machine(self, name: str) -> Machine:
         """Return the machine of that name, building it when there is none."""

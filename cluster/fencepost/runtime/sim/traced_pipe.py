@@ -29,10 +29,9 @@ _Named = tuple[str, bool, int]
 class Watch:
     """What all watched lanes of a network share: who is told, and which Kafka requests wait for their replies."""
 
-    def __init__(self, now_us: Callable[[], int], tell: Callable[[Traced], None]) -> None:
-        self.now_us = now_us
+    def __init__(self, tell: Callable[[Traced], None]) -> None:
         self.tell = tell
-        self.asked: dict[tuple[int, int], str] = {}
+        self.asked: dict[tuple[int, bytes], str] = {}
         """APIs by the asking end's number and the correlation id."""
 
     def lane(self, network: Network, sender: End, receiver: End, api: str | None) -> Pipe:
@@ -65,8 +64,10 @@ class TracedPipe(Pipe):
         if not self.receiver.is_open:
             self._lost(named)
         elif api:
-            watch, link = self._watch, self.link
-            watch.tell(Traced(watch.now_us(), link.target, MessageArrived(link.source, api, is_reply, sent_us)))
+            link = self.link
+            self._watch.tell(
+                Traced(self.loop.elapsed_us, link.target, MessageArrived(link.source, api, is_reply, sent_us))
+            )
         Pipe.arrive(self, deliver, arguments)
 
     def undelivered(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
@@ -79,20 +80,20 @@ class TracedPipe(Pipe):
 
     def _lost(self, named: _Named) -> None:
         if named[0]:
-            self._watch.tell(Traced(self._watch.now_us(), self.link.source, MessageLost(self.link.target, *named)))
+            self._watch.tell(Traced(self.loop.elapsed_us, self.link.source, MessageLost(self.link.target, *named)))
 
     def _take_kept(self) -> list[Message]:
         """Those that a loss of power took are never sent; the others leave now."""
         kept = len(self.stored or ())
         messages = super()._take_kept()
-        now_us = self._watch.now_us()
+        now_us = self.loop.elapsed_us
         last = [self._under_way.pop() for _ in range(kept)][: len(messages)]  # the machine has lost the oldest
         self._under_way.extend((api, is_reply, now_us) for api, is_reply, _ in reversed(last))
         return messages
 
     def _named(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> _Named:
         data = arguments[0] if arguments and isinstance(arguments[0], bytes) else b""
-        now_us = self._watch.now_us()
+        now_us = self.loop.elapsed_us
         if not data:
             return ("", False, now_us)
         if self.api is not None:
@@ -106,18 +107,18 @@ class TracedPipe(Pipe):
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:
         """Name a Kafka message by its first bytes, and say whether it is a reply."""
         asked = self._watch.asked
-        reply = asked.pop((self.receiver.number, int.from_bytes(data[4:8], "big")), "")
+        reply = asked.pop((self.receiver.number, data[4:8]), "")
         if reply:
             return reply, True
         if len(data) < _KAFKA_HEADER_BYTES:
             return "", False
-        api = _kafka_names().get(int.from_bytes(data[4:6], "big"), "")
-        asked[self.sender.number, int.from_bytes(data[8:12], "big")] = api
+        api = _kafka_names().get(data[4:6], "")
+        asked[self.sender.number, data[8:12]] = api
         return api, False
 
 
 @cache
-def _kafka_names() -> dict[int, str]:
+def _kafka_names() -> dict[bytes, str]:
     from fencepost.server.broker.registry import APIS  # noqa: PLC0415 - a run loads it with its first broker
 
-    return {api.key: api.name for api in APIS}
+    return {api.key.to_bytes(2): api.name for api in APIS}

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from msgspec import Struct
+
 from fencepost.base.errors import ErrorCode, RecordErrors
-from fencepost.base.fast_dataclass import unguarded
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NO_OFFSET, NodeId
 from fencepost.server.storage import EpochEndOffset
 
@@ -17,9 +18,7 @@ NO_TIMESTAMP = -1
 """Kafka's "no timestamp"."""
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class AppendOutcome:
+class AppendOutcome(Struct, frozen=True):
     """A produce request's answer for one partition, before it waits for anything.
 
     `required_offset` is the high watermark that acks=all waits for. `log_append_time_ms` is -1 under CreateTime.
@@ -36,9 +35,7 @@ class AppendOutcome:
     record_errors: RecordErrors = ()
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class ReadOutcome:
+class ReadOutcome(Struct, frozen=True):
     """A fetch's answer for one partition. With `diverging`, where the logs still agree, there are no records.
 
     `aborted`: producer id and first offset of transactions that a reader of committed records must pass over.
@@ -72,9 +69,7 @@ class EpochOutcome:
     end_offset: int = NO_OFFSET
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class FollowerFetch:
+class FollowerFetch(Struct, frozen=True):
     """What a follower says of itself for one partition when it fetches.
 
     `last_fetched_epoch` is the epoch of its last record, -1 when its log is empty.
@@ -88,9 +83,7 @@ class FollowerFetch:
     log_start_offset: int = 0
 
 
-@unguarded
-@dataclass(frozen=True, slots=True)
-class FollowerVerdict:
+class FollowerVerdict(Struct, frozen=True):
     """What a leader thinks of such a fetch: an error, or a divergence, or (neither) that it may have records."""
 
     error: ErrorCode = ErrorCode.NONE
