@@ -42,13 +42,14 @@ class Watch:
 class TracedPipe(Pipe):
     """A lane whose messages are told. They arrive in the order in which they were sent."""
 
-    __slots__ = ("_missing_bytes", "_under_way", "_watch")
+    __slots__ = ("_head", "_missing_bytes", "_under_way", "_watch")
 
     def __init__(self, watch: Watch, network: Network, sender: End, receiver: End, api: str | None) -> None:
         super().__init__(network, sender, receiver, api)
         self._watch = watch
         self._under_way: deque[_Named] = deque()
         self._missing_bytes = 0  # of a Kafka message that is sent in pieces
+        self._head = b""  # a first piece that is too short to name its message
 
     def send(self, deliver: Callable[..., None], *arguments: Any) -> None:
         """Send, and note when."""
@@ -101,7 +102,12 @@ class TracedPipe(Pipe):
         if self._missing_bytes > 0:  # it counts once, with its beginning
             self._missing_bytes -= len(data)
             return ("", False, now_us)
-        self._missing_bytes = int.from_bytes(data[:4], "big") + 4 - len(data)
+        data, self._head = self._head + data, b""
+        size = int.from_bytes(data[:4], "big") + 4
+        if len(data) < _KAFKA_HEADER_BYTES and len(data) < size:
+            self._head = data
+            return ("", False, now_us)
+        self._missing_bytes = size - len(data)
         return (*self._kafka_api(data), now_us)
 
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:
