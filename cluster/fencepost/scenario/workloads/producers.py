@@ -28,7 +28,7 @@ class Producer(Workload):
         super().__init__(target, name, client, seed)
         self._records = RecordSource(name, client, seed)
         self._pending: dict[str, RecordSent] = {}
-        self._errors: dict[int, str] = {}  # by partition, until a later record is delivered
+        self._errors: dict[int, type[BaseException]] = {}  # by partition, until a later record is delivered
         self._partitions = next((topic.partitions for topic in target.spec.topics if topic.name == client.topic), 1)
 
     @classmethod
@@ -43,7 +43,10 @@ class Producer(Workload):
             await self._produce(producer)
             await producer.flush()
             while self.should_run and self.problem:
-                await (self._probe(producer) if self.is_run_ending else asyncio.sleep(RETRY_S))
+                if not self.is_run_ending:
+                    await asyncio.sleep(RETRY_S)
+                elif not await self._probe(producer):
+                    break
         await producer.stop()
 
     async def _produce(self, producer: AIOKafkaProducer) -> None:
@@ -62,12 +65,17 @@ class Producer(Workload):
     def _may_send(self) -> bool:
         return not (self.is_run_ending or self._is_stop_requested or self._records.is_exhausted)
 
-    async def _probe(self, producer: AIOKafkaProducer) -> None:
-        """Find out whether the partitions that failed accept records again."""
+    async def _probe(self, producer: AIOKafkaProducer) -> bool:
+        """Send to the partitions that failed. Return False if another attempt is pointless."""
+        is_cluster_healthy = self._recovery_deadline_us is not None
         for partition in list(self._errors) or [0]:
             await self._send_next(producer, partition)
         await producer.flush()
         await asyncio.sleep(RETRY_S)
+        # aiokafka never resets its sequence numbers, so every later record would be rejected too.
+        errors = set(self._errors.values())
+        is_permanent = self.client.library != "librdkafka" and errors == {kafka_errors.OutOfOrderSequenceNumber}
+        return not (is_cluster_healthy and is_permanent)
 
     async def _send_next(self, producer: AIOKafkaProducer, partition: int | None = None) -> None:
         record: Outgoing | None = None
@@ -111,10 +119,11 @@ class Producer(Workload):
         if error is None or isinstance(error, FAILURES):  # a definite rejection shows that the client works
             self._errors.pop(outcome.partition, None)
         else:
-            self._errors[outcome.partition] = (
-                f"cannot write to {outcome.topic}-{outcome.partition}: {type(error).__name__}"
-            )
-        self.problem = next(iter(self._errors.values()), "")
+            self._errors[outcome.partition] = type(error)
+        self.problem = ""
+        if self._errors:
+            partition, cause = next(iter(self._errors.items()))
+            self.problem = f"cannot write to {outcome.topic}-{partition}: {cause.__name__}"
 
     def abandon_pending(self, reason: str) -> None:
         """Report the records that were still in flight."""
