@@ -339,6 +339,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     async def _operate(self, step: str, fault_id: str, operation: Operation) -> None:
         if isinstance(operation, Produce):
+            self._observer.catch_up()
             await self._operator.produce(step, operation, self._observer.view.partition_count(operation.topic) or 1)
             return
         try:
@@ -369,6 +370,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         sides = dict(zip(action.sides, map(named, order.sides), strict=True))
         targets = order.targets if sides else named(order.names)
         if step.remember is not None:
+            self._observer.catch_up()  # earlier events must not see the new name
             self.bindings[step.remember] = targets
             self.bindings.update({f"{step.remember}.{side}": members for side, members in sides.items()})
         labelled = tuple(f"{side}:{name}" for side, members in sides.items() for name in members)

@@ -6,7 +6,8 @@ A run has hundreds of thousands of events, so each reaches only the listeners fo
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 
@@ -20,6 +21,7 @@ from fencepost.scenario.language.plan import Moment
 from fencepost.scenario.run.watches import Watch
 
 TIMED_OUT = "timed-out"
+_BATCH_SIZE = 1000
 
 
 class Moments:
@@ -78,6 +80,8 @@ class Observer:
             self.watch(watch)
         self._waiters: list[_Waiter] = []
         self._waiters_by_kind: dict[str, list[_Waiter]] = {}
+        self._backlog: list[Traced | int] = []  # events, and the times of samples
+        self._backlog_max = 0
 
     def consult(self, invariant: Invariant) -> None:
         """Add an invariant, and replay the trace so far to it."""
@@ -94,19 +98,45 @@ class Observer:
         for kind in sorted(watch.expression.kinds):
             self._watches_by_kind.setdefault(kind, []).append(watch)
 
+    @contextmanager
+    def batching(self) -> Iterator[None]:
+        """Process events in batches, which the CPU's caches make much cheaper than one between two simulation steps.
+
+        Checks see the same states, and steps wake at the same events. Call `catch_up` before any other use of the view
+        or the scope.
+        """
+        self._backlog_max = _BATCH_SIZE
+        try:
+            yield
+        finally:
+            self._backlog_max = 0
+            self.catch_up()
+
     def on_event(self, traced: Traced) -> None:
         """Apply an event and call the listeners for its kind."""
-        self.trace.append(traced)
-        kind = traced.event.kind
-        listeners = self._listeners.get(kind)
-        if listeners is None:
-            listeners = self._listeners[kind] = self._resolve(kind)
-        self.view.apply(traced)
-        for on_event in listeners:
-            on_event(traced)
-        if self._waiters:
-            for waiter in self._waiters_by_kind.get(kind, ()):
+        self._backlog.append(traced)
+        if self._waiters and (waiters := self._waiters_by_kind.get(traced.event.kind)):
+            self.catch_up()
+            for waiter in waiters:
                 _wake(waiter)
+        elif len(self._backlog) > self._backlog_max:
+            self.catch_up()
+
+    def catch_up(self) -> None:
+        """Process what `batching` has deferred."""
+        backlog, self._backlog = self._backlog, []
+        for traced in backlog:
+            if not isinstance(traced, Traced):
+                self._sample_watches(traced)
+                continue
+            self.trace.append(traced)
+            kind = traced.event.kind
+            listeners = self._listeners.get(kind)
+            if listeners is None:
+                listeners = self._listeners[kind] = self._resolve(kind)
+            self.view.apply(traced)
+            for on_event in listeners:
+                on_event(traced)
 
     def _resolve(self, kind: str) -> tuple[Callable[[Traced], None], ...]:
         """Return the listeners for events of one kind in this phase, in order."""
@@ -123,20 +153,27 @@ class Observer:
 
     def sample(self, now_us: int) -> None:
         """Evaluate what changes with time alone; called every so often. So do scopes that open without an event."""
+        self._backlog.append(now_us)
+        if self._waiters or len(self._backlog) > self._backlog_max:
+            self.catch_up()
+        for waiter in self._waiters:
+            _wake(waiter)
+
+    def _sample_watches(self, now_us: int) -> None:
         self.scope.now_us = now_us
         for watch in self._watches:
             if (watch.expression.is_sampled or watch.evaluations == 0) and self.phase == "faults":
                 watch.evaluate(self.scope, self.moments)
-        for waiter in self._waiters:
-            _wake(waiter)
 
     async def until(self, expression: Expression, timeout_us: int) -> bool:
         """Wait until a condition is true; False when that took too long."""
+        self.catch_up()
         self.scope.now_us = self.view.now_us
         return await self._until(lambda: expression.is_true(self.scope), sorted(expression.kinds), timeout_us)
 
     async def until_true(self, is_true: Callable[[], bool], kinds: Iterable[str], timeout_us: int) -> bool:
         """Wait until a predicate that only these kinds of events can change is true; False when it took too long."""
+        self.catch_up()
         return await self._until(is_true, list(kinds), timeout_us)
 
     async def _until(self, is_true: Callable[[], bool], kinds: list[str], timeout_us: int) -> bool:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass, field, replace
 from random import Random
 
@@ -135,7 +135,10 @@ class _Runner:
         sampling = asyncio.create_task(self._sample())
         try:
             play = self._plan.script or Schedule(self._plan.steps, self._seed).play
-            await self._programs.run_during(play(lab))
+            # A script may read the view at any time, and a condition on a real program reads its current state.
+            may_batch = self._target.kind == "sim" and self._plan.script is None
+            with self._observer.batching() if may_batch else nullcontext():
+                await self._programs.run_during(play(lab))
         finally:
             sampling.cancel()
             await lab.close()
