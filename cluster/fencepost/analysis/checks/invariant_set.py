@@ -99,7 +99,7 @@ class InvariantSet:
         evidence = replace(evidence, records=stored_records(evidence))
         check_producers(evidence, self.history.versions)
         check_consumers(evidence)
-        check_group_ends(evidence)
+        check_group_ends(evidence, self.history.history)
 
         losses = LossCauses(self.timeline, self.setting, start_us)
         causes = Causes(evidence, self.history.versions, losses) if is_traced else PolledCauses(evidence, self.history)

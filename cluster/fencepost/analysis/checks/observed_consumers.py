@@ -8,16 +8,15 @@ what it had committed: those cases are doubts, which make the check inconclusive
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from fencepost.analysis.checks.evidence import Evidence
-from fencepost.analysis.checks.history import Doubt, Finding
+from fencepost.analysis.checks.history import Doubt, Finding, Operation
 from fencepost.analysis.model.wording import span
-from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import RecordsFetched
-from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetResolved
 from fencepost.base.trace.selection import select
@@ -51,23 +50,22 @@ def check_consumers(evidence: Evidence) -> None:
                 break
 
 
-def check_group_ends(evidence: Evidence) -> None:
+def check_group_ends(evidence: Evidence, history: Iterable[Operation]) -> None:
     """Find skips of built-in groups that their history cannot show: before their first record and after their last.
 
     The brokers know where a group started and how far it has committed.
     """
     groups = {name: client.group for name, client in evidence.setting.clients.items() if client.group}
-    processed: dict[tuple[str, TopicPartition], list[int]] = {}
-    for traced in select(evidence.trace, RecordConsumed) if groups else ():
-        if type(event := traced.event) is RecordConsumed and traced.node in groups:
-            key = groups[traced.node], partition_key(event.topic, event.partition)
-            processed.setdefault(key, []).append(event.offset)
+    processed: dict[tuple[str, str], list[int]] = {}
+    for operation in history:
+        for key, records in operation.polls if operation.process in groups else ():
+            processed.setdefault((groups[operation.process], key), []).extend(offset for offset, _ in records)
     for (group, partition), events in evidence.ledger.commits.items():
         fetch = next((one for _, one in evidence.ledger.fetches[partition] if groups.get(one.client) == group), None)
         commits = [one.event.offset for one in events if isinstance(one.event, OffsetCommitted)]
         if fetch is None or not commits:
             continue
-        offsets = processed.get((group, partition), commits[-1:])
+        offsets = processed.get((group, str(partition)), commits[-1:])
         for start, end in ((fetch.first_offset, min(offsets)), (max(offsets) + 1, commits[-1])):
             for offset in _records(evidence, partition, start, end):
                 message = f"{partition}@{offset} was skipped by group {group}: no member processed it"

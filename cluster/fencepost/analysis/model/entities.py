@@ -128,7 +128,7 @@ class Partition:
     led: EpochRuns = field(default_factory=EpochRuns)
     """The epochs under which leaders appended last: by it, an acknowledged offset is a record."""
 
-    acknowledged: dict[int, list[int]] = field(default_factory=dict)
+    acknowledged: dict[int, array[int]] = field(default_factory=dict)
     """Offsets of acknowledged records by the leader epoch that they were appended under, in order."""
 
     acked_ranges: AckedRanges = field(default_factory=AckedRanges)

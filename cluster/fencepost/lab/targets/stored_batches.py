@@ -22,7 +22,7 @@ def read_batches(disk: Disk, topic_partition: TopicPartition) -> StoredReplica:
 
 
 def _read_segment(disk: Disk, path: str) -> list[StoredBatch]:
-    content = memoryview(disk.read(path, 0, disk.size(path)))
+    content = disk.read(path, 0, disk.size(path))
     return [
         StoredBatch(
             base_offset=header.base_offset,

@@ -7,18 +7,17 @@ from dataclasses import dataclass
 
 from msgspec import Struct
 
-from fencepost.base.ports import Buffer
 from fencepost.protocol.records import Record, read_records
 
 
-class StoredBatch(Struct, frozen=True):
+class StoredBatch(Struct, frozen=True, gc=False):
     """A record batch as it lies on a node's disk."""
 
     base_offset: int
     last_offset: int
     leader_epoch: int
     crc: int
-    content: Buffer
+    content: bytes
 
     @property
     def values(self) -> tuple[str, ...]:

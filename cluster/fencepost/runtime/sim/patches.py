@@ -195,9 +195,9 @@ STAND_INS = {getattr(owner, name): value for owner, name, value in _TIME_AND_ENT
 def _aiokafka_patches() -> Iterator[Patch]:
     append = accumulator.BatchBuilder.append
 
-    def append_stamped(builder: Any, *, timestamp: int | None, **rest: Any) -> Any:
+    def append_stamped(builder: Any, *, timestamp: int | None, key: Any, value: Any, headers: Any = ()) -> Any:
         stamp = int(time.time() * 1000) if timestamp is None else timestamp  # its C code would read the real clock
-        return append(builder, timestamp=stamp, **rest)
+        return append(builder, timestamp=stamp, key=key, value=value, headers=headers or [])
 
     yield Struct, "encode", aiokafka_codec.encode
     yield Struct, "decode", classmethod(aiokafka_codec.decode)

@@ -185,7 +185,9 @@ class ReadBack:
         for partition in self._checked():
             found[partition] = {}
             for name in self._observer.view.replicas(partition):
-                found[partition][name] = await self._target.read_replica(name, partition)
+                replica = await self._target.read_replica(name, partition)
+                # Replicas are usually identical to the byte, and one copy in memory is enough.
+                found[partition][name] = next((one for one in found[partition].values() if one == replica), replica)
         return found
 
     def high_watermarks(self) -> Mapping[TopicPartition, int]:

@@ -61,7 +61,8 @@ class Recorder:
     def on_event(self, traced: Traced) -> None:
         """Take a trace event."""
         events = self._new_events
-        if len(events) >= _BATCH_SIZE and traced.time_us != events[-1].time_us:  # a frame covers a whole instant
+        # A frame covers a whole instant.
+        if len(events) >= _BATCH_SIZE and (traced.time_us != events[-1].time_us or not self._has_frames):
             self._encode(bisect_left(self._new_messages, traced.time_us, key=attrgetter("time_us")))
             if self._sent or self._start_worker(traced.time_us):
                 self._send()
@@ -73,6 +74,7 @@ class Recorder:
 
     def _encode(self, message_count: int) -> None:
         self._count += len(self._new_events)
+        self._has_frames &= self._count <= PLAYED_EVENTS_MAX
         self._events.add(self._new_events)
         self.messages.add(self._new_messages[:message_count])
         del self._new_events[:], self._new_messages[:message_count]
@@ -85,12 +87,11 @@ class Recorder:
         expected = self._count_at_start + (self._count - self._count_at_start) * self._duration_us / elapsed_us
         if expected < _EVENTS_MIN:
             return False
-        self._has_frames = expected <= PLAYED_EVENTS_MAX
+        self._has_frames &= expected <= PLAYED_EVENTS_MAX
         self._queue.put((self._head, self._phases["faults"], self._partitions))
         return True
 
     def _send(self) -> None:
-        self._has_frames &= self._count <= PLAYED_EVENTS_MAX
         for at in range(self._sent, len(self._events.members)):
             self._queue.put([self._events.members[at], self.messages.members[at] if self._has_frames else None])
         self._sent = len(self._events.members)

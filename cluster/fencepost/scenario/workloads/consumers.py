@@ -26,6 +26,7 @@ class Consumer(Workload):
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
         self._seen: dict[int, dict[int, str]] = defaultdict(dict)  # record names by partition and offset
+        self._reads_committed = client.isolation == "read_committed"
         self._advanced: set[int] = set()  # partitions with new records since the faults were healed
         self._is_busy = False
 
@@ -46,7 +47,7 @@ class Consumer(Workload):
 
     def report_processed(self, record: Any) -> None:
         """Trace a record that the consumer has finished."""
-        event = consumed(record, committed_only=self.client.isolation == "read_committed")
+        event = consumed(record, committed_only=self._reads_committed)
         self.emit(event)
         seen = self._seen[event.partition]
         self._is_busy = self.is_run_ending and seen.get(event.offset) != event.value

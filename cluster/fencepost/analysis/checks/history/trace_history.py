@@ -55,15 +55,18 @@ class _Fold:
         self._polls: dict[str, _Poll] = {}
         self._free_us: dict[str, int] = {}
         self._keys: dict[tuple[str, int], str] = {}
-        self._number = 0
+        self._records: dict[str, tuple[int, str]] = {}
+        self._number = self._time_us = 0
 
     def on_event(self, traced: Traced) -> None:
         event = traced.event
-        if isinstance(event, RecordConsumed):
+        if traced.time_us != self._time_us:  # operations of one instant share the integer
+            self._time_us = traced.time_us
+        if type(event) is RecordConsumed:
             self._consumed(traced, event)
-        elif isinstance(event, RecordSent):
+        elif type(event) is RecordSent:
             key = self._key(event.topic, event.partition)
-            sent = self._begin(traced.node, "send", traced.time_us)
+            sent = self._begin(traced.node, "send", self._time_us)
             sent.sends = ((key, event.value, -1),)
             if event.key:
                 sent.record_keys = (event.key,)
@@ -91,9 +94,10 @@ class _Fold:
         sent = self._open.pop((traced.node, key, event.value), None)
         if sent is None:
             return  # a record that no workload sent
-        sent.outcome, sent.ended_us = _OUTCOMES[event.kind], traced.time_us
+        sent.outcome, sent.ended_us = _OUTCOMES[event.kind], self._time_us
         if isinstance(event, RecordAcknowledged):
-            sent.sends = ((key, intern(event.value), event.offset),)
+            offset, value = self._record(event)
+            sent.sends = ((key, value, offset),)
         self._done.append(sent)
 
     def _consumed(self, traced: Traced, event: RecordConsumed) -> None:
@@ -101,7 +105,15 @@ class _Fold:
         if poll is None or poll.time_us != traced.time_us or poll.final != event.final:
             self._flush(traced.node)
             poll = self._polls[traced.node] = _Poll(traced.time_us, event.final)
-        poll.records.setdefault(self._key(event.topic, event.partition), []).append((event.offset, intern(event.value)))
+        poll.records.setdefault(self._key(event.topic, event.partition), []).append(self._record(event))
+
+    def _record(self, event: RecordAcknowledged | RecordConsumed) -> tuple[int, str]:
+        """Return an offset and a value. Every operation on the same record shares them, to save memory."""
+        record = self._records.get(event.value)
+        if record is None or record[0] != event.offset:
+            record = event.offset, intern(event.value)
+            self._records[record[1]] = record
+        return record
 
     def _flush(self, node: str) -> None:
         poll = self._polls.pop(node, None)

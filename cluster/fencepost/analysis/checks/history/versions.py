@@ -7,6 +7,7 @@ Built from acknowledged sends and from all polls (Jepsen's `version-orders`). An
 from __future__ import annotations
 
 from collections.abc import Mapping
+from operator import itemgetter
 
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation, Value
 from fencepost.analysis.model.setting import Setting, TopicSetting
@@ -30,17 +31,17 @@ class KeyVersions:
         self.repeats: dict[Value, dict[int, None]] = {}
         """All its offsets, when it has more than one."""
         self.senders: dict[Value, Operation] = {}
-        self.read: set[Value] = set()
-        self.proven: set[Value] = set()
+        self.read: dict[Value, None] = {}  # a large dict takes half the memory of a set
+        self.proven: dict[Value, None] = {}
         """Values that were read by a consumer of committed records."""
         self.uncertain: set[Value] = set()
         """Values of transactions that may have been aborted, for all that anybody was told."""
-        self.read_finally: set[Value] = set()
+        self.read_finally: dict[Value, None] = {}
         self.final_at: dict[int, Value] = {}
         """What the final reading gave, by offset."""
         self.final_from = -1
         """The lowest offset of the final reading; -1 when there was none."""
-        self.indexes: dict[int, int] = {}
+        self.indexes: dict[int, int] | range = {}
         self._sorted: list[int] = []
         self._compaction: _Compaction | None = None
 
@@ -58,7 +59,9 @@ class KeyVersions:
         self._sorted = sorted(self.at)
         if topic.is_compacted if compacted_below is None else compacted_below > 0:
             self._compaction = _Compaction(self, topic, read_us, compacted_below)
-        self.indexes = {offset: index for index, offset in enumerate(self._sorted)}
+        indexes = range(len(self._sorted))
+        is_dense = not indexes or (self._sorted[0], self._sorted[-1]) == (0, indexes[-1])
+        self.indexes = indexes if is_dense else dict(zip(self._sorted, indexes, strict=True))
 
     @property
     def sorted_offsets(self) -> list[int]:
@@ -192,12 +195,14 @@ def _see_polls(keys: dict[str, KeyVersions], operation: Operation, *, is_proof: 
             versions = keys[key] = KeyVersions()
         for offset, value in records:
             versions.see(offset, value, process)
-            if is_ok:
-                versions.read.add(value)
-                if is_proof:
-                    versions.proven.add(value)
-        if is_ok and operation.final and records:
-            versions.read_finally.update(value for _, value in records)
+        if not is_ok:
+            continue
+        values = dict.fromkeys(map(itemgetter(1), records))
+        versions.read |= values
+        if is_proof:
+            versions.proven |= values
+        if operation.final and records:
+            versions.read_finally |= values
             versions.final_at.update(records)
-            lowest = min(offset for offset, _ in records)
+            lowest = min(map(itemgetter(0), records))
             versions.final_from = lowest if versions.final_from < 0 else min(lowest, versions.final_from)

@@ -18,10 +18,11 @@ def lost_writes(versions: Versions, findings: Findings) -> None:
     is unknown counts as committed when any of its values was given to a reader of committed records.
     """
     for key, known in versions.items():
-        highest = max((known.first_index(value) for value in known.read), default=-1)
-        for value, operation in known.senders.items():
-            index = known.last_index(value)
-            if not 0 <= index <= highest or value in known.read or not _is_committed(versions, operation):
+        unread = [value for value in known.senders if value not in known.read]
+        highest = max(map(known.first_index, known.read), default=-1) if unread else -1
+        for value in unread:
+            operation, index = known.senders[value], known.last_index(value)
+            if not 0 <= index <= highest or not _is_committed(versions, operation):
                 continue
             if known.may_be_compacted(value):
                 continue

@@ -27,12 +27,12 @@ class ConsumersBelowHighWatermark(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Follow the leaders' watermarks; compare what consumers get."""
         event = traced.event
-        if isinstance(event, (HighWatermarkAdvanced, PartitionRoleChanged)):  # a log may be older than the trace
+        if isinstance(event, RecordConsumed):
+            self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)
+        elif isinstance(event, (HighWatermarkAdvanced, PartitionRoleChanged)):  # a log may be older than the trace
             partition = partition_key(event.topic, event.partition)
             if event.role == "leader" and event.high_watermark > self._high_watermarks.get(partition, 0):
                 self._high_watermarks[partition] = event.high_watermark
-        elif isinstance(event, RecordConsumed):
-            self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)
         elif isinstance(event, RecordsFetched):
             self._check(traced, partition_key(event.topic, event.partition), event.client, event.last_offset, "")
 

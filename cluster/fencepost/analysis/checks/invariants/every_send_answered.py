@@ -35,14 +35,14 @@ class EverySendAnswered(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Open and close sends."""
         event = traced.event
-        if isinstance(event, ClientFaulted):
+        if type(event) is ClientFaulted:
             if event.state in ("killed", "stopped"):  # a dead client learns no outcome
                 self._open = {key: sent for key, sent in self._open.items() if key[0] != event.client}
             return
-        assert isinstance(event, (RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown))
-        if isinstance(event, RecordSent):
+        if type(event) is RecordSent:
             self._open[(traced.node, event.value)] = traced
         else:
+            assert isinstance(event, (RecordAcknowledged, RecordFailed, RecordUnknown))
             self._open.pop((traced.node, event.value), None)
 
     def at_end(self, evidence: Evidence) -> None:

@@ -40,7 +40,7 @@ class MaximalIsrCovers(Invariant):
         """Judge the partition's leader, when it commits or either side changes."""
         event = traced.event
         assert isinstance(
-            event, HighWatermarkAdvanced | IsrChangeAnswered | IsrChangeRequested | PartitionMetadataApplied
+            event, (HighWatermarkAdvanced, IsrChangeAnswered, IsrChangeRequested, PartitionMetadataApplied)
         )
         if isinstance(event, HighWatermarkAdvanced) and event.role != "leader":
             return

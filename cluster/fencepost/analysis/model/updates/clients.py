@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from bisect import bisect_left
 
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
@@ -66,7 +67,7 @@ def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowle
     epoch = partition.led.epoch_at(event.offset)
     offsets = partition.acknowledged.get(epoch)
     if offsets is None:
-        offsets = partition.acknowledged[epoch] = []
+        offsets = partition.acknowledged[epoch] = array("q")
     if not offsets or offsets[-1] < event.offset:
         offsets.append(event.offset)
     elif offsets[place := bisect_left(offsets, event.offset)] != event.offset:

@@ -92,7 +92,7 @@ def client_panel(client: ClientPoints, end_s: float) -> ClientPanel:
     return ClientPanel(
         name=client.name,
         summary=_summary(client),
-        latency=_points((_x(at_s, end_s), scale.y(latency)) for at_s, latency in client.latencies),
+        latency=_points((_x(at_s, end_s), scale.y(latency)) for at_s, latency in dict.fromkeys(client.latencies)),
         latency_ticks=scale.ticks() if client.latencies else (),
         failed=_crosses(client.failed_s, end_s),
         unknown=_crosses(client.unknown_s, end_s),

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
+from itertools import groupby
+from operator import attrgetter
+from typing import Any
 
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import (
@@ -38,46 +41,30 @@ class ClientPoints:
 
 def client_points(trace: Iterable[Traced], clock: RunClock) -> tuple[ClientPoints, ...]:
     """Return every client that did something, by name; what reads back at the end is no client."""
-    fold = _Fold(clock)
-    for traced in select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed):
-        fold.on_event(traced)
-    return tuple(fold.clients[name] for name in sorted(fold.clients))
+    clients: dict[str, ClientPoints] = {}
+    pending: dict[tuple[str, str], int] = {}
+    events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed)
+    for (time_us, name, kind), group in groupby(events, attrgetter("time_us", "node", "event.kind")):
+        records: Iterable[Any] = map(attrgetter("event"), group)
+        values = [one.value for one in records if not (kind == RecordConsumed.kind and one.final)]
+        if not values:
+            continue
+        client, at_s = clients.get(name) or clients.setdefault(name, ClientPoints(name)), clock.seconds(time_us)
+        if kind == RecordSent.kind:
+            client.sent += len(values)
+            pending.update({(name, value): time_us for value in values})
+        elif kind == RecordAcknowledged.kind:
+            _count(client.acked_per_second, at_s, len(values))
+            for sent_us, same in groupby(pending.pop((name, value), None) for value in values):
+                if sent_us is not None:
+                    client.latencies += [(at_s, (time_us - sent_us) / 1000)] * len(list(same))
+        elif kind == RecordConsumed.kind:
+            client.consumed += len(values)
+            _count(client.consumed_per_second, at_s, len(values))
+        else:
+            (client.failed_s if kind == RecordFailed.kind else client.unknown_s).extend([at_s] * len(values))
+    return tuple(clients[name] for name in sorted(clients))
 
 
-class _Fold:
-    def __init__(self, clock: RunClock) -> None:
-        self.clients: dict[str, ClientPoints] = {}
-        self._clock = clock
-        self._sent_us: dict[tuple[str, str], int] = {}
-
-    def on_event(self, traced: Traced) -> None:
-        event = traced.event
-        if isinstance(event, RecordSent):
-            self._client(traced.node).sent += 1
-            self._sent_us[(traced.node, event.value)] = traced.time_us
-        elif isinstance(event, RecordAcknowledged):
-            client = self._client(traced.node)
-            at_s = self._clock.seconds(traced.time_us)
-            _count(client.acked_per_second, at_s)
-            sent_us = self._sent_us.pop((traced.node, event.value), None)
-            if sent_us is not None:
-                client.latencies.append((at_s, (traced.time_us - sent_us) / 1000))
-        elif isinstance(event, RecordFailed):
-            self._client(traced.node).failed_s.append(self._clock.seconds(traced.time_us))
-        elif isinstance(event, RecordUnknown):
-            self._client(traced.node).unknown_s.append(self._clock.seconds(traced.time_us))
-        elif isinstance(event, RecordConsumed) and not event.final:
-            client = self._client(traced.node)
-            client.consumed += 1
-            _count(client.consumed_per_second, self._clock.seconds(traced.time_us))
-
-    def _client(self, name: str) -> ClientPoints:
-        client = self.clients.get(name)
-        if client is None:
-            client = self.clients[name] = ClientPoints(name)
-        return client
-
-
-def _count(per_second: dict[int, int], at_s: float) -> None:
-    second = int(at_s)
-    per_second[second] = per_second.get(second, 0) + 1
+def _count(per_second: dict[int, int], at_s: float, records: int) -> None:
+    per_second[int(at_s)] = per_second.get(int(at_s), 0) + records
