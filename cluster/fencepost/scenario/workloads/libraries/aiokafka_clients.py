@@ -28,6 +28,7 @@ from fencepost.scenario.language.client_configs import (
 )
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.guarded_producer import new_producer
+from fencepost.scenario.workloads.libraries.aiokafka_consumer import IdleSkippingConsumer
 
 RETRY_S = 0.5
 
@@ -48,7 +49,7 @@ def make_consumer(target: Target, name: str, group: str | None = None, **options
         "enable_auto_commit": False,
         "request_timeout_ms": max(REQUEST_TIMEOUT_MS[target.spec.profile], 5_000),
     }
-    consumer = AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
+    consumer = IdleSkippingConsumer(group_id=group, **_connection(target, name), **(defaults | options))
     back_off_without_leader(consumer._client, options.get("retry_backoff_ms", 100))
     report_timeouts(consumer._client)
     return consumer
