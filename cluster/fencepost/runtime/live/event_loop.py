@@ -1,4 +1,4 @@
-"""The event loop of a node process: uvloop, with asyncio's guarantees about time.
+"""The event loop of a node process: uvloop, with asyncio's guarantees about time and signals.
 
 A replicated record takes about twenty loop iterations, which uvloop runs in C.
 """
@@ -6,6 +6,7 @@ A replicated record takes about twenty loop iterations, which uvloop runs in C.
 from __future__ import annotations
 
 import asyncio
+import signal
 import time
 from collections.abc import Callable
 from math import ceil, floor
@@ -30,3 +31,13 @@ class NodeLoop(uvloop.Loop):
         now_ms = time.monotonic() * 1000
         delay_ms = ceil(now_ms + min(delay, _DELAY_S_MAX) * 1000) - floor(now_ms)
         return super().call_later(max(delay_ms, 1) / 1000, callback, *args, context=context)
+
+    def add_signal_handler(self, sig: int, callback: Callable[..., object], *args: Any) -> None:
+        """Call back once for each signal. uvloop calls twice for one that arrives while it handles another."""
+
+        def on_signal(*_: object) -> None:
+            if not self.is_closed():
+                self.call_soon_threadsafe(callback, *args)
+
+        signal.signal(sig, on_signal)
+        signal.siginterrupt(sig, False)
