@@ -35,6 +35,11 @@ class Consumer(Workload):
         super().stop_sending()
         self.problem = "it is stuck joining, fetching or committing"
 
+    async def finish(self, timeout_s: float) -> None:
+        """Wait for the exit, and release memory before the checks need it."""
+        await super().finish(timeout_s)
+        self._seen.clear()
+
     def on_finish_timeout(self) -> None:
         """Accept a slow consumer that is still working through new records."""
         if self._is_busy:
