@@ -32,7 +32,7 @@ class NodeLoop(uvloop.Loop):
         delay_ms = ceil(now_ms + min(delay, _DELAY_S_MAX) * 1000) - floor(now_ms)
         return super().call_later(max(delay_ms, 1) / 1000, callback, *args, context=context)
 
-    def add_signal_handler(self, sig: int, callback: Callable[..., object], *args: Any) -> None:
+    def add_signal_handler(self, sig: int, callback: Callable[..., object], *args: Any) -> None:  # type: ignore[override]
         """Call back once for each signal. uvloop calls twice for one that arrives while it handles another."""
 
         def on_signal(*_: object) -> None:

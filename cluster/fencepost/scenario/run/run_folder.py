@@ -12,6 +12,7 @@ With several variants or backends, each run has a subfolder. With `may_compress`
 from __future__ import annotations
 
 import base64
+import gc
 import json
 from collections.abc import Iterable
 from itertools import chain
@@ -70,7 +71,10 @@ class RunFolder:
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
         (place / "result.json").write_text(json.dumps(result.to_json(), indent=2) + "\n", encoding="utf-8")
-        compress = self._may_compress and len(done.trace) > PLAYED_EVENTS_MAX
+        is_long = len(done.trace) > PLAYED_EVENTS_MAX
+        if is_long:
+            gc.collect()  # the report can reuse the memory of the cluster and the checks, which have cycles
+        compress = self._may_compress and is_long
         write_events(place / "events.jsonl", recording.events if recording else done.trace, compress=compress)
         if messages:
             write_events(place / MESSAGES_FILE, messages, compress=compress)
