@@ -73,6 +73,9 @@ class ClusterView:
         self.in_force: dict[str, StepFired] = {}
         """Steps of the scenario that broke something, which is not healed yet."""
 
+        self.hosted: dict[str, list[Any]] | None = None
+        """Each broker's replicas, shared by the gauges while a sample is taken."""
+
         self.leader_gaps = LeaderGaps()
         self.now_us = 0
         self.is_verifying = False

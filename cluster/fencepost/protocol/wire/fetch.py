@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
-from itertools import repeat
+from functools import cache
 from struct import Struct, iter_unpack
 from typing import NamedTuple
 
@@ -76,9 +75,8 @@ class FetchResult:
     """The whole entry, set only by `empty_result`."""
 
 
-@lru_cache(maxsize=_CACHED_PARTITIONS)
 def empty_result(version: int, partition: int, end_offset: int, start_offset: int, read_committed: bool) -> FetchResult:
-    """Return the result for a reader at the end of a log that is wholly stable. It is shared: do not change it."""
+    """Return the result for a reader at the end of a log that is wholly stable. It may be sent repeatedly."""
     result = FetchResult(partition, ErrorCode.NONE, end_offset, end_offset, start_offset)
     result.aborted = () if read_committed else None
     flexible = version >= FLEXIBLE_FROM
@@ -143,12 +141,23 @@ def _decode_partitions(cursor: Cursor, version: int) -> list[FetchPartition]:
     rows = cursor.buffer[cursor.position : cursor.position + count * size]
     if count < _CACHED_FROM or (flexible and any(rows[size - 1 :: size])):  # tagged fields vary the size
         return [_decode_partition(cursor, version) for _ in range(count)]
-    return list(map(_decode_row, iter_unpack(f"{size}s", cursor.take(count * size)), repeat(version)))
+    return list(map(_decoded_rows(version).__getitem__, iter_unpack(f"{size}s", cursor.take(count * size))))
 
 
-@lru_cache(maxsize=_CACHED_PARTITIONS)
-def _decode_row(row: tuple[bytes], version: int) -> FetchPartition:
-    return _decode_partition(Cursor(row[0]), version)
+class _DecodedRows(dict[tuple[bytes], FetchPartition]):
+    """A cache of one version's partition entries. A hit costs a fraction of one in an `lru_cache`."""
+
+    def __init__(self, version: int) -> None:
+        self._version = version
+
+    def __missing__(self, row: tuple[bytes]) -> FetchPartition:
+        if len(self) >= _CACHED_PARTITIONS:
+            self.clear()
+        decoded = self[row] = _decode_partition(Cursor(row[0]), self._version)
+        return decoded
+
+
+_decoded_rows = cache(_DecodedRows)
 
 
 def _decode_partition(cursor: Cursor, version: int) -> FetchPartition:

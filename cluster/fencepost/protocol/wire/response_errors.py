@@ -11,12 +11,13 @@ from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire.messages import Message, part_class_of, read_answer
 
 _CACHED_BYTES_MAX = 128 * 1024
+_SMALL_BYTES_MAX = 256
 
 
 def response_errors(api_key: int, version: int, body: bytes) -> tuple[ErrorCode, ...]:
     """Return every error other than NONE, once for each place in the body that has it."""
     # Most responses repeat: heartbeats, offset commits, metadata.
-    find = _cached if len(body) <= _CACHED_BYTES_MAX else _decoded
+    find = _cached_small if len(body) <= _SMALL_BYTES_MAX else _cached if len(body) <= _CACHED_BYTES_MAX else _decoded
     return find(api_key, version, body)
 
 
@@ -25,6 +26,7 @@ def _decoded(api_key: int, version: int, body: bytes) -> tuple[ErrorCode, ...]:
 
 
 _cached = lru_cache(maxsize=128)(_decoded)
+_cached_small = lru_cache(maxsize=4096)(_decoded)  # each partition has its own response to an offset commit
 
 
 def _errors_in(message: Message) -> Iterator[ErrorCode]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from typing import Any
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.config.throttles import throttled_partitions
@@ -91,6 +92,8 @@ class Partition:
         self.isr: tuple[NodeId, ...] = ()
         # What a checkpoint says may be more than what a loss of power left of the log.
         self.high_watermark = max(log.log_start_offset, min(high_watermark, log.log_end_offset))
+        self.idle_fetch: Any = None
+        """The Fetch handler's result for a consumer at the end of the log. It is cleared when anything changes."""
         self._host = host
         self._leadership: Leadership | None = None
         self._streams: dict[NodeId, StreamNotice] = {}
@@ -324,6 +327,7 @@ class Partition:
             self.disk_failed(error)
             return AppendOutcome(ErrorCode.KAFKA_STORAGE_ERROR, str(error))
         if not appended.duplicate:
+            self.idle_fetch = None
             self._trace_append(appended)
             self._flush_needed = self.log.flush_due(wall_ms)
             for follower in leadership.followers.values():
@@ -700,6 +704,7 @@ class Partition:
                 progress.pulse = None
 
     def _notify(self, urgent: bool) -> None:
+        self.idle_fetch = None
         for notice in self._streams.values():
             notice(urgent, 0)
         self._host.watches.notify(self.topic_partition)

@@ -68,7 +68,14 @@ def reporting(state: ClusterState, role: str) -> Iterator[Node]:
     return (node for node in state.nodes.values() if role in node.roles and node.is_up)
 
 
-def _hosted(state: ClusterState, now_us: int, node: Node) -> Iterator[Hosted]:
+def _hosted(state: ClusterState, now_us: int, node: Node) -> list[Hosted]:
+    known = {} if state.hosted is None else state.hosted
+    if node.name not in known:
+        known[node.name] = list(_find_hosted(state, now_us, node))
+    return known[node.name]
+
+
+def _find_hosted(state: ClusterState, now_us: int, node: Node) -> Iterator[Hosted]:
     for key, metadata in node.beliefs.items():
         partition = state.partitions.get(key)
         if partition is not None and node.node_id in metadata.replicas:

@@ -47,6 +47,7 @@ class MetricSampler:
 
     def sample(self, now_us: int) -> Sample:
         """Return the value of each charted metric; None where no node reports it."""
+        self._state.hosted = {}
         for name, metric in CHARTED.items():
             is_steady = isinstance(metric, Gauge) and not metric.changes_with_time and name in self._values
             if isinstance(metric, Counter) and _is_rate(metric):
@@ -54,6 +55,7 @@ class MetricSampler:
             elif not (is_steady and self._kinds.isdisjoint(metric.kinds)):
                 self._values[name] = metric.value(self._state, now_us, {})
         self._kinds.clear()
+        self._state.hosted = None
         return dict(self._values)
 
 

@@ -22,6 +22,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
+from msgspec import Struct
+
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId
 from fencepost.base.ports import Buffer
@@ -289,24 +291,18 @@ class _Reading:
         """Skip the read wherever the consumer is at the end of the leader's log, as it is for most partitions."""
         if self._rack or self._context.access is not None:
             return [self._read(key, asked) for asked in parts]
-        replicas, leader = self._context.replicas.of_topic(key), PartitionRole.LEADER
-        read_committed = self._message.isolation_level == READ_COMMITTED
+        replicas, places = self._context.replicas.of_topic(key), self.places
+        form = self._version, self._message.isolation_level == READ_COMMITTED
         results = []
         for asked in parts:
-            number, offset, max_bytes, leader_epoch, fetched_epoch, _ = asked
-            partition = replicas.get(number)
-            if (
-                partition is not None
-                and partition.role is leader
-                and offset == partition.high_watermark == (log := partition.log).log_end_offset
-                and log.producers.all_settled
-                and leader_epoch in (NO_EPOCH, partition.leader_epoch)
-                and (fetched_epoch < 0 or fetched_epoch == log.latest_epoch)
-                and max_bytes <= self._bytes_left
-            ):
+            partition = replicas.get(asked[0])
+            idle: _IdleFetch | None = None if partition is None else partition.idle_fetch
+            if partition is not None and (idle is None or idle.asked is not asked or idle.form != form):
+                idle = _idle_fetch(partition, asked, form)
+            if idle is not None and idle.max_bytes <= self._bytes_left:
                 self._has_found_any = True
-                self.places.append((partition, asked))
-                results.append(empty_result(self._version, number, offset, log.log_start_offset, read_committed))
+                places.append(idle.place)
+                results.append(idle.result)
             else:
                 results.append(self._read(key, asked))
         return results
@@ -366,6 +362,33 @@ class _Reading:
         if result.error in MOVED and self._version >= LEADER_HINTS_FROM:
             result.current_leader = current_leader(self._context, key, asked.partition)
         return result
+
+
+class _IdleFetch(Struct, frozen=True):
+    """A fetch at the end of a log. `form` is its version, and whether it reads only committed records."""
+
+    asked: FetchPartition
+    max_bytes: int
+    form: tuple[int, bool]
+    place: Place
+    result: FetchResult
+
+
+def _idle_fetch(partition: Partition, asked: FetchPartition, form: tuple[int, bool]) -> _IdleFetch | None:
+    """Return and cache the result if the consumer is at the end of a leader's log that is wholly stable."""
+    number, offset, max_bytes, leader_epoch, fetched_epoch, _ = asked
+    log = partition.log
+    if not (
+        offset == partition.high_watermark == log.log_end_offset
+        and partition.is_leader
+        and log.producers.all_settled
+        and leader_epoch in (NO_EPOCH, partition.leader_epoch)
+        and (fetched_epoch < 0 or fetched_epoch == log.latest_epoch)
+    ):
+        return None
+    result = empty_result(form[0], number, offset, log.log_start_offset, form[1])
+    idle = partition.idle_fetch = _IdleFetch(asked, max_bytes, form, (partition, asked), result)
+    return idle
 
 
 def _roles_of(places: Sequence[Place]) -> list[tuple[int, PartitionRole]]:
