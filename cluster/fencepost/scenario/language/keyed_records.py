@@ -6,7 +6,6 @@ serialized values), the name travels in a header.
 
 from __future__ import annotations
 
-import sys
 from typing import Any
 
 from fencepost.base.config.configs import Configs
@@ -24,12 +23,11 @@ def name_of(record: Any) -> str:
 def consumed(record: Any, *, final: bool = False, committed_only: bool = False) -> RecordConsumed:
     """Return the trace event for a consumed record."""
     key = record.key
-    name = sys.intern(name_of(record))  # one copy for all events about the record
     return RecordConsumed(
         record.topic,
         record.partition,
         record.offset,
-        name,
+        name_of(record),
         final,
         committed_only,
         _text(key) if key else "",

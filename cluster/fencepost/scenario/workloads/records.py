@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import sys
 import time
 from random import Random
 from typing import Any
@@ -65,7 +64,7 @@ class RecordSource:
         """
         client, number = self._client, self._number
         self._number += 1
-        name = sys.intern(f"{self._name}-{number:06d}{suffix}")
+        name = f"{self._name}-{number:06d}{suffix}"
         key, key_hash = self._key(number)
         if prefer is not None:
             fitting = (

@@ -5,9 +5,12 @@ The records that a consumer receives at one instant form one poll, which began w
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from sys import intern
+from functools import cache, partial
+from itertools import count, groupby
+from operator import attrgetter
+from typing import Any
 
 from fencepost.analysis.checks.history.judge import HistoryReport, check_history
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation, Value
@@ -25,16 +28,15 @@ from fencepost.base.trace.events import (
 )
 from fencepost.base.trace.selection import select
 
-_OUTCOMES = {RecordAcknowledged.kind: OK, RecordFailed.kind: FAIL, RecordUnknown.kind: UNKNOWN}
+_OUTCOMES = {RecordAcknowledged: OK, RecordFailed: FAIL, RecordUnknown: UNKNOWN}
 
 
 def history_of(trace: Iterable[Traced]) -> list[Operation]:
     """Return the operations of a trace's clients, in the order in which they ended; open ones last."""
     fold = _Fold()
-    for traced in select(
-        trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed, ConsumerPlaced
-    ):
-        fold.on_event(traced)
+    events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed, ConsumerPlaced)
+    for (time_us, node, kind), group in groupby(events, attrgetter("time_us", "node", "event.__class__")):
+        fold.handlers[kind](time_us, node, map(attrgetter("event"), group))
     return fold.finish()
 
 
@@ -49,91 +51,83 @@ def check_trace(
 
 
 class _Fold:
+    """Each handler takes consecutive events of one kind, node and instant, such as the records of a batch."""
+
     def __init__(self) -> None:
         self._done: list[Operation] = []
         self._open: dict[tuple[str, str, str], Operation] = {}
         self._polls: dict[str, _Poll] = {}
         self._free_us: dict[str, int] = {}
-        self._keys: dict[tuple[str, int], str] = {}
-        self._records: dict[str, tuple[int, str]] = {}
-        self._number = self._time_us = 0
-
-    def on_event(self, traced: Traced) -> None:
-        event = traced.event
-        if traced.time_us != self._time_us:  # operations of one instant share the integer
-            self._time_us = traced.time_us
-        if type(event) is RecordConsumed:
-            self._consumed(traced, event)
-        elif type(event) is RecordSent:
-            key = self._key(event.topic, event.partition)
-            sent = self._begin(traced.node, "send", self._time_us)
-            sent.sends = ((key, event.value, -1),)
-            if event.key:
-                sent.record_keys = (event.key,)
-                sent.tombstones = (event.value,) if event.tombstone else ()
-            self._open[(traced.node, key, event.value)] = sent
-        elif isinstance(event, (RecordAcknowledged, RecordFailed, RecordUnknown)):
-            self._told(traced, event)
-        elif isinstance(event, ConsumerPlaced):
-            self._flush(traced.node)
-            placed = self._begin(traced.node, "subscribe" if event.by_group else "assign", traced.time_us)
-            placed.outcome = OK
-            self._done.append(placed)
-            self._free_us[traced.node] = traced.time_us
+        self._key = cache(lambda topic, partition: str(TopicPartition(topic, partition)))
+        self._records: dict[tuple[int, str], tuple[int, str]] = {}  # shared by all operations, to save memory
+        self._numbers = count(1)
+        self.handlers: dict[type, Callable[[int, str, Iterable[Any]], None]] = {
+            RecordSent: self._on_sent,
+            RecordConsumed: self._on_consumed,
+            ConsumerPlaced: self._on_placed,
+            **{kind: partial(self._on_outcome, outcome) for kind, outcome in _OUTCOMES.items()},
+        }
 
     def finish(self) -> list[Operation]:
         """Return everything; a send that was never answered stays open."""
+        self.handlers.clear()  # they refer to this object
         for node in list(self._polls):
             self._flush(node)
         for sent in self._open.values():
             sent.is_open = True
         return [*self._done, *self._open.values()]
 
-    def _told(self, traced: Traced, event: RecordAcknowledged | RecordFailed | RecordUnknown) -> None:
-        key = self._key(event.topic, event.partition)
-        sent = self._open.pop((traced.node, key, event.value), None)
-        if sent is None:
-            return  # a record that no workload sent
-        sent.outcome, sent.ended_us = _OUTCOMES[event.kind], self._time_us
-        if isinstance(event, RecordAcknowledged):
-            offset, value = self._record(event)
-            sent.sends = ((key, value, offset),)
-        self._done.append(sent)
+    def _on_sent(self, time_us: int, node: str, events: Iterable[RecordSent]) -> None:
+        for event in events:
+            key, value = self._key(event.topic, event.partition), event.value
+            sent = Operation(next(self._numbers), node, "send", UNKNOWN, time_us, time_us, ((key, value, -1),))
+            if event.key:
+                sent.record_keys = (event.key,)
+                sent.tombstones = (value,) if event.tombstone else ()
+            self._open[node, key, value] = sent
 
-    def _consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        poll = self._polls.get(traced.node)
-        if poll is None or poll.time_us != traced.time_us or poll.final != event.final:
-            self._flush(traced.node)
-            poll = self._polls[traced.node] = _Poll(traced.time_us, event.final)
-        poll.records.setdefault(self._key(event.topic, event.partition), []).append(self._record(event))
+    def _on_outcome(
+        self, outcome: str, time_us: int, node: str, events: Iterable[RecordAcknowledged | RecordFailed | RecordUnknown]
+    ) -> None:
+        for event in events:
+            key = self._key(event.topic, event.partition)
+            sent = self._open.pop((node, key, event.value), None)
+            if sent is None:
+                continue  # a record that no workload sent
+            sent.outcome, sent.ended_us = outcome, time_us
+            if type(event) is RecordAcknowledged:
+                record = event.offset, event.value
+                offset, value = self._records.setdefault(record, record)
+                sent.sends = ((key, value, offset),)
+            self._done.append(sent)
 
-    def _record(self, event: RecordAcknowledged | RecordConsumed) -> tuple[int, str]:
-        """Return an offset and a value. Every operation on the same record shares them, to save memory."""
-        record = self._records.get(event.value)
-        if record is None or record[0] != event.offset:
-            record = event.offset, intern(event.value)
-            self._records[record[1]] = record
-        return record
+    def _on_consumed(self, time_us: int, node: str, events: Iterable[RecordConsumed]) -> None:
+        for (final, topic, partition), group in groupby(events, attrgetter("final", "topic", "partition")):
+            poll = self._polls.get(node)
+            if poll is None or poll.time_us != time_us or poll.final != final:
+                self._flush(node)
+                poll = self._polls[node] = _Poll(time_us, final)
+            records = list(map(attrgetter("offset", "value"), group))
+            poll.records.setdefault(self._key(topic, partition), []).extend(
+                map(self._records.setdefault, records, records)
+            )
+
+    def _on_placed(self, time_us: int, node: str, events: Iterable[ConsumerPlaced]) -> None:
+        for event in events:
+            self._flush(node)
+            name = "subscribe" if event.by_group else "assign"
+            self._done.append(Operation(next(self._numbers), node, name, OK, time_us, time_us))
+            self._free_us[node] = time_us
 
     def _flush(self, node: str) -> None:
         poll = self._polls.pop(node, None)
         if poll is None:
             return
-        operation = self._begin(node, "poll", self._free_us.get(node, poll.time_us))
-        operation.outcome, operation.ended_us, operation.final = OK, poll.time_us, poll.final
+        began_us = self._free_us.get(node, poll.time_us)
+        operation = Operation(next(self._numbers), node, "poll", OK, began_us, poll.time_us, final=poll.final)
         operation.polls = tuple([(key, tuple(records)) for key, records in poll.records.items()])
         self._done.append(operation)
         self._free_us[node] = poll.time_us
-
-    def _begin(self, node: str, name: str, time_us: int) -> Operation:
-        self._number += 1
-        return Operation(self._number, node, name, UNKNOWN, time_us, time_us)
-
-    def _key(self, topic: str, partition: int) -> str:
-        key = self._keys.get((topic, partition))
-        if key is None:
-            key = self._keys[(topic, partition)] = str(TopicPartition(topic, partition))
-        return key
 
 
 class _Poll:

@@ -7,6 +7,7 @@ Built from acknowledged sends and from all polls (Jepsen's `version-orders`). An
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import filterfalse
 from operator import itemgetter
 
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation, Value
@@ -193,7 +194,7 @@ def _see_polls(keys: dict[str, KeyVersions], operation: Operation, *, is_proof: 
         versions = keys.get(key)
         if versions is None:
             versions = keys[key] = KeyVersions()
-        for offset, value in records:
+        for offset, value in filterfalse(versions.at.items().__contains__, records):  # most were acknowledged before
             versions.see(offset, value, process)
         if not is_ok:
             continue

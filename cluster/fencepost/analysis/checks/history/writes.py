@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import filterfalse
+from operator import attrgetter
 
 from fencepost.analysis.checks.history.anomalies import Finding, Findings
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation
@@ -18,7 +20,7 @@ def lost_writes(versions: Versions, findings: Findings) -> None:
     is unknown counts as committed when any of its values was given to a reader of committed records.
     """
     for key, known in versions.items():
-        unread = [value for value in known.senders if value not in known.read]
+        unread = list(filterfalse(known.read.__contains__, known.senders))
         highest = max(map(known.first_index, known.read), default=-1) if unread else -1
         for value in unread:
             operation, index = known.senders[value], known.last_index(value)
@@ -41,8 +43,9 @@ def _is_committed(versions: Versions, operation: Operation) -> bool:
 def unseen(versions: Versions, findings: Findings) -> None:
     """Find acknowledged values that no consumer had read by the end. It asks for a history with a final reading."""
     for key, known in versions.items():
-        for value, operation in known.senders.items():
-            if operation.outcome == OK and value not in known.read and not known.may_be_compacted(value):
+        for value in filterfalse(known.read.__contains__, known.senders):
+            operation = known.senders[value]
+            if operation.outcome == OK and not known.may_be_compacted(value):
                 offset = known.offsets.get(value, -1)
                 place = f"{key}@{offset}" if offset >= 0 else key
                 message = f"{value} was acknowledged to {operation.process} at {place} and is gone"
@@ -56,8 +59,9 @@ def vanished(versions: Versions, findings: Findings) -> None:
     for key, known in versions.items():
         if known.final_from < 0:
             continue
-        for value, offset in known.offsets.items():
-            if value not in known.read or value in known.read_finally or offset < known.final_from:
+        for value in filterfalse(known.read_finally.__contains__, known.offsets):
+            offset = known.offsets[value]
+            if value not in known.read or offset < known.final_from:
                 continue
             if known.may_be_compacted(value):
                 continue
@@ -110,8 +114,9 @@ def duplicates(versions: Versions, findings: Findings) -> None:
 
 def aborted_reads(versions: Versions, operations: list[Operation], findings: Findings) -> None:
     """Find polls that returned what had surely failed (Adya's G1a), and transactions that read what they sent."""
-    for operation in operations:
-        if operation.outcome != OK:
+    any_failed = FAIL in map(attrgetter("outcome"), operations)
+    for operation in filter(attrgetter("polls"), operations):
+        if operation.outcome != OK or not (any_failed or operation.sends):
             continue
         for key, records in operation.polls:
             senders = versions[key].senders
@@ -138,28 +143,25 @@ def send_orders(versions: Versions, operations: list[Operation], findings: Findi
     not told where it lies may have been read; of one that lies at several places, the first counts.
     """
     last: dict[tuple[str, str], int] = {}
-    in_order = sorted((one for one in operations if one.sends and one.outcome != FAIL), key=lambda one: one.number)
+    in_order = sorted((one for one in operations if one.sends and one.outcome != FAIL), key=attrgetter("number"))
     for operation in in_order:
-        within: dict[str, int] = {}
+        process, time_us = operation.process, operation.ended_us
+        within: set[str] = set()
         for key, value, _ in operation.sends:
-            index = versions[key].first_index(value)
+            known = versions[key]
+            index = known.first_index(value)
             if index < 0:
                 continue
-            offset = versions[key].sorted_offsets[index]
-            before = within.get(key)
-            if before is not None and index != before + 1:
+            before, last[process, key] = last.get((process, key), -1), index
+            if key in within and index != before + 1:
+                offset = known.sorted_offsets[index]
                 anomaly = "int-nonmonotonic-send" if index <= before else "int-send-skip"
-                message = f"{operation.process} sent {value} after another record of its transaction, to {key}@{offset}"
-                process, time_us = operation.process, operation.ended_us
+                message = f"{process} sent {value} after another record of its transaction, to {key}@{offset}"
                 findings.add(Finding(anomaly, message, key, offset, value, process, time_us))
-            owner = (operation.process, key)
-            if before is None and index <= last.get(owner, -1):
-                message = f"{value} at {key}@{offset} overtook a record that {operation.process} sent earlier"
-                process, time_us = operation.process, operation.ended_us
-                previous = versions[key].sorted_offsets[last[owner]]
+            elif index <= before:
+                offset, previous = known.sorted_offsets[index], known.sorted_offsets[before]
+                message = f"{value} at {key}@{offset} overtook a record that {process} sent earlier"
                 findings.add(
                     Finding("nonmonotonic-send", message, key, offset, value, process, time_us, previous=previous)
                 )
-            within[key] = index
-        for key, index in within.items():
-            last[(operation.process, key)] = index
+            within.add(key)

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from itertools import groupby
-from operator import attrgetter
-from typing import Any
+from itertools import groupby, repeat
+from operator import attrgetter, countOf
 
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.trace.events import (
@@ -42,27 +42,30 @@ class ClientPoints:
 def client_points(trace: Iterable[Traced], clock: RunClock) -> tuple[ClientPoints, ...]:
     """Return every client that did something, by name; what reads back at the end is no client."""
     clients: dict[str, ClientPoints] = {}
-    pending: dict[tuple[str, str], int] = {}
+    pending: defaultdict[str, dict[str, int]] = defaultdict(dict)  # when each client sent its unacknowledged values
     events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed)
-    for (time_us, name, kind), group in groupby(events, attrgetter("time_us", "node", "event.kind")):
-        records: Iterable[Any] = map(attrgetter("event"), group)
-        values = [one.value for one in records if not (kind == RecordConsumed.kind and one.final)]
-        if not values:
+    for (time_us, name, kind), group in groupby(events, attrgetter("time_us", "node", "event.__class__")):
+        if kind is RecordConsumed:
+            values, count = [], countOf(map(attrgetter("event.final"), group), False)
+        else:
+            values = list(map(attrgetter("event.value"), group))
+            count = len(values)
+        if not count:
             continue
         client, at_s = clients.get(name) or clients.setdefault(name, ClientPoints(name)), clock.seconds(time_us)
-        if kind == RecordSent.kind:
-            client.sent += len(values)
-            pending.update({(name, value): time_us for value in values})
-        elif kind == RecordAcknowledged.kind:
-            _count(client.acked_per_second, at_s, len(values))
-            for sent_us, same in groupby(pending.pop((name, value), None) for value in values):
+        if kind is RecordSent:
+            client.sent += count
+            pending[name].update(dict.fromkeys(values, time_us))
+        elif kind is RecordAcknowledged:
+            _count(client.acked_per_second, at_s, count)
+            for sent_us, same in groupby(map(pending[name].pop, values, repeat(None))):
                 if sent_us is not None:
                     client.latencies += [(at_s, (time_us - sent_us) / 1000)] * len(list(same))
-        elif kind == RecordConsumed.kind:
-            client.consumed += len(values)
-            _count(client.consumed_per_second, at_s, len(values))
+        elif kind is RecordConsumed:
+            client.consumed += count
+            _count(client.consumed_per_second, at_s, count)
         else:
-            (client.failed_s if kind == RecordFailed.kind else client.unknown_s).extend([at_s] * len(values))
+            (client.failed_s if kind is RecordFailed else client.unknown_s).extend([at_s] * count)
     return tuple(clients[name] for name in sorted(clients))
 
 

@@ -8,9 +8,9 @@ Ordering of Events in a Distributed System", 1978). Traffic for other records is
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import chain
+from itertools import chain, dropwhile
 
 from fencepost.analysis.model.event_text import Phrase, phrase
 from fencepost.analysis.report.run_clock import RunClock
@@ -123,8 +123,7 @@ def draw_second(
     first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
     end_us = subject.time_us + HALF_US
     end = bisect_right(trace, end_us, key=lambda traced: traced.time_us)
-    later = (one for one in select(trace, *_LATER) if one.time_us > end_us and _may_concern(subject, one.event))
-    for traced in chain(trace[first:end], later):
+    for traced in chain(trace[first:end], _later(trace, subject, end_us)):
         if not chosen.take(traced, is_later=traced.time_us > end_us):
             break
     events = chosen.events
@@ -132,9 +131,16 @@ def draw_second(
     return _laid_out(events, arrows, clock, clients, names)
 
 
-def _may_concern(subject: Subject, event: TraceEvent) -> bool:
-    """A cheap filter for the events of other records."""
-    return getattr(event, "value", subject.value) == subject.value or getattr(event, "offset", None) == subject.offset
+def _later(trace: Sequence[Traced], subject: Subject, after_us: int) -> Iterator[Traced]:
+    """Return the events after a time, without most of those about other records."""
+    if subject.offset < 0:
+        return iter(())
+    value, offset = subject.value, subject.offset
+    return (
+        one
+        for one in dropwhile(lambda one: one.time_us <= after_us, select(trace, *_LATER))
+        if getattr(one.event, "value", value) == value or getattr(one.event, "offset", None) == offset
+    )
 
 
 @dataclass(slots=True)
