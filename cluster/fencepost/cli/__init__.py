@@ -22,6 +22,7 @@ __all__ = ["main"]
 _COULD_NOT_START = 4
 _INTERRUPTED = 130
 _COLLECTOR_THRESHOLD = 200_000  # modules and traces live until exit, so frequent collections find nothing
+_RUN_COLLECTOR_THRESHOLD = 1_000_000  # a usual run ends before the first collection
 _MODULES = {"break": "break_", "import": "import_"}  # a keyword cannot be imported by name
 
 
@@ -54,7 +55,7 @@ def _leave() -> NoReturn:
 
 def _begin(arguments: list[str]) -> int:
     """Do what must come before anything is loaded, then run the command."""
-    gc.set_threshold(_COLLECTOR_THRESHOLD)
+    gc.set_threshold(_RUN_COLLECTOR_THRESHOLD if arguments[:1] == ["run"] else _COLLECTOR_THRESHOLD)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, TextIOWrapper):  # it may have no sign for ✔; a file must not lose what users wrote
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")

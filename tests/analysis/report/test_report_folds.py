@@ -9,6 +9,7 @@ from fencepost.analysis.report.html.fault_bands import fault_bands
 from fencepost.analysis.report.html.lamport import Subject, draw_second
 from fencepost.analysis.report.html.lamport_page import place_diagram
 from fencepost.analysis.report.html.page import Leaderless, leaderless
+from fencepost.analysis.report.html.replay import replay_without_frames
 from fencepost.analysis.report.html.snapshots import Snapshot, Snapshots
 from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
@@ -119,15 +120,12 @@ def test_latency_is_from_sending_to_acknowledgement() -> None:
 
 def snapshots_of(history: list[Traced]) -> dict[str, Snapshot]:
     """Return the snapshots by caption. A trace that is too long to replay must give the same ones."""
-    results = []
-    for fold in (Frames.take, Frames.skim):
-        frames = Frames()
-        snapshots = Snapshots(frames.cluster, CLOCK.start_us, [ORDERS])
-        fold(frames, snapshots.observe(history))
-        snapshots.finish(CLOCK.end_us)
-        results.append({caption: one for one in snapshots.taken[ORDERS] for caption in one.captions})
-    assert results[0] == results[1]
-    return results[0]
+    frames = Frames()
+    snapshots = Snapshots(frames.cluster, CLOCK.start_us, [ORDERS])
+    frames.take(snapshots.observe(history))
+    snapshots.finish(CLOCK.end_us)
+    assert replay_without_frames(history, CLOCK, [ORDERS]).snapshots == snapshots.taken
+    return {caption: one for one in snapshots.taken[ORDERS] for caption in one.captions}
 
 
 def test_snapshots_show_what_a_returning_leader_truncated() -> None:

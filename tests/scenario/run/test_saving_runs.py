@@ -10,15 +10,13 @@ from dataclasses import replace
 import pytest
 import typer
 
-from fencepost.analysis.model import merged
 from fencepost.analysis.report import boil_down
 from fencepost.analysis.report.html import page
-from fencepost.base.trace.messages import MessageArrived, MessageLost
 from fencepost.cli.scenarios.check import check
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import file_lines
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
-from fencepost.scenario.run import recorder, run_files, run_folder
+from fencepost.scenario.run import observer, recorder, run_files, run_folder
 from fencepost.scenario.run.recorder import Recorder
 from fencepost.ui import worker
 from fencepost.ui.sources import Source
@@ -45,15 +43,15 @@ def finished():
 def record(finished, monkeypatch):
     monkeypatch.setattr("os.cpu_count", lambda: 2)
     monkeypatch.setattr(recorder, "_BATCH_SIZE", 100)
+    monkeypatch.setattr(observer, "_BATCH_SIZE", 10)
     monkeypatch.setattr(recorder, "_EVENTS_MIN", 0)
-    plan, run, messages = finished
+    plan, run, _ = finished
 
-    def run_through(plan=plan):
-        with closing(Recorder(plan, 1)) as recording:
-            for traced in merged(messages, run.trace):  # a message arrives before the events that it causes
-                is_message = isinstance(traced.event, MessageArrived | MessageLost)
-                (recording.on_message if is_message else recording.on_event)(traced)
-            return recording.messages, recording.finish(run.result.to_json())
+    def run_through(estimate=plan):
+        with closing(Recorder(estimate, 1)) as recording:
+            again = run_in_simulation(plan, 1, "", on_message=recording.on_message, tap=recording.tap)
+            assert replace(again.result, wall_s=run.result.wall_s) == run.result, "recording must not affect the checks"
+            return recording.messages, recording.finish(run)
 
     return run_through
 
@@ -85,13 +83,20 @@ def test_without_a_worker_the_report_is_left_to_the_caller(record, monkeypatch, 
     assert record()[1].replay.result() is None
 
 
-@pytest.mark.parametrize("duration", ["2s", "60s"], ids=["longer than estimated", "estimated"])
-def test_the_worker_folds_a_long_run_without_frames(finished, record, monkeypatch, duration):
+def test_a_long_run_is_sampled_from_the_state_of_its_checks(finished, record, monkeypatch):
     plan, run, _ = finished
     monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
-    replay = record(make_plan(plan.document, None, [f"duration={duration}", "steps=[]"]))[1].replay.result()
-    full = boil_down(run.result, plan.document, run.trace)
-    assert boil_down(run.result, plan.document, run.trace, replay=replay) == replace(full, packed="")
+    monkeypatch.setattr(recorder, "_WORKER", ("/no/such/python",))
+    replay = record(make_plan(plan.document, None, ["duration=60s"]))[1].replay.result()
+    early = boil_down(run.result, plan.document, run.trace, replay=replay)
+    assert early.metric_rows is replay.metric_rows
+    assert early == replace(boil_down(run.result, plan.document, run.trace), packed="")
+
+
+def test_a_run_that_is_longer_than_estimated_stops_the_worker(finished, record, monkeypatch):
+    plan, run, _ = finished
+    monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
+    assert record(make_plan(plan.document, None, ["duration=2s", "steps=[]"]))[1].replay.result() is None
 
 
 def test_a_run_that_is_shorter_than_estimated_does_not_lose_its_frames(finished, record, monkeypatch):
@@ -127,6 +132,17 @@ def test_a_compressed_run_opens_like_a_plain_one(finished, record, tmp_path, mon
             check(folder, as_json=True)
         outputs.append((stop.value.exit_code, capfd.readouterr().out.replace(str(folder), "")))
     assert outputs[0] == outputs[1] and outputs[0][0] == 0
+
+
+@pytest.mark.parametrize("is_writable", [True, False])
+def test_encoded_events_are_complete_with_and_without_a_temporary_file(finished, tmp_path, monkeypatch, is_writable):
+    monkeypatch.setattr(run_files, "_MEMBERS_IN_MEMORY", 3)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path if is_writable else tmp_path / "missing"))
+    events, encoded = list(finished[1].trace)[:1000], run_files.EncodedEvents()
+    for end in range(100, 1001, 100):
+        encoded.add(events[end - 100 : end])
+        assert list(encoded) == events[:end]
+    assert len(encoded._members) == (1 if is_writable else 10)
 
 
 @pytest.mark.parametrize("content", [b"plain text", gzip.compress(b"line\n" * 100)[:-6]], ids=["plain", "truncated"])

@@ -97,14 +97,6 @@ class Frames:
                 frame.messages, self._messages = self._messages, []
                 yield frame
 
-    def skim(self, events: Iterable[Traced]) -> None:
-        """Update only `cluster` and `metrics`, for a trace that is too long to replay."""
-        for traced in events:
-            if traced.time_us > self.metrics.due_us:
-                self.metrics.advance(traced.time_us)
-            self.cluster.apply(traced)
-            self.metrics.on_event(traced)
-
     def _without_messages(self, events: Iterable[Traced]) -> Iterator[Traced]:
         """Set message events aside for the next frame, so that frames are the same with and without them."""
         kinds = MessageArrived.kind, MessageLost.kind

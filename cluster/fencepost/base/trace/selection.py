@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import io
 import pickle
-import zlib
-from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import chain, compress, starmap
 from operator import attrgetter
+from sys import intern
 from typing import overload
 
+import zstandard
 from msgspec.structs import astuple
 
 from fencepost.base.trace.event import Traced, TraceEvent
@@ -19,13 +20,14 @@ _PLAIN_BLOCKS_MAX = 8
 """A longer trace is compressed. That makes reading it slower, so the usual runs stay below this size."""
 
 _Kinds = Collection[type[TraceEvent]]
+_time_of, _node_of, _event_of = map(attrgetter, ("time_us", "node", "event"))
 
 
 class _Block:
     """Consecutive events, with one byte for the kind of each."""
 
     def __init__(self, events: list[Traced]) -> None:
-        types = list(map(type, map(attrgetter("event"), events)))
+        types = list(map(type, map(_event_of, events)))
         self.kinds = {kind: code for code, kind in enumerate(dict.fromkeys(types))}
         self._codes = bytes(map(self.kinds.__getitem__, types))
         self._events = events
@@ -36,26 +38,32 @@ class _Block:
 
     def pack(self) -> None:
         """Compress each kind separately."""
-        rows = defaultdict(list)
-        for code, traced in zip(self._codes, self._events, strict=False):
-            rows[code].append(astuple(traced))
-        for code, of_kind in rows.items():
-            times, nodes, events = zip(*of_kind, strict=True)
-            self._packed[code] = zlib.compress(pickle.dumps((times, nodes, list(map(astuple, events)))), 1)
+        for code in self.kinds.values() if self._events else ():
+            events = list(compress(self._events, self._mask((code,))))
+            columns = map(_time_of, events), map(_node_of, events), map(astuple, map(_event_of, events))
+            pickler = pickle.Pickler(buffer := io.BytesIO())
+            pickler.fast = True  # no memo: compression finds the repeats at a fraction of the cost
+            pickler.dump([*map(list, columns)])
+            # Copied, because the result has the capacity of the worst case.
+            self._packed[code] = bytes(memoryview(zstandard.compress(buffer.getvalue(), 1)))
         self._events = []
 
     def select(self, kinds: _Kinds) -> Iterable[Traced]:
         wanted = {code: kind for kind, code in self.kinds.items() if kind in kinds}
         if not wanted:
             return ()
-        mask = self._codes.translate(bytes(code in wanted for code in self.kinds.values()).ljust(256))
         if self._events:
-            return compress(self._events, mask)
+            return compress(self._events, self._mask(wanted))
         by_code: dict[int, Iterator[Traced]] = {}
         for code, kind in wanted.items():
-            times, nodes, fields = pickle.loads(zlib.decompress(self._packed[code]))
-            by_code[code] = map(Traced, times, nodes, starmap(kind, fields))
-        return map(next, map(by_code.__getitem__, compress(self._codes, mask)))
+            times, nodes, fields = pickle.loads(zstandard.decompress(self._packed[code]))
+            by_code[code] = map(Traced, times, map(intern, nodes), starmap(kind, fields))
+        if len(by_code) == 1:
+            return by_code[code]
+        return map(next, map(by_code.__getitem__, compress(self._codes, self._mask(wanted))))
+
+    def _mask(self, codes: Collection[int]) -> bytes:
+        return self._codes.translate(bytes(code in codes for code in self.kinds.values()).ljust(256))
 
 
 class Trace(Sequence[Traced]):
@@ -69,10 +77,14 @@ class Trace(Sequence[Traced]):
 
     def append(self, traced: Traced) -> None:
         """Add an event."""
-        self._tail.append(traced)
-        if len(self._tail) == _BLOCK_SIZE:
-            self._blocks.append(_Block(self._tail))
-            self._tail, self._indexed_tail = [], _Block([])
+        self.extend((traced,))
+
+    def extend(self, events: Iterable[Traced]) -> None:
+        """Add events."""
+        self._tail += events
+        while len(self._tail) >= _BLOCK_SIZE:
+            self._blocks.append(_Block(self._tail[:_BLOCK_SIZE]))
+            self._tail, self._indexed_tail = self._tail[_BLOCK_SIZE:], _Block([])
             if len(self._blocks) > _PLAIN_BLOCKS_MAX:
                 for block in self._blocks[-_PLAIN_BLOCKS_MAX - 1 :]:
                     block.pack()

@@ -7,11 +7,9 @@ from contextlib import ExitStack, closing
 from typing import Any
 
 from fencepost.analysis.report import RunResult
-from fencepost.base.trace.event import Traced
 from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.scenarios.screen import Progress
 from fencepost.scenario import Plan, Run, World, run_in
-from fencepost.scenario.run.launch import Listener
 from fencepost.scenario.run.recorder import Recorder
 
 
@@ -27,31 +25,20 @@ def run_and_save(
 ) -> Run:
     """Return the run. `command` repeats it, and `options` go to `run_in`."""
     progress = Progress(plan.scenario.duration)
-    on_event, on_message, recorder = progress.listener, None, None
+    recorder = None
     with ExitStack() as stack:
         if kept is not None and backend == "sim":
             recorder = stack.enter_context(closing(Recorder(plan, seed)))
-            on_event, on_message = _both(recorder.on_event, on_event), recorder.on_message
+            options |= {"tap": recorder.tap, "on_message": recorder.on_message}
         try:
-            done = run_in(backend, plan, seed, command, on_event, on_message=on_message, **options)
+            done = run_in(backend, plan, seed, command, progress.listener, **options)
         finally:
             progress.clear()
         try:
             show(done.result)
         finally:  # save the run even if nobody reads the output any more
             if kept is not None and recorder is not None:
-                kept.add(plan, done, recorder.messages, recorder.finish(done.result.to_json()))
+                kept.add(plan, done, recorder.messages, recorder.finish(done))
             elif kept is not None:
                 kept.add(plan, done)
     return done
-
-
-def _both(first: Listener, second: Listener | None) -> Listener:
-    if second is None:
-        return first
-
-    def call(traced: Traced) -> None:
-        first(traced)
-        second(traced)
-
-    return call

@@ -163,7 +163,6 @@ class SimTarget:
         self._ready: dict[str, bool] = {}
         self._isr_sizes: dict[TopicPartition, tuple[int, int]] = {}  # metadata offset, members
         self._is_closed = False
-        self._has_started = False
         self._changed = asyncio.Event()
         simulation.subscribe(self._on_event)
         simulation.on_crash = lambda name: self._faulted(name, "killed")
@@ -182,7 +181,7 @@ class SimTarget:
                 if self.spec.topics:
                     await self._create_topics(self.spec.topics)
                 await self._until(lambda: all(self._is_full(topic) for topic in self.spec.topics))
-                self._has_started = True
+                self._simulation.unsubscribe(self._on_event)
                 await apply_topology(self)
         except TimeoutError:
             waiting = self._unready()
@@ -364,8 +363,6 @@ class SimTarget:
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event
-        if self._has_started:
-            return
         self._changed.set()
         if isinstance(event, PartitionMetadataApplied):
             name = TopicPartition(event.topic, event.partition)

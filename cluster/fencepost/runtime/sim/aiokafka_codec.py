@@ -19,6 +19,7 @@ from aiokafka.protocol.struct import Struct
 _FORMATS = {types.Int8: "b", types.Int16: "h", types.Int32: "i", types.Int64: "q", types.Boolean: "?"}
 _INVALID = (struct.error, ValueError, TypeError)
 _interpreted_encode, _interpreted_decode = Struct.encode, vars(Struct)["decode"].__func__
+_interpreted_init = Struct.__init__
 
 
 def encode(message: Any) -> Any:
@@ -41,6 +42,15 @@ def decode(cls: Any, data: BytesIO | bytes) -> Any:
         return _interpreted_decode(cls, data)
     data.seek(end)
     return cls(*values)
+
+
+def initialize(message: Any, *values: Any, **named: Any) -> None:
+    """Replaces `Struct.__init__`."""
+    names = message.SCHEMA.names
+    if len(values) == len(names):
+        message.__dict__.update(zip(names, values, strict=True))
+    else:
+        _interpreted_init(message, *values, **named)
 
 
 @cache

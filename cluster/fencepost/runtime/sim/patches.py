@@ -199,6 +199,7 @@ def _aiokafka_patches() -> Iterator[Patch]:
         stamp = int(time.time() * 1000) if timestamp is None else timestamp  # its C code would read the real clock
         return append(builder, timestamp=stamp, key=key, value=value, headers=headers or [])
 
+    yield Struct, "__init__", aiokafka_codec.initialize
     yield Struct, "encode", aiokafka_codec.encode
     yield Struct, "decode", classmethod(aiokafka_codec.decode)
     yield accumulator.BatchBuilder, "append", append_stamped

@@ -43,24 +43,17 @@ class _Clock(Protocol):
 
 
 class TraceRecorder:
-    """All trace events of a run in order, told to subscribers as they happen."""
+    """Passes trace events to subscribers as they happen. The first subscriber collects them in `events`."""
 
     def __init__(self, clock: _Clock) -> None:
-        self.keeps_events = True
         self.events: list[Traced] = []
-        self._clock = clock
-        self._subscribers: list[Callable[[Traced], None]] = []
-
-    def subscribe(self, on_event: Callable[[Traced], None]) -> None:
-        """Call back with every later event, in the middle of the step that emits it."""
-        self._subscribers.append(on_event)
+        self.clock = clock
+        self.subscribers: list[Callable[[Traced], None]] = [self.events.append]
 
     def emit(self, node: str, event: TraceEvent) -> None:
         """Enter an event, now."""
-        traced = Traced(self._clock.elapsed_us, node, event)
-        if self.keeps_events:
-            self.events.append(traced)
-        for on_event in self._subscribers:
+        traced = Traced(self.clock.elapsed_us, node, event)
+        for on_event in self.subscribers:
             on_event(traced)
 
 
@@ -69,10 +62,12 @@ class SimTracer:
 
     def __init__(self, recorder: TraceRecorder, node: str, *, enabled: bool = True) -> None:
         self.enabled = enabled
-        self._recorder = recorder
+        self._clock, self._subscribers = recorder.clock, recorder.subscribers
         self._node = node
 
     def emit(self, event: TraceEvent) -> None:
         """Enter what happened on this node, now."""
         if self.enabled:
-            self._recorder.emit(self._node, event)
+            traced = Traced(self._clock.elapsed_us, self._node, event)
+            for on_event in self._subscribers:
+                on_event(traced)

@@ -84,7 +84,11 @@ class Simulation:
 
     def subscribe(self, on_event: Callable[[Traced], None]) -> None:
         """Call back with every later event, as it happens."""
-        self.trace.subscribe(on_event)
+        self.trace.subscribers.append(on_event)
+
+    def unsubscribe(self, on_event: Callable[[Traced], None]) -> None:
+        """Stop calling a subscriber."""
+        self.trace.subscribers.remove(on_event)
 
     def watch_messages(self, on_message: Callable[[Traced], None]) -> None:
         """Call back with an event for each message that arrives or is lost, on connections that are opened later."""

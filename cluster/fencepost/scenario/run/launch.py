@@ -26,6 +26,7 @@ from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.target_support import complaints, with_few_controllers
 from fencepost.scenario.run.lab import Lab
+from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.runner import Run, run_plan
 
 World = Literal["sim", "local", "docker", "kafka"]
@@ -45,6 +46,7 @@ def run_in(
     on_event: Listener | None = None,
     *,
     on_message: Listener | None = None,
+    tap: Tap | None = None,
     kafka: Path | None = None,
     image: str = IMAGE,
     bootstrap: str = "",
@@ -67,7 +69,7 @@ def run_in(
     if problems:
         raise ScenarioError(problems)
     if world == "sim":
-        return run_in_simulation(plan, seed, replay, on_event, on_message=on_message)
+        return run_in_simulation(plan, seed, replay, on_event, on_message=on_message, tap=tap)
     if world == "kafka" and bootstrap:
         from fencepost.scenario.run.external import run_on_external  # noqa: PLC0415
 
@@ -102,6 +104,7 @@ def run_in_simulation(
     on_event: Listener | None = None,
     *,
     on_message: Listener | None = None,
+    tap: Tap | None = None,
     is_hashing: bool = True,
 ) -> Run:
     """Run in virtual time; `on_event` hears the trace while it grows, `on_message` each message on the network.
@@ -112,12 +115,12 @@ def run_in_simulation(
     """
 
     async def main(simulation: Simulation) -> Run:
-        simulation.trace.keeps_events = False  # the runner has its own, more compact trace
+        simulation.unsubscribe(simulation.trace.events.append)  # the runner has its own, more compact trace
         if on_event is not None:
             simulation.subscribe(on_event)
         if on_message is not None:
             simulation.watch_messages(on_message)
-        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay)
+        return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap)
 
     import_module("fencepost.server.node.node")  # import time is not part of the run
     began_s = time.perf_counter()

@@ -23,6 +23,9 @@ from fencepost.scenario.run.watches import Watch
 TIMED_OUT = "timed-out"
 _BATCH_SIZE = 1000
 
+Tap = Callable[[ClusterState, list[Traced]], Iterable[Traced]]
+"""Passes a batch of events on to the observer, which applies each one to the state before it takes the next."""
+
 
 class Moments:
     """When steps fired and ended, by the trace."""
@@ -69,6 +72,7 @@ class Observer:
         self.moments = Moments()
         self.leader_gaps = view.leader_gaps
         self.trace = Trace()
+        self.tap: Tap = lambda _, events: events
         self.phase = ""
         self.phases: dict[str, int] = {}
         self._panel = panel
@@ -80,7 +84,8 @@ class Observer:
             self.watch(watch)
         self._waiters: list[_Waiter] = []
         self._waiters_by_kind: dict[str, list[_Waiter]] = {}
-        self._backlog: list[Traced | int] = []  # events, and the times of samples
+        self._backlog: list[Traced] = []
+        self._samples: list[tuple[int, int]] = []  # the length of the backlog, and the time
         self._backlog_max = 0
 
     def consult(self, invariant: Invariant) -> None:
@@ -125,16 +130,26 @@ class Observer:
     def catch_up(self) -> None:
         """Process what `batching` has deferred."""
         backlog, self._backlog = self._backlog, []
-        for traced in backlog:
-            if not isinstance(traced, Traced):
-                self._sample_watches(traced)
-                continue
-            self.trace.append(traced)
+        start = 0
+        if self._samples:
+            samples, self._samples = self._samples, []
+            for end, now_us in samples:
+                self._apply(backlog[start:end])
+                self._sample_watches(now_us)
+                start = end
+        self._apply(backlog[start:])
+
+    def _apply(self, events: list[Traced]) -> None:
+        if not events:
+            return
+        self.trace.extend(events)
+        apply, by_kind = self.view.apply, self._listeners
+        for traced in self.tap(self.view, events):
             kind = traced.event.kind
-            listeners = self._listeners.get(kind)
+            listeners = by_kind.get(kind)
             if listeners is None:
-                listeners = self._listeners[kind] = self._resolve(kind)
-            self.view.apply(traced)
+                listeners = by_kind[kind] = self._resolve(kind)
+            apply(traced)
             for on_event in listeners:
                 on_event(traced)
 
@@ -153,8 +168,8 @@ class Observer:
 
     def sample(self, now_us: int) -> None:
         """Evaluate what changes with time alone; called every so often. So do scopes that open without an event."""
-        self._backlog.append(now_us)
-        if self._waiters or len(self._backlog) > self._backlog_max:
+        self._samples.append((len(self._backlog), now_us))
+        if self._waiters or len(self._backlog) + len(self._samples) > self._backlog_max:
             self.catch_up()
         for waiter in self._waiters:
             _wake(waiter)

@@ -172,10 +172,12 @@ class ReadBack:
             positions[partition] = await consumer.position(partition)
         while any(positions[partition] < ends[partition] for partition in wanted):
             polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=_POLL_RECORDS_MAX)
-            for partition in sorted(polled):
-                for record in polled[partition]:
-                    if record.offset < ends[partition]:
-                        self._target.emit(READER, consumed(record, final=True))
+            with self._observer.batching():
+                for partition in sorted(polled):
+                    end = ends[partition]
+                    for record in polled[partition]:
+                        if record.offset < end:
+                            self._target.emit(READER, consumed(record, final=True))
             for partition in wanted:  # retention or a transaction marker moves a position without returning a record
                 positions[partition] = await consumer.position(partition)
 

@@ -1,6 +1,7 @@
-"""Prepares a simulated run's files while it proceeds: encodes its events, and folds them on another core.
+"""Prepares a simulated run's files while it proceeds: encodes its events, and folds them for the report.
 
-The worker only saves time. If the run is short or the worker fails, the report folds the trace itself.
+A worker on another core builds the frames. A run that is too long for frames needs only samples of the state that its
+checks maintain. Both only save time: without their result, the report folds the trace itself.
 """
 
 from __future__ import annotations
@@ -10,17 +11,20 @@ import pickle
 import subprocess
 import sys
 from bisect import bisect_left
-from collections.abc import Mapping
+from collections.abc import Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from operator import attrgetter
 from queue import SimpleQueue
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from fencepost.analysis.report.html.replay import PARTITIONS_MAX, PLAYED_EVENTS_MAX, Replay, partitions_of
+from fencepost.analysis.model import ClusterState
+from fencepost.analysis.report.html.replay import PARTITIONS_MAX, PLAYED_EVENTS_MAX, Replay, StateSampler, partitions_of
 from fencepost.analysis.report.player import head_of
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.analysis.report.run_clock import RunClock
+from fencepost.base.trace.events import Traced
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.run.run_files import EncodedEvents
+from fencepost.scenario.run.runner import Run
 
 _BATCH_SIZE = 2000
 _EVENTS_MIN = 12_000
@@ -40,7 +44,7 @@ class Recording(NamedTuple):
 
 
 class Recorder:
-    """Pass it every event and network message in order. Call `close` in any case."""
+    """Give a run its `tap` and `on_message`. Call `close` in any case."""
 
     def __init__(self, plan: Plan, seed: int) -> None:
         self.messages, self._events = EncodedEvents(), EncodedEvents()
@@ -50,60 +54,56 @@ class Recorder:
         self._head = head_of(plan.document, variant=plan.variant, seed=seed, target="sim")
         self._partitions = partitions_of(plan.document)[:PARTITIONS_MAX]
         self._duration_us = plan.scenario.duration
-        self._phases: dict[str, int] = {}
+        self._sampler: StateSampler | None = None
         self._count = self._count_at_start = 0
-        self._sent = 0  # batches that the worker has
-        self._has_frames = True
+        self._has_worker = False
         self._queue: SimpleQueue[object] = SimpleQueue()
         self._thread = ThreadPoolExecutor(1)  # a full pipe must not block the simulation
-        self._replay: Future[Replay | None] = self._thread.submit(_feed_worker, self._queue)
+        self._frames: Future[Replay | None] = self._thread.submit(_feed_worker, self._queue)
 
-    def on_event(self, traced: Traced) -> None:
-        """Take a trace event."""
-        events = self._new_events
+    def tap(self, cluster: ClusterState, events: list[Traced]) -> Iterable[Traced]:
+        """Take the next events, before they are applied to the cluster's state."""
+        sampler = self._sampler = self._sampler or StateSampler(cluster, self._partitions)
+        pending, now_us = self._new_events, events[0].time_us
         # A frame covers a whole instant.
-        if len(events) >= _BATCH_SIZE and (traced.time_us != events[-1].time_us or not self._has_frames):
-            self._encode(bisect_left(self._new_messages, traced.time_us, key=attrgetter("time_us")))
-            if self._sent or self._start_worker(traced.time_us):
-                self._send()
-        events.append(traced)
-        if type(traced.event) is PhaseBegan:
-            self._phases[traced.event.phase] = traced.time_us
-            if traced.event.phase == "faults":
-                self._count_at_start = self._count + len(events)
+        if len(pending) >= _BATCH_SIZE and (now_us != pending[-1].time_us or self._count > PLAYED_EVENTS_MAX):
+            self._encode(bisect_left(self._new_messages, now_us, key=attrgetter("time_us")))
+            if not self._has_worker and self._is_worker_useful(sampler.start_us, now_us):
+                self._has_worker = True
+                self._queue.put((self._head, sampler.start_us, self._partitions))
+                for batch in zip(self._events.members(), self.messages.members(), strict=True):
+                    self._queue.put(list(batch))
+        pending += events
+        self._count += len(events)
+        if sampler.start_us is None:
+            self._count_at_start = self._count
+        return events if self._has_worker else sampler.observe(events)
 
     def _encode(self, message_count: int) -> None:
-        self._count += len(self._new_events)
-        self._has_frames &= self._count <= PLAYED_EVENTS_MAX
-        self._events.add(self._new_events)
-        self.messages.add(self._new_messages[:message_count])
+        batch = [self._events.add(self._new_events), self.messages.add(self._new_messages[:message_count])]
         del self._new_events[:], self._new_messages[:message_count]
+        if self._has_worker:
+            self._queue.put(batch if self._count <= PLAYED_EVENTS_MAX else None)  # the estimate may have been too low
 
-    def _start_worker(self, now_us: int) -> bool:
-        """Start it if the run is long enough for that to pay."""
-        elapsed_us = now_us - self._phases.get("faults", now_us)
-        if elapsed_us < _SAMPLE_US or (os.cpu_count() or 1) < 2:
+    def _is_worker_useful(self, start_us: int | None, now_us: int) -> bool:
+        """Whether the run will be long enough for a worker to pay, and short enough for frames."""
+        if start_us is None or now_us - start_us < _SAMPLE_US or (os.cpu_count() or 1) < 2:
             return False
-        expected = self._count_at_start + (self._count - self._count_at_start) * self._duration_us / elapsed_us
-        if expected < _EVENTS_MIN:
-            return False
-        self._has_frames &= expected <= PLAYED_EVENTS_MAX
-        self._queue.put((self._head, self._phases["faults"], self._partitions))
-        return True
+        scale = max(1, self._duration_us / (now_us - start_us))
+        return _EVENTS_MIN <= self._count_at_start + (self._count - self._count_at_start) * scale <= PLAYED_EVENTS_MAX
 
-    def _send(self) -> None:
-        for at in range(self._sent, len(self._events.members)):
-            self._queue.put([self._events.members[at], self.messages.members[at] if self._has_frames else None])
-        self._sent = len(self._events.members)
-
-    def finish(self, result: Mapping[str, Any]) -> Recording:
-        """Return the recording of the run, which ended with this result."""
+    def finish(self, done: Run) -> Recording:
+        """Return the recording of the run."""
         self._encode(len(self._new_messages))
-        if self._sent and (self._has_frames or self._count > PLAYED_EVENTS_MAX):  # or the estimate was too high
-            self._send()
-            self._queue.put((result, self._phases["end"]))
+        sampler, self._sampler = self._sampler, None  # it refers to the whole cluster state
+        end_us, replay = RunClock.of(done.trace).end_us, self._frames
+        if self._has_worker:
+            self._queue.put((done.result.to_json(), end_us))
+        elif sampler is not None and self._count > PLAYED_EVENTS_MAX:
+            replay = Future()
+            replay.set_result(sampler.finish(end_us))
         self.close()
-        return Recording(self._events, self._replay)
+        return Recording(self._events, replay)
 
     def close(self) -> None:
         """Kill the worker, unless `finish` was called."""

@@ -28,6 +28,7 @@ from fencepost.scenario.run.guarantees import (
     setting_of,
 )
 from fencepost.scenario.run.lab import Lab
+from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.read_back import ReadBack
 from fencepost.scenario.run.schedule import Schedule
 from fencepost.scenario.service.programs import Programs
@@ -49,20 +50,20 @@ class Run:
     history: Sequence[Operation] = field(default=(), repr=False)
 
 
-async def run_plan(plan: Plan, target: Target, seed: int, replay: str) -> Run:
+async def run_plan(plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None = None) -> Run:
     """Run a plan on a target that is not started. The target is closed in the end, whatever happens.
 
     Raises LabError when the cluster cannot be started or broken as the plan wants.
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
-        runner = _Runner(plan, target, seed, replay)
+        runner = _Runner(plan, target, seed, replay, tap)
         stack.push_async_callback(runner.close)
         return await runner.run()
 
 
 class _Runner:
-    def __init__(self, plan: Plan, target: Target, seed: int, replay: str) -> None:
+    def __init__(self, plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None) -> None:
         self._plan = plan
         self._target = target
         self._seed = seed
@@ -77,6 +78,7 @@ class _Runner:
             sees_disks=target.sees_disks,
         )
         self._observer, self._bindings = self._evaluation.observer, self._evaluation.bindings
+        self._observer.tap = tap or self._observer.tap
         self._faults = FaultInjector(target, tuple(plan.clients), Random(f"{seed}/damage"))
         self._workloads = Workloads(target, dict(plan.clients), seed)
         self._read_back = ReadBack(target, self._observer)

@@ -75,8 +75,8 @@ class Frame:
 class FrameBuilder:
     """What the folds share. `workloads` are the built-in clients, which report their own records."""
 
-    def __init__(self, workloads: Collection[str]) -> None:
-        self.cluster = ClusterState()
+    def __init__(self, workloads: Collection[str], cluster: ClusterState | None = None) -> None:
+        self.cluster = cluster or ClusterState()
         self.state: dict[str, Any] = {}
         self.frame = Frame(0, "")
         self._workloads = workloads

@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from importlib.resources import files
 from typing import Any
 
-from jinja2 import Environment, FunctionLoader, StrictUndefined
 from markupsafe import Markup
 
 from fencepost.analysis.model import merged
@@ -34,6 +33,7 @@ from fencepost.analysis.report.html.replay import (
     Replay,
     ReplayBuilder,
     partitions_of,
+    replay_without_frames,
 )
 from fencepost.analysis.report.html.snapshots import Snapshot
 from fencepost.analysis.report.player import (
@@ -114,13 +114,13 @@ def boil_down(
     partitions = sorted(partitions_of(scenario), key=lambda partition: str(partition) not in named)
     shown = partitions[:PARTITIONS_MAX]
     if replay is None or any(partition not in replay.snapshots for partition in shown):
-        head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
-        builder = ReplayBuilder(head, clock.start_us, shown)
-        if len(trace) <= PLAYED_EVENTS_MAX:
-            builder.add(merged(trace, messages))
+        if len(trace) > PLAYED_EVENTS_MAX:
+            replay = replay_without_frames(trace, clock, shown)
         else:
-            builder.skim(trace)
-        replay = builder.finish(result.to_json(), clock.end_us)
+            head = head_of(scenario, variant=result.variant, seed=result.seed, target=result.target)
+            builder = ReplayBuilder(head, clock.start_us, shown)
+            builder.add(merged(trace, messages))
+            replay = builder.finish(result.to_json(), clock.end_us)
     clients = client_points(trace, clock)
     subjects = _subjects(result, bands)
     diagrams = [
@@ -166,6 +166,8 @@ def leaderless(gaps: Sequence[LeaderGap], clock: RunClock, topics: Sequence[str]
 
 def render_page(scenario: Mapping[str, Any], runs: Sequence[RunPage]) -> str:
     """Return the HTML of the runs of one scenario. All text of users is escaped."""
+    from jinja2 import Environment, FunctionLoader, StrictUndefined  # noqa: PLC0415 - most importers render nothing
+
     environment = Environment(
         loader=FunctionLoader(_template),
         autoescape=True,

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import base64
 import zlib
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.analysis.model import Frames
+from fencepost.analysis.model import ClusterState, Frames
+from fencepost.analysis.model.folds.frame import FrameBuilder
+from fencepost.analysis.model.folds.metrics import MetricFold
 from fencepost.analysis.model.leader_gaps import LeaderGap
 from fencepost.analysis.model.metrics.series import Sample
 from fencepost.analysis.report.html.snapshots import Snapshot, Snapshots
 from fencepost.analysis.report.player import encode_message, frame_messages
+from fencepost.analysis.report.run_clock import RunClock
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.event import Traced, event_classes
-from fencepost.base.trace.events import FollowerProgressed, RecordConsumed, RecordSent
+from fencepost.base.trace.events import FollowerProgressed, PhaseBegan, RecordConsumed, RecordSent
 from fencepost.base.trace.selection import select
 
 PARTITIONS_MAX = 4
@@ -25,6 +28,8 @@ PLAYED_EVENTS_MAX = 200_000
 
 _ONLY_IN_FRAMES = frozenset((RecordSent, RecordConsumed, FollowerProgressed))
 """Frequent events that no metric or snapshot depends on."""
+
+_NEVER = 2**63
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,7 +56,6 @@ class ReplayBuilder:
         self._snapshots = Snapshots(self._frames.cluster, start_us, partitions)
         self._compressor = zlib.compressobj(5, wbits=zlib.MAX_WBITS | 16)
         self._chunks: list[bytes] = []
-        self._has_frames = True
         self._pack({"head": head})
 
     def add(self, events: Iterable[Traced]) -> None:
@@ -59,18 +63,54 @@ class ReplayBuilder:
         for message in frame_messages(self._frames.steps(self._snapshots.observe(events))):
             self._pack(message)
 
-    def skim(self, events: Iterable[Traced]) -> None:
-        """Fold events without making frames."""
-        self._has_frames = False
-        self._frames.skim(self._snapshots.observe(select(events, *set(event_classes()) - _ONLY_IN_FRAMES)))
-
     def finish(self, result: Mapping[str, Any], end_us: int) -> Replay:
         """Return the replay of a run that ended with this result."""
         self._pack({"end": result})
         self._snapshots.finish(end_us)
-        packed = base64.b64encode(b"".join(self._chunks) + self._compressor.flush()) if self._has_frames else b""
+        packed = base64.b64encode(b"".join(self._chunks) + self._compressor.flush())
         frames = self._frames
         return Replay(packed.decode(), frames.metrics.rows, frames.cluster.leader_gaps.gaps, self._snapshots.taken)
 
     def _pack(self, message: Mapping[str, Any]) -> None:
         self._chunks.append(self._compressor.compress(f"{encode_message(message)}\n".encode()))
+
+
+class StateSampler:
+    """Builds a replay without frames, from a cluster state that another fold keeps up to date."""
+
+    def __init__(self, cluster: ClusterState, partitions: Sequence[TopicPartition], start_us: int = _NEVER) -> None:
+        self._cluster = cluster
+        self._metrics = MetricFold(FrameBuilder((), cluster))
+        self._snapshots = Snapshots(cluster, start_us, partitions)
+
+    @property
+    def start_us(self) -> int | None:
+        """When the fault phase began, once it has."""
+        return None if self._snapshots.start_us == _NEVER else self._snapshots.start_us
+
+    def observe(self, events: Iterable[Traced]) -> Iterator[Traced]:
+        """Pass events on to the fold, which must apply each one before it takes the next."""
+        metrics = self._metrics
+        for traced in self._snapshots.observe(events):
+            if traced.time_us > metrics.due_us:
+                metrics.advance(traced.time_us)
+            yield traced
+            event = traced.event
+            if type(event) not in _ONLY_IN_FRAMES:
+                metrics.on_event(traced)
+                if type(event) is PhaseBegan and event.phase == "faults":
+                    self._snapshots.start_us = traced.time_us
+
+    def finish(self, end_us: int) -> Replay:
+        """Return the replay."""
+        self._snapshots.finish(end_us)
+        return Replay("", self._metrics.rows, self._cluster.leader_gaps.gaps, self._snapshots.taken)
+
+
+def replay_without_frames(trace: Iterable[Traced], clock: RunClock, partitions: Sequence[TopicPartition]) -> Replay:
+    """Fold a trace that is too long to be played."""
+    cluster = ClusterState()
+    sampler = StateSampler(cluster, partitions, clock.start_us)
+    for traced in sampler.observe(select(trace, *set(event_classes()) - _ONLY_IN_FRAMES)):
+        cluster.apply(traced)
+    return sampler.finish(clock.end_us)

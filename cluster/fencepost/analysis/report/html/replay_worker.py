@@ -1,7 +1,7 @@
 """The process that folds a run while it is simulated. `scenario/run/recorder.py` is the other side.
 
 Standard input carries pickles: the builder's arguments, batches, and the arguments of `finish`. A batch is a list of
-events and network messages, each as gzipped JSON Lines. The messages are None if the run is too long for frames.
+events and network messages, each as gzipped JSON Lines.
 """
 
 from __future__ import annotations
@@ -21,11 +21,7 @@ def main() -> None:
     gc.disable()  # frames have no cycles
     builder = ReplayBuilder(*pickle.load(sys.stdin.buffer))
     while isinstance(item := pickle.load(sys.stdin.buffer), list):
-        events, messages = decode_lines(gzip.decompress(item[0])), item[1]
-        if messages is None:
-            builder.skim(events)
-        else:
-            builder.add(merged(events, decode_lines(gzip.decompress(messages))))
+        builder.add(merged(*map(decode_lines, map(gzip.decompress, item))))
     pickle.dump(builder.finish(*item), sys.stdout.buffer)
     sys.stdout.flush()
 

@@ -10,7 +10,7 @@ from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
 from fencepost.analysis.model.wording import span
-from fencepost.base.ids import TopicPartition
+from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import (
     LogTruncated,
     NodeFaulted,
@@ -43,7 +43,7 @@ class Snapshots:
 
     def __init__(self, cluster: ClusterState, start_us: int, partitions: Sequence[TopicPartition]) -> None:
         self._cluster = cluster
-        self._start_us = start_us
+        self.start_us = start_us
         self.taken: dict[TopicPartition, list[Snapshot]] = {partition: [] for partition in partitions}
 
     def observe(self, events: Iterable[Traced]) -> Iterator[Traced]:
@@ -52,7 +52,7 @@ class Snapshots:
             if traced.event.kind not in _KINDS:
                 yield traced
                 continue
-            reasons = [(key, reason) for key in self.taken for reason in self._reasons(key, traced)]
+            reasons = [(key, reason) for key in self._affected(traced.event) for reason in self._reasons(key, traced)]
             yield traced
             for key, reason in reasons:
                 self._take(key, traced.time_us, *reason)
@@ -62,16 +62,22 @@ class Snapshots:
         for key in self.taken:
             self._take(key, end_us, "end of the run", _END, {})
 
+    def _affected(self, event: Any) -> Iterable[TopicPartition]:
+        if isinstance(event, NodeFaulted):
+            return self.taken
+        key = partition_key(event.topic, event.partition)
+        return (key,) if key in self.taken else ()
+
     def _reasons(self, key: TopicPartition, traced: Traced) -> Iterator[tuple[str, int, dict[str, Any]]]:
         """Yield a caption, a priority and extra keys for each reason to show an event that is about to be applied."""
         cluster, node, event = self._cluster, traced.node, traced.event
         if isinstance(event, NodeFaulted) and event.target in cluster.replicas(key):
             yield f"{event.target} {event.state}", _NODE, {}
-        elif isinstance(event, PartitionMetadataApplied) and (event.topic, event.partition) == key:
+        elif isinstance(event, PartitionMetadataApplied):
             known = cluster.metadata(key)
             if known and known.metadata_offset < event.metadata_offset and sorted(known.isr) != sorted(event.isr):
                 yield f"ISR is {', '.join(cluster.named(event.isr)) or 'empty'}", _ISR, {}
-        elif isinstance(event, LogTruncated | PartitionRoleChanged) and (event.topic, event.partition) == key:
+        elif isinstance(event, LogTruncated | PartitionRoleChanged):
             end = event.to_offset if isinstance(event, LogTruncated) else event.log_end_offset
             replica = cluster.replica(node, key)
             if replica is not None and end < replica.log.end:
@@ -84,7 +90,7 @@ class Snapshots:
                 yield f"{node} leads epoch {event.leader_epoch} from offset {end}", _LEADER, {}
 
     def _take(self, key: TopicPartition, time_us: int, caption: str, priority: int, extra: dict[str, Any]) -> None:
-        at_s, taken, captions = (time_us - self._start_us) / US_PER_SECOND, self.taken[key], [caption]
+        at_s, taken, captions = (time_us - self.start_us) / US_PER_SECOND, self.taken[key], [caption]
         if at_s < 0 or self._cluster.metadata(key) is None:
             return
         # A removal is never merged into the next snapshot, in which new records already have its offsets.
