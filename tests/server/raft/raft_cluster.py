@@ -59,10 +59,10 @@ class Voter:
         self._sync: Sync | None = None
         self.durable_index = 0  # what a loss of power would leave
 
-    def start(self, now_ms: int) -> None:
+    def start(self, now_ms: int, with_quorum: bool = False) -> None:
         assert not self.is_alive
         self.storage = RaftStorage(self.disk)
-        self.node = RaftNode(self.settings, self.storage.restored, self._rng, now_ms)
+        self.node = RaftNode(self.settings, self.storage.restored, self._rng, now_ms, starts_with_quorum=with_quorum)
         self._sync = None
         snapshot = self.node.snapshot
         self.durable_index = snapshot.last_index if snapshot else 0

@@ -101,6 +101,24 @@ def test_a_new_quorum_does_not_wait_for_a_leader_that_cannot_exist() -> None:
     assert [voter.node.next_tick_ms <= cluster.now_ms for voter in cluster.alive] == [True, False, False]
 
 
+@pytest.mark.parametrize("first_is_behind", [False, True])
+def test_a_restarted_quorum_elects_a_leader_without_waiting_for_a_timeout(first_is_behind) -> None:
+    cluster = make()
+    leader = cluster.elect(3)
+    if first_is_behind:
+        cluster.voters[NodeId(1)].crash(loses_power=False)
+    cluster.propose(leader, "a")
+    cluster.deliver_all()
+    for voter in cluster.voters.values():
+        voter.crash(loses_power=False)
+        voter.start(cluster.now_ms, with_quorum=True)
+    for _ in range(FETCH_TIMEOUT_MS // 2):
+        cluster.elapse(1)
+        cluster.deliver_all()
+    (elected,) = cluster.leaders
+    assert (elected.voter_id, elected.node.term) == (2 if first_is_behind else 1, 2)
+
+
 # --- section 5.3: log replication
 
 

@@ -43,6 +43,8 @@ class NodeConfig:
     advertised_host: str = ""
     listeners: tuple[Listener, ...] = ()
     protocol: str = PLAINTEXT
+    starts_with_cluster: bool = False
+    """Whether all nodes are starting now."""
 
     @property
     def kafka_listeners(self) -> tuple[Listener, ...]:

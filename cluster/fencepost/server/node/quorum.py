@@ -72,7 +72,10 @@ class Quorum:
         self._storage = RaftStorage(runtime.disk)
         voters = tuple(voter.node_id for voter in config.voters)
         self._settings = RaftSettings.of(config.node_id, voters, configs)
-        self._node = RaftNode(self._settings, self._storage.restored, runtime.rng, runtime.clock.monotonic_ms())
+        restored, now_ms = self._storage.restored, runtime.clock.monotonic_ms()
+        self._node = RaftNode(
+            self._settings, restored, runtime.rng, now_ms, starts_with_quorum=config.starts_with_cluster
+        )
         self._peers = {
             voter.node_id: RaftPeer(runtime, voter, self._settings.fetch_timeout_ms)
             for voter in sorted(config.voters, key=lambda voter: voter.node_id)

@@ -38,7 +38,10 @@ from fencepost.server.raft.state import RaftState, Ready
 class RaftNode:
     """A voter. After each call to `step`, `tick`, `propose`, `on_synced` or `transfer`, drain `ready()`."""
 
-    def __init__(self, settings: RaftSettings, restored: Restored, rng: Rng, now_ms: int) -> None:
+    def __init__(
+        self, settings: RaftSettings, restored: Restored, rng: Rng, now_ms: int, *, starts_with_quorum: bool = False
+    ) -> None:
+        """With `starts_with_quorum`, all voters are starting, so there is no leader to wait for."""
         self._state = RaftState(settings, restored, rng)
         self.role = Role.FOLLOWER
         self._now_ms = now_ms
@@ -46,6 +49,9 @@ class RaftNode:
         is_new = self.term == 0 and self._state.log.last_index == 0
         if (is_new and settings.node_id == settings.voters[0]) or len(settings.voters) == 1:
             deadline_ms = now_ms  # a new quorum need not wait for a leader that cannot exist
+        elif starts_with_quorum and not is_new:
+            # In turn, because a voter whose log is behind cannot win.
+            deadline_ms = now_ms + settings.voters.index(settings.node_id) * settings.heartbeat_interval_ms // 2
         self._holder: Follower | Candidate | Leader = Follower(self._state, NO_NODE, now_ms, deadline_ms)
 
     # --- what is known

@@ -196,8 +196,8 @@ class ComposeTarget(DockerTarget):
         node = self._found.nodes[name]
         return VolumeFiles(self._found.engine, node.container, node.settings.get("FENCEPOST_DATA_DIR", _DATA))
 
-    async def _spawn(self, name: str) -> None:
-        await super()._spawn(name)
+    async def _spawn(self, name: str, *, with_cluster: bool = False) -> None:
+        await super()._spawn(name, with_cluster=with_cluster)
         await self._find(name)
 
     async def _find(self, name: str) -> None:

@@ -73,8 +73,8 @@ class DockerTarget(LocalTarget):
     def _is_awake(self, name: str) -> bool:
         return super()._is_awake(name) and name not in self._disconnected
 
-    async def _spawn(self, name: str) -> None:
-        await super()._spawn(name)
+    async def _spawn(self, name: str, *, with_cluster: bool = False) -> None:
+        await super()._spawn(name, with_cluster=with_cluster)
         if name in self._disconnected:
             await self._containers.disconnect(name)  # a container starts on its network
 

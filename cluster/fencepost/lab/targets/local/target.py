@@ -175,7 +175,7 @@ class LocalTarget:
         logs = {path: path.stat().st_size if path.exists() else 0 for path in logs}
         try:
             async with asyncio.timeout(self.start_s):
-                await asyncio.gather(*(self._spawn(name) for name in self.spec.first_names))
+                await asyncio.gather(*(self._spawn(name, with_cluster=True) for name in self.spec.first_names))
                 await self._until(unready_brokers)
                 if self.access.users:
                     keep = not self._has_given_users
@@ -556,14 +556,14 @@ class LocalTarget:
 
     # --- processes ---------------------------------------------------------------------------------
 
-    async def _spawn(self, name: str) -> None:
+    async def _spawn(self, name: str, *, with_cluster: bool = False) -> None:
         self._expected.pop(name, None)
         self.crashes.pop(name, None)
         self._collector.restarted(name)
         names = {node_id: other for other, node_id in self.node_ids.items()}
         directory = str(self.directory(name))
         order = LaunchSpec(
-            self._configs[name],
+            replace(self._configs[name], starts_with_cluster=with_cluster),
             directory,
             names,
             self._all_rules(),
