@@ -7,8 +7,10 @@ applies it, and the responses are sent once the records are committed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
 from typing import Any
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.limits import RECORD_BATCH_OVERHEAD_BYTES, RECORD_OVERHEAD_BYTES_MAX
 from fencepost.base.trace.events import TraceEvent
@@ -17,16 +19,14 @@ LogRecord = tuple[bytes, bytes | None]
 """A key and its value, or None for a tombstone."""
 
 
-@dataclass(frozen=True, slots=True)
-class Answer:
+class Answer(Struct, frozen=True):
     """The answer to the request that came with `token`."""
 
     token: int
     reply: Any
 
 
-@dataclass(frozen=True, slots=True)
-class Decision:
+class Decision(Struct, frozen=True):
     """Records to write, together or not at all if `is_atomic`, and what follows.
 
     `after` are the groups, transactions or states that change, by their ids, as they will be; None for one that is

@@ -10,12 +10,12 @@ import random
 import selectors
 import struct
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
 from kio.index import load_request_schema, load_response_schema
 from kio.serial import entity_reader, entity_writer
+from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError

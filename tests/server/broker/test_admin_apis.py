@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
 import pytest
 from lone_broker import LoneBroker, alone, on_broker, registration, three_replicas
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId

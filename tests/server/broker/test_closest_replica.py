@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
 import pytest
 from lone_broker import LoneBroker, batch, on_broker, registration, three_replicas
+from msgspec.structs import replace
 from test_fetch import FETCH, append, error_of, fetch, part_of, values
 
 from fencepost.base.ids import NodeId

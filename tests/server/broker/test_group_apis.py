@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
 import pytest
 from lone_broker import Client, LoneBroker, batch, on_broker, registration, turns
+from msgspec.structs import replace
 
 from fencepost.base.ids import NodeId
 from fencepost.server.broker.coordinator import hosted_shard

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
-from dataclasses import replace
 from uuid import UUID
 
 import pytest
 from lone_broker import LoneBroker, on_broker, registration, three_replicas
+from msgspec.structs import replace
 
 from fencepost.base.ids import NodeId
 from fencepost.base.security.listeners import Listener, listener_configs, parse_listeners
@@ -45,7 +46,7 @@ def test_only_further_listeners_are_written_down() -> None:
 def test_a_node_keeps_its_listeners_on_the_way_to_its_process() -> None:
     config = NodeConfig("id", NodeId(1), "b1", True, False, "127.0.0.1", 1, (), kafka_port=9092)
     assert [(each.name, each.port) for each in config.kafka_listeners] == [("PLAINTEXT", 9092)]
-    two = replace(config, listeners=(*config.kafka_listeners, INSIDE))
+    two = dataclasses.replace(config, listeners=(*config.kafka_listeners, INSIDE))
     assert NodeConfig.from_json(two.to_json()).kafka_listeners == two.kafka_listeners
 
 

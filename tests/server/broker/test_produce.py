@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
 import pytest
 from lone_broker import EPOCH_MS, LoneBroker, batch, error_of, on_broker, three_replicas, turns
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId

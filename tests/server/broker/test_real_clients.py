@@ -7,7 +7,6 @@ import shutil
 import subprocess
 import threading
 from collections.abc import Iterator
-from dataclasses import replace
 from typing import Any
 from uuid import uuid4
 
@@ -19,6 +18,7 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 from kafka import KafkaConsumer, KafkaProducer
 from kafka import TopicPartition as PythonTopicPartition
 from lone_broker import LoneBroker, registration
+from msgspec.structs import replace
 
 from fencepost.base.config.types import LONG_MAX
 from fencepost.base.security.listeners import PLAINTEXT, Listener

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 from datetime import timedelta
 from itertools import product
 from typing import Any
@@ -11,6 +10,7 @@ from uuid import UUID
 
 import pytest
 from lone_broker import Client, LoneBroker, batch, encoded_request, on_broker, three_replicas, turns
+from msgspec.structs import replace
 from test_fetch import FETCH, fetch, part_of, values
 from test_produce import PRODUCE, produce, result_of
 from test_transaction_apis import END_TXN, PROPERTIES, Transactor

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 from datetime import timedelta
 from uuid import UUID
 
 from lone_broker import EPOCH_MS, LoneBroker, batch, error_of, on_broker
+from msgspec.structs import replace
 from share_client import (
     ALTER_OFFSETS,
     DELETE_OFFSETS,

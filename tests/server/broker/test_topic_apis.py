@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
@@ -15,6 +14,7 @@ from lone_broker import (
     registration,
     three_replicas,
 )
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
 import pytest
 from lone_broker import Client, LoneBroker, alone, batch, encoded_request, on_broker, registration, turns
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 from lone_broker import LoneBroker, on_broker
+from msgspec.structs import replace
 from test_transaction_apis import PROPERTIES, Transactor
 
 from fencepost.base.ids import NO_EPOCH

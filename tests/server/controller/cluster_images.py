@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 from random import Random
 from uuid import UUID
+
+from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NO_NODE, NodeId, TopicPartition

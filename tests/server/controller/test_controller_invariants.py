@@ -6,11 +6,11 @@ and planted bugs that they must catch.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from random import Random
 
 import pytest
 from cluster_images import ELR_OFF, ELR_ON, SESSION_MS, SmallCluster, broken_invariants
+from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import KafkaError

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from itertools import combinations, permutations
 
 from cluster_images import partition
+from msgspec.structs import replace
 
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.server.controller.elections import Election, ElectionState, Nodes, elect, eligible_leader_replicas

@@ -6,11 +6,11 @@ must, and reports that. Its answers may be lost.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
 from driven_groups import GROUP, DrivenGroups
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import (

@@ -6,12 +6,12 @@ and are made anew; the coordinator moves to another broker; the log refuses to b
 
 from __future__ import annotations
 
-from dataclasses import replace
 from random import Random
 from typing import Any
 
 import pytest
 from driven_consumers import Consumer, DrivenConsumers, settle
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import ConsumerGroup, ConsumerGroupState, MemberState

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 import pytest
 from driven_consumers import NOTHING, REBALANCE_MS, Consumer, DrivenConsumers, settle
 from driven_groups import GROUP, ORDERS
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import CommitOffset, ConsumerGroupState, MemberIdentity, MemberState

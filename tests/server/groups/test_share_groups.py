@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
@@ -11,6 +10,7 @@ from driven_consumers import Consumer, DrivenConsumers
 from driven_groups import GROUP
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import HeartbeatReply, SharedTopic, ShareGroup, ShareHeartbeat

@@ -7,11 +7,11 @@ Random schedules find most of them within a few seeds; the rarest (figure 8) has
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from random import Random
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 from raft_cluster import Cluster
 from raft_invariants import (
     CommitMonotonic,

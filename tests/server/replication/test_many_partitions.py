@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from uuid import UUID
 
+from msgspec.structs import replace
 from replica_cluster import ReplicaCluster
 
 from fencepost.base.ids import NodeId, TopicPartition

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 import pytest
+from msgspec.structs import replace
 from shell_cluster import LAG_MS, Broker, ShellCluster, simulate
 
 from fencepost.base.errors import ErrorCode

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from uuid import UUID
 
 import pytest
+from msgspec.structs import replace
 from replica_cluster import ReplicaCluster
 
 from fencepost.base.ids import NodeId

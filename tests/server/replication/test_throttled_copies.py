@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import replace
 
 import pytest
+from msgspec.structs import replace
 from shell_cluster import ShellCluster, simulate
 
 from fencepost.base.config.configs import Configs

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 from uuid import UUID
 
 import pytest
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Decision, LogRecord
 from fencepost.base.errors import ErrorCode

@@ -5,11 +5,10 @@ The answers are those of Kafka 4.2 (`TransactionCoordinator`, `TransactionMetada
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Decision, LogRecord
 from fencepost.base.errors import ErrorCode

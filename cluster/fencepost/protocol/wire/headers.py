@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from struct import Struct
 from struct import error as struct_error
-from typing import NamedTuple
+
+import msgspec
 
 from fencepost.base.ports import Buffer
 from fencepost.protocol.wire.primitives import Cursor, MalformedMessage
@@ -17,7 +18,7 @@ _RESPONSE = Struct(">ii")
 _RESPONSE_WITH_TAGS = Struct(">iix")
 
 
-class RequestHeader(NamedTuple):
+class RequestHeader(msgspec.Struct, frozen=True):
     """The first bytes of every request. `size_bytes` is how long the part is whose form all versions share."""
 
     api_key: int

@@ -7,9 +7,9 @@ and 13 topic IDs (KIP-516).
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from struct import Struct
-from typing import NamedTuple
+
+import msgspec
 
 from fencepost.base.errors import NO_ERROR, ErrorCode, RecordErrors
 from fencepost.base.ids import TopicId
@@ -36,7 +36,7 @@ _ACKS_AND_TIMEOUT = Struct(">hi")
 _RESULT = Struct(">ihqq")
 
 
-class ProduceRequest(NamedTuple):
+class ProduceRequest(msgspec.Struct, frozen=True):
     """Batches for partitions. `records` of a partition are writable views of the receive buffer, None when null."""
 
     transactional_id: str | None
@@ -45,8 +45,7 @@ class ProduceRequest(NamedTuple):
     topics: list[tuple[TopicKey, list[tuple[int, memoryview | None]]]]
 
 
-@dataclass(slots=True)
-class ProduceResult:
+class ProduceResult(msgspec.Struct):
     """What became of one partition's batches. Not frozen: it is filled in when the batches are committed."""
 
     partition: int
@@ -60,8 +59,7 @@ class ProduceResult:
     """The leader and its epoch, when they are known and are not this broker."""
 
 
-@dataclass(frozen=True, slots=True)
-class NodeEndpoint:
+class NodeEndpoint(msgspec.Struct, frozen=True):
     """Where a broker listens: sent along with errors that name another leader (KIP-951)."""
 
     node_id: int

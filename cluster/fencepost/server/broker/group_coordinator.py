@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import TopicId

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 import yaml
+from msgspec import Struct
 
 
-@dataclass(frozen=True, slots=True)
-class ObservedDifference:
+class ObservedDifference(Struct, frozen=True):
     """A field of replies that differs: `*` is any text, `?` any character, and what is not said may be anything."""
 
     api: str = "*"
@@ -28,8 +27,7 @@ class ObservedDifference:
         return all(map(_fits, patterns, (conversation, api, field, kafka, fencepost)))
 
 
-@dataclass(frozen=True, slots=True)
-class KafkaDifference:
+class KafkaDifference(Struct, frozen=True):
     """One thing that Fencepost does in another way."""
 
     kafka: str

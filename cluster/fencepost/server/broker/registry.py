@@ -7,8 +7,10 @@ from it (`api_table`). The versions are those of Kafka 4.2.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
 from functools import cache
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.kafka_releases import newest_version
 from fencepost.server.broker.apis import (
@@ -79,8 +81,7 @@ from fencepost.server.broker.request import Serve, answer_again, answer_later, a
 from fencepost.server.broker.time_slicing import answer_in_turns
 
 
-@dataclass(frozen=True, slots=True)
-class Api:
+class Api(Struct, frozen=True):
     """One Kafka API: its key, its name, the versions that are served (both included), and its handler.
 
     From `flexible_from` on, messages and headers have compact lengths and tagged fields (KIP-482). kio knows it too,

@@ -7,14 +7,13 @@ must be in it too. A stuck reassignment therefore never shrinks the ISR.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from msgspec import Struct
 
 from fencepost.server.controller.elections import Nodes
 from fencepost.server.metadata import PartitionState
 
 
-@dataclass(frozen=True, slots=True)
-class Assignment:
+class Assignment(Struct, frozen=True):
     """A partition's replicas, and which of them come and go."""
 
     replicas: Nodes

@@ -7,8 +7,9 @@ records are committed.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Generic, TypeVar
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.rpc import metadata_pb2 as pb
@@ -17,8 +18,7 @@ from fencepost.server.metadata import MetadataImage
 Reply = TypeVar("Reply")
 
 
-@dataclass(frozen=True, slots=True)
-class Decision(Generic[Reply]):
+class Decision(Struct, Generic[Reply], frozen=True):
     """Records to commit together or not at all, and the reply that becomes true with them."""
 
     records: tuple[pb.MetadataRecord, ...]

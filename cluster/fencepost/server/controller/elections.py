@@ -11,8 +11,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
 from enum import Enum
+
+from msgspec import Struct
 
 from fencepost.base.ids import NO_NODE, NodeId
 
@@ -32,8 +33,7 @@ class Election(Enum):
     """As clean; with nobody clean left, take any replica that runs."""
 
 
-@dataclass(frozen=True, slots=True)
-class ElectionState:
+class ElectionState(Struct, frozen=True):
     """What an election looks at. `last_known_elr` is the last leader, once ISR and ELR are empty."""
 
     replicas: Nodes
@@ -43,8 +43,7 @@ class ElectionState:
     leader: NodeId
 
 
-@dataclass(frozen=True, slots=True)
-class Elected:
+class Elected(Struct, frozen=True):
     """The outcome; nobody is NO_NODE. An unclean leader may lack committed records."""
 
     leader: NodeId

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.rpc import metadata_pb2 as pb
@@ -19,8 +21,7 @@ from fencepost.server.controller.elections import (
 from fencepost.server.metadata import RECOVERING, PartitionState
 
 
-@dataclass(frozen=True, slots=True)
-class ChangeRules:
+class ChangeRules(Struct, frozen=True):
     """What a change must respect. `may_lead` says who runs; `lost` may have lost records that it had acknowledged."""
 
     may_lead: Callable[[NodeId], bool]

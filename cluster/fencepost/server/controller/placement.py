@@ -12,7 +12,8 @@ Fenced brokers come last in their rack and never lead.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
@@ -22,8 +23,7 @@ from fencepost.server.metadata import MetadataImage
 Replicas = tuple[NodeId, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class UsableBroker:
+class UsableBroker(Struct, frozen=True):
     """A broker that may hold replicas. Brokers without a rack are in one rack together."""
 
     broker_id: NodeId
@@ -31,8 +31,7 @@ class UsableBroker:
     fenced: bool
 
 
-@dataclass(frozen=True, slots=True)
-class _Rack:
+class _Rack(Struct, frozen=True):
     """One rack's brokers; each of the two rings starts somewhere of its own."""
 
     running: Replicas

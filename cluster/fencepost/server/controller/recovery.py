@@ -11,8 +11,9 @@ until the file is restored or an operator requests an unclean election.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import replace
 from uuid import UUID
+
+from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NodeId, TopicId

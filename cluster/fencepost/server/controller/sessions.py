@@ -6,14 +6,15 @@ This is soft state, lost on failover. It only determines when fencing is due; a 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.ids import NodeId
 from fencepost.server.metadata import MetadataImage
 
 
-@dataclass(frozen=True, slots=True)
-class Session:
+class Session(Struct, frozen=True):
     """One registration's last sign of life. `leaving_offset` is where its controlled shutdown began, if it did."""
 
     broker_epoch: int

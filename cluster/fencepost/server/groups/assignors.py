@@ -8,15 +8,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
+
+from msgspec import Struct
 
 from fencepost.base.ids import TopicId
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition
 
 
-@dataclass(frozen=True, slots=True)
-class Subscriber:
+class Subscriber(Struct, frozen=True):
     """One member as an assignor sees it: the topics it wants, and its part of the last target assignment."""
 
     member_id: str

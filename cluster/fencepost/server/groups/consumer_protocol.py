@@ -7,7 +7,8 @@ ownership, and to support groups with members of both protocols.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import INT16, INT32, Cursor, MalformedMessage, string
@@ -24,8 +25,7 @@ The bytes are the clients' own affair and are passed through untouched (KIP-429 
 _NO_DATA = INT32.pack(-1)
 
 
-@dataclass(frozen=True, slots=True)
-class Subscription:
+class Subscription(Struct, frozen=True):
     """What a consumer of the classic protocol says when it joins. Versions before 1 do not say what it owns."""
 
     version: int

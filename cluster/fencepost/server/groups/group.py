@@ -5,11 +5,12 @@ Groups are immutable, so a failed write leaves the previous group in place.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
 from enum import Enum
 from typing import Any, ClassVar, Generic, Self, TypeVar
+
+from msgspec import Struct
 
 from fencepost.base.decisions import LogRecord
 from fencepost.base.errors import ErrorCode
@@ -20,8 +21,7 @@ from fencepost.server.groups.settings import Settings
 from fencepost.server.metadata import MetadataImage
 
 
-@dataclass(frozen=True, slots=True)
-class Member:
+class Member(Struct, frozen=True):
     """One member. `instance_id` is a static member's name (KIP-345)."""
 
     member_id: str
@@ -31,7 +31,7 @@ class Member:
 M = TypeVar("M", bound=Member)
 
 
-class Group(ABC, Generic[M]):
+class Group(Generic[M]):
     """One group. `members` keeps the order in which members came."""
 
     __slots__ = ()

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from abc import abstractmethod
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
 from hashlib import blake2b
 from typing import Any, ClassVar, NamedTuple, Self, TypeVar
+
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -39,8 +41,7 @@ JOINS = 0
 """The member epoch of a member that joins."""
 
 
-@dataclass(frozen=True, slots=True)
-class ModernMember(Member):
+class ModernMember(Member, frozen=True):
     """One member: what it says of itself, the epoch that it has reached, and what it may read there.
 
     All but `expires_ms` is written to the log.
@@ -100,8 +101,7 @@ class Keys(NamedTuple):
     current: Subject
 
 
-@dataclass(frozen=True, slots=True)
-class ModernGroup(Group[M]):
+class ModernGroup(Group[M], Struct, frozen=True):
     """One group.
 
     `epoch` rises with every change of members, subscriptions or subscribed topics; `target_epoch` is the epoch of

@@ -7,8 +7,11 @@ after it. Values use flexible version 0.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, length, string, tagged
@@ -23,8 +26,7 @@ NO_TAGS = tagged(())
 M = TypeVar("M", bound=ModernMember)
 
 
-@dataclass(frozen=True, slots=True)
-class Layout(Generic[M]):
+class Layout(Struct, Generic[M], frozen=True):
     """How one kind of group is written. `own` is the key of records that only this kind has; `read_own` reads them.
 
     `make_group` returns a group with an id and what its own records say, by their keys' detail.

@@ -6,6 +6,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
+from msgspec import Struct
+
 from fencepost.base.decisions import Answer
 from fencepost.base.moments import Moment
 from fencepost.base.trace.events import TraceEvent
@@ -14,8 +16,7 @@ from fencepost.server.groups.settings import Settings
 from fencepost.server.metadata import MetadataImage
 
 
-@dataclass(frozen=True, slots=True)
-class Topics:
+class Topics(Struct, frozen=True):
     """The cluster's topics as a group sees them. `version` counts how often they or the ACLs have changed.
 
     `may_describe` limits what a regular expression matches. It is None if there are ACLs but no client to check.

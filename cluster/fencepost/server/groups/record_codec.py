@@ -7,8 +7,9 @@ like unknown keys.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
+
+from msgspec import Struct
 
 from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, string
@@ -52,16 +53,14 @@ _WITH_DETAIL = (
 )
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetKey:
+class OffsetKey(Struct, frozen=True):
     """What an offset is for."""
 
     group_id: str
     partition: TopicPartition
 
 
-@dataclass(frozen=True, slots=True)
-class GroupKey:
+class GroupKey(Struct, frozen=True):
     """What a value says: of a group, and for some subjects of one of its members or regular expressions."""
 
     subject: Subject

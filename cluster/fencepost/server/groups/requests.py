@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_EPOCH, NO_OFFSET
@@ -18,8 +19,7 @@ UNKNOWN_MEMBER = ""
 """The member id of somebody who has none yet."""
 
 
-@dataclass(frozen=True, slots=True)
-class MemberIdentity:
+class MemberIdentity(Struct, frozen=True):
     """Who speaks, as every request of a member says it. `instance_id` is a static member's name (KIP-345).
 
     `generation` is the member's epoch where it speaks the new protocol (KIP-848).
@@ -38,8 +38,7 @@ class MemberIdentity:
 # --- committed offsets ------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class CommitOffset:
+class CommitOffset(Struct, frozen=True):
     """One offset of an OffsetCommit. `expires_ms` (since 1970) is set when the client asked for a retention."""
 
     offset: int
@@ -59,8 +58,7 @@ UNSTABLE = CommitOffset(NO_OFFSET, metadata="unstable")
 # --- heartbeats of the new protocol -----------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class HeartbeatReply:
+class HeartbeatReply(Struct, frozen=True):
     """The answer to ConsumerGroupHeartbeat and ShareGroupHeartbeat; `assignment` is None when it is what it was."""
 
     error: ErrorCode = ErrorCode.NONE
@@ -74,8 +72,7 @@ class HeartbeatReply:
 # --- descriptions -----------------------------------------------------------------------------------
 
 
-@dataclass(frozen=True, slots=True)
-class ListedGroup:
+class ListedGroup(Struct, frozen=True):
     """A group as ListGroups shows it. `group_type` is the name of its kind (Kafka: `GroupType`)."""
 
     group_id: str
@@ -84,8 +81,7 @@ class ListedGroup:
     group_type: str
 
 
-@dataclass(frozen=True, slots=True)
-class DescribedConsumer:
+class DescribedConsumer(Struct, frozen=True):
     """A member as ConsumerGroupDescribe and ShareGroupDescribe show it."""
 
     member_id: str
@@ -101,8 +97,7 @@ class DescribedConsumer:
     is_classic: bool
 
 
-@dataclass(frozen=True, slots=True)
-class DescribedConsumerGroup:
+class DescribedConsumerGroup(Struct, frozen=True):
     """A group as ConsumerGroupDescribe and ShareGroupDescribe show it."""
 
     group_id: str

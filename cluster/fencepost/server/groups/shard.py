@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import TypeVar
+
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Answer, Decision, LogRecord, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode

@@ -6,10 +6,10 @@ A record that does not fit the image is a bug. An assertion stops the node befor
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import replace
 from uuid import UUID
 
 from google.protobuf.message import Message
+from msgspec.structs import replace
 
 from fencepost.base.ids import TopicId
 from fencepost.base.security.acls import Acl

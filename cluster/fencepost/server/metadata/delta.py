@@ -6,8 +6,9 @@ Comparing images lets listeners treat a single batch and a snapshot alike.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import TypeVar
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.ids import TopicPartition
@@ -32,8 +33,7 @@ from fencepost.server.metadata.image import (
 _Key = TypeVar("_Key", int, tuple[int, str])
 
 
-@dataclass(frozen=True, slots=True)
-class MetadataDelta:
+class MetadataDelta(Struct, frozen=True):
     """The way from one image to another.
 
     A topic that was deleted and created again under its name is in `deleted_topics` with its old id, and its

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.server.metadata.image import MetadataImage
@@ -17,8 +18,7 @@ METADATA_FEATURE = "metadata.version"
 SHARE_FEATURE = "share.version"
 
 
-@dataclass(frozen=True, slots=True)
-class Feature:
+class Feature(Struct, frozen=True):
     """The levels of a feature that this version knows, both included; a new cluster begins with `initial`."""
 
     oldest: int

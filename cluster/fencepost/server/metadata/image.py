@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
 from types import MappingProxyType
 from uuid import UUID
+
+from msgspec import Struct, field
 
 from fencepost.base.ids import NO_NODE, NodeId, TopicId, TopicPartition
 from fencepost.base.security.acls import Acl
@@ -40,8 +41,7 @@ QUOTA_KEYS = ("consumer_byte_rate", "producer_byte_rate")
 _NOTHING: Mapping[str, str] = MappingProxyType({})
 
 
-@dataclass(frozen=True, slots=True)
-class PartitionState:
+class PartitionState(Struct, frozen=True):
     """One partition, as the controller decided it (Kafka's `PartitionRegistration`).
 
     `leader_epoch` rises when a leader is elected, also when the leader becomes nobody; `partition_epoch`
@@ -73,8 +73,7 @@ class PartitionState:
         return self.leader != NO_NODE
 
 
-@dataclass(frozen=True, slots=True)
-class TopicState:
+class TopicState(Struct, frozen=True):
     """A topic; a partition's number is its place in `partitions`."""
 
     name: str
@@ -82,16 +81,14 @@ class TopicState:
     partitions: tuple[PartitionState, ...]
 
 
-@dataclass(frozen=True, slots=True)
-class Endpoint:
+class Endpoint(Struct, frozen=True):
     """Where a listener can be reached."""
 
     host: str
     port: int
 
 
-@dataclass(frozen=True, slots=True)
-class BrokerRegistration:
+class BrokerRegistration(Struct, frozen=True):
     """A broker that registered. `incarnation_id` is new at each start of its process, `broker_epoch` at each
     registration; a request that carries another epoch comes from the past. `kafka` is where the main listener can be
     reached, `listeners` has the others by name."""
@@ -116,8 +113,7 @@ class BrokerRegistration:
         return not self.fenced and not self.in_controlled_shutdown
 
 
-@dataclass(frozen=True, slots=True)
-class MetadataImage:
+class MetadataImage(Struct, frozen=True):
     """All metadata at `offset`, the Raft index of the last entry it includes; 0 when it includes none.
 
     `topics` and `brokers` are ordered by name and id, so that reading them gives the same order everywhere.

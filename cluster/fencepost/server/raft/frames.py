@@ -9,9 +9,9 @@ from __future__ import annotations
 
 import struct
 from collections.abc import Iterable
-from dataclasses import dataclass
 
 import crc32c
+from msgspec import Struct
 
 from fencepost.server.raft.messages import Entry, EntryKind
 
@@ -29,8 +29,7 @@ class DamagedLog(ValueError):
     """Bytes that were durable are not what was written; the text says where."""
 
 
-@dataclass(frozen=True, slots=True)
-class Scan:
+class Scan(Struct, frozen=True):
     """What a file holds: its base, the entries that stand, and how many bytes of it are sound."""
 
     base_index: int

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import OrderedDict
-from dataclasses import dataclass
 from uuid import UUID
+
+from msgspec import Struct
 
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.base.limits import RAFT_APPEND_BYTES_MAX
@@ -24,8 +25,7 @@ from fencepost.server.raft.voter_disks import disks_entry_data
 _ROUNDS_REMEMBERED = 64
 
 
-@dataclass(frozen=True, slots=True)
-class VoterStatus:
+class VoterStatus(Struct, frozen=True):
     """How far a voter is, as the leader knows it, and with which disk: for DescribeQuorum (KIP-595, KIP-853)."""
 
     node_id: NodeId

@@ -5,10 +5,11 @@ Types created for every heartbeat are NamedTuples, which are three times faster 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from enum import IntEnum
 from typing import NamedTuple
 from uuid import UUID
+
+from msgspec import Struct
 
 from fencepost.base.ids import NodeId
 
@@ -21,8 +22,7 @@ class EntryKind(IntEnum):
     VOTERS = 2
 
 
-@dataclass(frozen=True, slots=True)
-class Entry:
+class Entry(Struct, frozen=True):
     """One entry of the replicated log. Indexes begin at 1; a leader's first entry in its term is a NO_OP."""
 
     index: int
@@ -38,8 +38,7 @@ class VoterDisk(NamedTuple):
     directory_id: UUID
 
 
-@dataclass(frozen=True, slots=True)
-class Snapshot:
+class Snapshot(Struct, frozen=True):
     """The state machine after the entry at `last_index`, which replaces all entries up to it."""
 
     last_index: int
@@ -48,8 +47,7 @@ class Snapshot:
     voters: tuple[VoterDisk, ...] = ()
 
 
-@dataclass(frozen=True, slots=True)
-class RequestVote:
+class RequestVote(Struct, frozen=True):
     """A campaign. A pre-vote (thesis, section 9.6) asks without changing anybody's term.
 
     `leadership_transfer` marks a campaign that the leader itself asked for: it may disturb a live leader.
@@ -63,8 +61,7 @@ class RequestVote:
     directory_id: UUID | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class RequestVoteReply:
+class RequestVoteReply(Struct, frozen=True):
     """The answer to a campaign. A granted pre-vote carries the term that was asked about, not the voter's own.
 
     `directory_id` is the disk that the candidate is known by; None when it was never heard.
@@ -104,16 +101,14 @@ class AppendEntriesReply(NamedTuple):
     directory_id: UUID | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class InstallSnapshot:
+class InstallSnapshot(Struct, frozen=True):
     """A snapshot for a follower whose next entry the leader no longer has; answered by AppendEntriesReply."""
 
     snapshot: Snapshot
     round: int
 
 
-@dataclass(frozen=True, slots=True)
-class TimeoutNow:
+class TimeoutNow(Struct, frozen=True):
     """The leader asks a caught-up follower to campaign at once (thesis, section 3.10)."""
 
 

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
 from typing import NamedTuple
 from uuid import UUID
+
+from msgspec import Struct, field
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NO_NODE, NodeId
@@ -16,8 +17,7 @@ _HEARTBEATS_PER_FETCH_TIMEOUT = 4
 _HEARTBEAT_INTERVAL_MS_MIN = 20
 
 
-@dataclass(frozen=True, slots=True)
-class RaftSettings:
+class RaftSettings(Struct, frozen=True):
     """One voter's identity and timeouts in milliseconds.
 
     `voters` is sorted and holds `node_id`. A follower campaigns after `fetch_timeout_ms` without a leader, plus up to
@@ -68,8 +68,7 @@ class HardState(NamedTuple):
     directory_id: UUID | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class Restored:
+class Restored(Struct, frozen=True):
     """What storage found at start. Entries follow (`base_index`, `base_term`), which a snapshot covers unless it is 0.
 
     Nothing above the snapshot counts as durable yet: a killed process leaves entries that were never synced.

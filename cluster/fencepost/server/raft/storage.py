@@ -8,12 +8,12 @@ from __future__ import annotations
 import json
 import logging
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Any, NoReturn
 from uuid import UUID
 
 import crc32c
 from google.protobuf.message import DecodeError
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import METADATA_TOPIC, NodeId, TopicPartition
@@ -41,8 +41,7 @@ _FORGOTTEN = (
 _logger = logging.getLogger(__name__)
 
 
-@dataclass(frozen=True, slots=True)
-class Sync:
+class Sync(Struct, frozen=True):
     """A sync under way: the file, how long it was, and the last entry in it."""
 
     path: str

@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from msgspec import Struct
+from msgspec.structs import replace
+
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse, PartitionData
@@ -24,7 +27,7 @@ THROTTLED_MS = 200
 """How long a replica that is being moved is left out of the fetches once more was fetched than the throttle allows."""
 
 
-class _Place(NamedTuple):
+class _Place(Struct, frozen=True):
     """A replica's position, as a request names it."""
 
     leader_epoch: int
@@ -103,7 +106,7 @@ class FetcherState:
     def _resend_positions(self) -> None:
         """The leader learns the broker epoch per named partition, and an old one keeps this broker out of the ISR."""
         for key, place in self._named.items():
-            self._named[key] = place._replace(fetch_offset=-1)
+            self._named[key] = replace(place, fetch_offset=-1)
             self._moved[key] = self._followed[key]
 
     def unsynced(self) -> list[Partition]:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 
 from msgspec import Struct
 
@@ -50,8 +49,7 @@ class ReadOutcome(Struct, frozen=True):
     aborted: Sequence[tuple[int, int]] | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class OffsetOutcome:
+class OffsetOutcome(Struct, frozen=True):
     """A ListOffsets answer for one partition; offset -1 without an error means that no record matches."""
 
     error: ErrorCode
@@ -60,8 +58,7 @@ class OffsetOutcome:
     leader_epoch: int = NO_EPOCH
 
 
-@dataclass(frozen=True, slots=True)
-class EpochOutcome:
+class EpochOutcome(Struct, frozen=True):
     """An OffsetForLeaderEpoch answer: the largest epoch not above the one asked for, and where it ended."""
 
     error: ErrorCode
@@ -94,8 +91,7 @@ FOLLOWER_IS_FINE = FollowerVerdict()
 """The verdict on nearly every fetch."""
 
 
-@dataclass(frozen=True, slots=True)
-class IsrProposal:
+class IsrProposal(Struct, frozen=True):
     """An ISR that a leader asks the controller for, with the broker epoch of each member (KIP-903; -1 unknown)."""
 
     isr: tuple[NodeId, ...]
@@ -104,8 +100,7 @@ class IsrProposal:
     partition_epoch: int
 
 
-@dataclass(frozen=True, slots=True)
-class IsrResponse:
+class IsrResponse(Struct, frozen=True):
     """The controller's answer to a proposal; the fields after `error` are the partition's new state."""
 
     error: ErrorCode

@@ -5,8 +5,10 @@ Only snapshots are written: a state is small, and compaction keeps the newest. U
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
 from struct import Struct
+
+import msgspec
+from msgspec.structs import replace
 
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, length, string, tagged
 from fencepost.server.share.record_states import ENDED, RecordState
@@ -21,8 +23,7 @@ _BATCH_BYTES = 20
 _NO_TAGS = tagged(())
 
 
-@dataclass(frozen=True, slots=True)
-class StateKey:
+class StateKey(msgspec.Struct, frozen=True):
     """What a record is about; `is_update` says that it changes what the last snapshot said."""
 
     partition: SharePartitionKey

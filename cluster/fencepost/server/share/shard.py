@@ -6,7 +6,8 @@ Writes with a stale leader epoch or state epoch are rejected.
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Answer, Decision, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode

@@ -7,9 +7,11 @@ It tracks acquisition locks, acknowledgements and delivery counts for each offse
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
 from itertools import groupby, takewhile
 from typing import NamedTuple
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.share.record_states import ENDED, RecordEvent, RecordState, next_record_state
@@ -21,8 +23,7 @@ GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
 _EVENTS = {GAP: RecordEvent.REJECT, ACCEPT: RecordEvent.ACCEPT, REJECT: RecordEvent.REJECT}
 
 
-@dataclass(frozen=True, slots=True)
-class ShareLimits:
+class ShareLimits(Struct, frozen=True):
     """What a group goes by; the names are Kafka's (`group.share.*`)."""
 
     lock_duration_ms: int = 30_000
@@ -35,8 +36,7 @@ class ShareLimits:
         return max(2, (self.delivery_count_max + 1) // 2)
 
 
-@dataclass(frozen=True, slots=True)
-class Delivery:
+class Delivery(Struct, frozen=True):
     """One offset. `member` and `lock_until_ms` mean something while it is acquired."""
 
     state: RecordState = RecordState.AVAILABLE

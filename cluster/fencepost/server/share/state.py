@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.base.ids import NO_OFFSET, TopicId, id_text
 from fencepost.server.share.record_states import RecordState
@@ -31,8 +32,7 @@ class StateBatch(NamedTuple):
     delivery_count: int
 
 
-@dataclass(frozen=True, slots=True)
-class ShareState:
+class ShareState(Struct, frozen=True):
     """What is kept of one partition.
 
     `start_offset` is -1 before the group has read anything; below it everything is done. Offsets in no batch have not

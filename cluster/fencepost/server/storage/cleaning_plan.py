@@ -6,8 +6,9 @@ A segment is eligible if it is closed, synced, below the last stable offset and 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
 from typing import Protocol, TypeVar
+
+from msgspec import Struct
 
 _RELATIVE_OFFSET_MAX = 2**31 - 1
 
@@ -29,8 +30,7 @@ class Cleanable(Protocol):
 C = TypeVar("C", bound=Cleanable)
 
 
-@dataclass(frozen=True, slots=True)
-class CleaningRules:
+class CleaningRules(Struct, frozen=True):
     """The configs of a topic that say when and how it is compacted. Times in milliseconds, sizes in bytes."""
 
     min_dirty_ratio: float
@@ -40,8 +40,7 @@ class CleaningRules:
     key_memory_bytes: int
 
 
-@dataclass(frozen=True, slots=True)
-class DirtyRange:
+class DirtyRange(Struct, frozen=True):
     """The dirty part of a log: compaction may read [first_offset, end_offset)."""
 
     first_offset: int

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import NamedTuple
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -51,7 +52,7 @@ from fencepost.server.storage.transaction_index import find_aborted
 DELETED_SUFFIX = "-deleted"
 
 
-class Appended(NamedTuple):
+class Appended(Struct, frozen=True):
     """What an append did. A retry of an idempotent producer did nothing: the offsets are the original's."""
 
     first_offset: int

@@ -8,7 +8,9 @@ and later records are kept.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
+
+from msgspec import Struct
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.ports import Disk
@@ -30,8 +32,7 @@ from fencepost.server.storage.snapshots import list_snapshots, read_snapshot, sn
 from fencepost.server.storage.swap_files import finish_swaps
 
 
-@dataclass(frozen=True, slots=True)
-class RecoveredLog:
+class RecoveredLog(Struct, frozen=True):
     """What was found in a log directory; there is at least one segment."""
 
     segments: list[Segment]

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from functools import lru_cache
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.protocol.records import Compression, RecordRules
@@ -21,8 +22,7 @@ def _level(configs: Configs, codec: str) -> int | None:
     return None if codec != "zstd" and level == -1 else level
 
 
-@dataclass(frozen=True, slots=True)
-class LogSettings:
+class LogSettings(Struct, frozen=True):
     """Numbers in effect for one log. Sizes in bytes, times in milliseconds."""
 
     segment_bytes: int

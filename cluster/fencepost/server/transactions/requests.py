@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.server.transactions.transaction import NO_PRODUCER_ID, Transaction
 
 
-@dataclass(frozen=True, slots=True)
-class Settings:
+class Settings(Struct, frozen=True):
     """The configs that transactions go by. Times in milliseconds."""
 
     id_expiration_ms: int = 604_800_000
 
 
-@dataclass(frozen=True, slots=True)
-class InitRequest:
+class InitRequest(Struct, frozen=True):
     """InitProducerId. `producer_id` and `epoch` are those of a producer that wants its epoch raised (KIP-360), or -1.
 
     `spare_producer_id` is an unused id, for the case that one is needed. `transaction_version` is the cluster's.
@@ -32,8 +31,7 @@ class InitRequest:
     transaction_version: int = 2
 
 
-@dataclass(frozen=True, slots=True)
-class AddRequest:
+class AddRequest(Struct, frozen=True):
     """AddPartitionsToTxn or AddOffsetsToTxn. `client_version` as in `EndRequest`."""
 
     transactional_id: str
@@ -43,8 +41,7 @@ class AddRequest:
     client_version: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class EndRequest:
+class EndRequest(Struct, frozen=True):
     """EndTxn. `client_version` is 2 for a producer that changes its epoch with every transaction (KIP-890), else 0."""
 
     transactional_id: str
@@ -55,8 +52,7 @@ class EndRequest:
     spare_producer_id: int = NO_PRODUCER_ID
 
 
-@dataclass(frozen=True, slots=True)
-class Reply:
+class Reply(Struct, frozen=True):
     """The answer to InitProducerId and EndTxn. `ending`: its markers are to be written now."""
 
     error: ErrorCode

@@ -6,7 +6,8 @@ Older producers keep their epoch across transactions, so a delayed request can j
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_EPOCH, TopicPartition
@@ -18,8 +19,7 @@ EPOCH_PER_TRANSACTION = 2
 """The version of producers that change their epoch with every transaction (transaction.version, KIP-890)."""
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome(Struct, frozen=True):
     """What becomes of a transaction: an error, or the transaction as it is from now on.
 
     When it is the very one from before, nothing has to be written. `producer_id` and `epoch` are what its producer is

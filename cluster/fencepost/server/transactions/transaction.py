@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.server.transactions.states import TransactionEvent, TransactionState, next_state
@@ -20,8 +22,7 @@ AT_REST = (TransactionState.EMPTY, TransactionState.COMPLETE_COMMIT, Transaction
 """Nothing is under way."""
 
 
-@dataclass(frozen=True, slots=True)
-class Transaction:
+class Transaction(Struct, frozen=True):
     """A transactional id, its producer, and its transaction. Times are milliseconds since 1970.
 
     `partitions` are kept in order. `next_producer_id` takes the place of `producer_id` when the transaction has ended,

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
 from fencepost.rpc import controller_pb2
 from fencepost.server.metadata import MetadataImage
 
 
-@dataclass(frozen=True, slots=True)
-class InternalTopic:
+class InternalTopic(Struct, frozen=True):
     """An internal topic and the configs that say how it is created."""
 
     name: str

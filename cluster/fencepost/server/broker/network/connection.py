@@ -45,6 +45,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
     """The broker's side of one connection."""
 
     trace: ConnectionTrace
+    _loop: asyncio.AbstractEventLoop  # before Python 3.12, looking it up takes a system call
 
     def __init__(
         self,
@@ -98,7 +99,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 rejection = str(error)
         host, port = peer[:2] if isinstance(peer, tuple) else ("", 0)
         self.trace = ConnectionTrace(self._context.statistics, self._context.caller, host, port)
-        loop = asyncio.get_running_loop()
+        loop = self._loop = asyncio.get_running_loop()
         self._used_s = loop.time()
         if self._idle_s >= 0:  # as Kafka has it: less than 0 means for ever
             self._idle_timer = loop.call_later(self._idle_s, self._close_if_idle)
@@ -114,7 +115,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         """Serve the requests that are complete now."""
         if self._ended:
             return
-        self._used_s = asyncio.get_running_loop().time()
+        self._used_s = self._loop.time()
         self._frames.received(nbytes)
         self._serve()
 
@@ -147,7 +148,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         self._pending_bytes += grown_bytes
         if not self._serving and not self._send_scheduled:
             self._send_scheduled = True
-            asyncio.get_running_loop().call_soon(self._send_now)
+            self._loop.call_soon(self._send_now)
 
     def refuse(self, reason: str) -> None:
         """Close after what was answered so far; the log says why."""
@@ -162,7 +163,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         if self._ended:
             return
         self._holds += 1
-        asyncio.get_running_loop().call_later(duration_ms / 1000, self._let_go)
+        self._loop.call_later(duration_ms / 1000, self._let_go)
         if not self._serving:
             self._pause_or_resume_reading()
 
@@ -185,10 +186,9 @@ class KafkaConnection(asyncio.BufferedProtocol):
 
     def _close_if_idle(self) -> None:
         """One timer for a whole connection: it only looks whether anything came or went since it was set."""
-        loop = asyncio.get_running_loop()
         due_s = self._used_s + self._idle_s
-        if due_s > loop.time():
-            self._idle_timer = loop.call_at(due_s, self._close_if_idle)
+        if due_s > self._loop.time():
+            self._idle_timer = self._loop.call_at(due_s, self._close_if_idle)
         else:
             log.info("closing the connection of %s: it was idle for %g s", self._peer, self._idle_s)
             self.close("idle for connections.max.idle.ms")
@@ -231,7 +231,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 break
             if not self._turn_left:
                 self._awaits_turn = True
-                asyncio.get_running_loop().call_soon(self._take_turn)
+                self._loop.call_soon(self._take_turn)
                 break
         else:
             self._send()
@@ -254,7 +254,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 if self._slots and not self._may_begin(frame):
                     self._next = memoryview(bytearray(frame))  # the receive buffer is reused meanwhile
                     break
-                self.trace.request_began_s = asyncio.get_running_loop().time()
+                self.trace.request_began_s = self._loop.time()
                 self._turn_left -= 1
                 self._serve_one(frame)
         except MalformedMessage as error:
@@ -299,7 +299,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
             raise
         except Exception as error:  # noqa: BLE001 - a bug in one handler must not take the broker down
             # The loop's handler writes it to the log; in a simulation it fails the run, as a bug should.
-            asyncio.get_running_loop().call_exception_handler(
+            self._loop.call_exception_handler(
                 {"message": f"a request of {self._peer} could not be served", "exception": error, "protocol": self}
             )
             self.refuse("its handler failed")
@@ -315,7 +315,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         transport, slots = self._transport, self._slots
         if not slots or self._ended or transport is None:
             return
-        self._used_s = asyncio.get_running_loop().time()
+        self._used_s = self._loop.time()
         chunks: list[Buffer] = []
         chunks_bytes = 0
         while slots and not self._writing_paused:
@@ -358,7 +358,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         for slot in slots:
             slot.abandon()
             if slot.trace is not None:
-                slot.trace.finish(asyncio.get_running_loop().time(), responded=False)
+                slot.trace.finish(self._loop.time(), responded=False)
         self.trace.closed(reason)
 
 

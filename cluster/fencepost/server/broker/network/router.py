@@ -52,7 +52,8 @@ def serve_frame(
         serve_token(context, bytes(frame), slot)
         return
     header = read_request_header(frame)
-    connection.trace.client = header.client_id or ""
+    if connection.trace.client != (client := header.client_id or ""):  # a connection's events share one string
+        connection.trace.client = client
     if login is not None and (reason := login.refusal(header.api_key, context.clock.monotonic_ms())):
         raise MalformedMessage(f"{shown(header.client_id)} requested API {header.api_key}, and {reason}")
     apis = API_BY_KEY if not context.as_release else served_apis(context.as_release)

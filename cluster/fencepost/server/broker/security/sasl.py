@@ -11,9 +11,10 @@ import hashlib
 import hmac
 import json
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
 from functools import partial
 from typing import Protocol
+
+from msgspec import Struct, field
 
 from fencepost.base.security.scram import (
     ITERATIONS_MIN,
@@ -44,8 +45,7 @@ class SaslExchange(Protocol):
         """Return the answer to a message. Raises AuthenticationFailed."""
 
 
-@dataclass(frozen=True, slots=True)
-class Credentials:
+class Credentials(Struct, frozen=True):
     """What a broker knows of its users. `secret` makes up the credentials of those that do not exist."""
 
     known: Mapping[tuple[str, ScramMechanism], ScramCredential]

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field, replace
+
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.base.errors import ErrorCode
@@ -20,8 +22,7 @@ from fencepost.server.groups.settings import Settings
 from fencepost.server.metadata import MetadataImage
 
 
-@dataclass(frozen=True, slots=True)
-class ClassicMember(Member):
+class ClassicMember(Member, frozen=True):
     """One member. Everything up to `assignment` is written to the log, the rest lives as long as its coordinator.
 
     `is_new`: it has not been part of a generation yet. `join_token` and `sync_token` are requests of it that wait
@@ -56,8 +57,7 @@ class ClassicMember(Member):
         return next((metadata for name, metadata in self.protocols if name == protocol), b"")
 
 
-@dataclass(frozen=True, slots=True)
-class ClassicGroup(Group[ClassicMember]):
+class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
     """One group. `members` and `pending` keep the order in which members came.
 
     `pending` are ids that were given away (KIP-394) and the time until which their owners have to come back.

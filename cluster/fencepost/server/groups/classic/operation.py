@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
+
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Decision
 from fencepost.server.groups.classic.group import ClassicGroup

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.consumer_protocol import Protocols
 from fencepost.server.groups.requests import NO_GENERATION, MemberIdentity
 
 
-@dataclass(frozen=True, slots=True)
-class JoinRequest:
+class JoinRequest(Struct, frozen=True):
     """JoinGroup. `new_member_id` is what somebody without a member id shall be called, if it comes to that.
 
     `needs_known_id`: whoever has no id is given one and has to come again with it (version 4, KIP-394).
@@ -30,8 +30,7 @@ class JoinRequest:
     skips_assignment: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class JoinedMember:
+class JoinedMember(Struct, frozen=True):
     """One member as the leader is told of it."""
 
     member_id: str
@@ -39,8 +38,7 @@ class JoinedMember:
     metadata: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class JoinReply:
+class JoinReply(Struct, frozen=True):
     """The answer to JoinGroup; only the leader is told who the members are."""
 
     error: ErrorCode
@@ -53,8 +51,7 @@ class JoinReply:
     skip_assignment: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class SyncRequest:
+class SyncRequest(Struct, frozen=True):
     """SyncGroup; the leader's carries what each member gets. Protocols are given from version 5 on (KIP-559)."""
 
     member: MemberIdentity
@@ -63,8 +60,7 @@ class SyncRequest:
     protocol: str | None = None
 
 
-@dataclass(frozen=True, slots=True)
-class SyncReply:
+class SyncReply(Struct, frozen=True):
     """The answer to SyncGroup."""
 
     error: ErrorCode
@@ -73,8 +69,7 @@ class SyncReply:
     assignment: bytes = b""
 
 
-@dataclass(frozen=True, slots=True)
-class DescribedMember:
+class DescribedMember(Struct, frozen=True):
     """A member as DescribeGroups shows it; metadata only while the group is stable."""
 
     member_id: str
@@ -85,8 +80,7 @@ class DescribedMember:
     assignment: bytes
 
 
-@dataclass(frozen=True, slots=True)
-class DescribedGroup:
+class DescribedGroup(Struct, frozen=True):
     """A group as DescribeGroups shows it."""
 
     group_id: str

@@ -6,7 +6,7 @@ in one generation.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
@@ -19,8 +21,7 @@ from fencepost.server.groups.requests import MemberIdentity
 from fencepost.server.groups.settings import Settings
 
 
-@dataclass(frozen=True, slots=True)
-class ResolvedRegex:
+class ResolvedRegex(Struct, frozen=True):
     """The topics that a regular expression means. `version` is the metadata offset at which it was looked up."""
 
     topics: tuple[str, ...]
@@ -28,8 +29,7 @@ class ResolvedRegex:
     timestamp_ms: int
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerGroup(ModernGroup[ConsumerMember]):
+class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
     """One group. `regexes` are the regular expressions to which members subscribe, with what they mean."""
 
     group_type = "consumer"

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.regexes import check_regex
@@ -22,8 +24,7 @@ NOT_SAID = -1
 """A rebalance timeout that did not change since the last heartbeat."""
 
 
-@dataclass(frozen=True, slots=True)
-class HeartbeatRequest:
+class HeartbeatRequest(Struct, frozen=True):
     """ConsumerGroupHeartbeat. What is None did not change since the last one.
 
     `needs_member_id`: the client makes its own member id (version 1, KIP-1082); otherwise `new_member_id` is given to

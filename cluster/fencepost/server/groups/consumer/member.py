@@ -5,7 +5,8 @@ Times are milliseconds of the monotonic clock; a deadline that is None is not se
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.consumer_protocol import Protocols
@@ -17,16 +18,14 @@ LEAVES_FOR_A_WHILE = -2
 """The member epoch of a static member that will be back: its partitions wait for it."""
 
 
-@dataclass(frozen=True, slots=True)
-class ClassicMemberMetadata:
+class ClassicMemberMetadata(Struct, frozen=True):
     """What is known of a member that still speaks the classic protocol."""
 
     session_timeout_ms: int
     protocols: Protocols
 
 
-@dataclass(frozen=True, slots=True)
-class ConsumerMember(ModernMember):
+class ConsumerMember(ModernMember, frozen=True):
     """One member, with what more it says of itself, up to `classic`, and its way to its target assignment.
 
     `assigned` is what the member may use, `revoking` what it was told to give up and may still own. The deadlines live

@@ -5,7 +5,7 @@ A member gets no new partition before it has revoked its old ones, and never one
 
 from __future__ import annotations
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import MemberEvent, is_due, next_member_state

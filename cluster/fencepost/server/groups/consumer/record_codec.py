@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+
+from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.protocol.wire import INT32, INT64, Cursor, MalformedMessage, length, string, tagged, unsigned_varint

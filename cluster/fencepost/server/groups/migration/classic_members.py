@@ -7,7 +7,8 @@ whenever it has a reconciliation step to take.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import MalformedMessage

@@ -5,7 +5,7 @@ A classic group is upgraded when a KIP-848 member joins, and downgraded when the
 
 from __future__ import annotations
 
-from dataclasses import replace
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicPartition

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import replace
+
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Answer, Decision, reply_now
 from fencepost.base.errors import ErrorCode, KafkaError

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
 from enum import Enum
+
+from msgspec import Struct, field
+from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicId
@@ -29,8 +31,7 @@ class ShareGroupState(Enum):
     """Deleted. Nobody ever sees such a group: it is no longer there."""
 
 
-@dataclass(frozen=True, slots=True)
-class SharedTopic:
+class SharedTopic(Struct, frozen=True):
     """A topic that the group has read: how far is kept for these of its partitions, in order."""
 
     name: str
@@ -42,8 +43,7 @@ class SharedTopic:
         return SharedTopic(self.name, tuple(sorted({*self.partitions, *known})))
 
 
-@dataclass(frozen=True, slots=True)
-class ShareGroup(ModernGroup[ModernMember]):
+class ShareGroup(ModernGroup[ModernMember], frozen=True):
     """One share group. `shared` are the topics that it has ever read, while they exist."""
 
     group_type = "share"

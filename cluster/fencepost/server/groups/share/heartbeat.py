@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+
+from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.base.decisions import Decision, reply_now
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -17,8 +19,7 @@ from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.record_codec import difference
 
 
-@dataclass(frozen=True, slots=True)
-class ShareHeartbeat:
+class ShareHeartbeat(Struct, frozen=True):
     """What a member says; topics that are None did not change since the last one."""
 
     member_id: str
