@@ -60,10 +60,11 @@ def simulated(program: str, arguments: Sequence[str]) -> tuple[float, ...]:
     return figures if arguments[0] == "run" else figures[:1]  # the workers of explore are not its children
 
 
-def up_and_down(program: str) -> tuple[float, float]:
+def up_and_down(program: str) -> list[float]:
+    """Return the wall times of the first start, the stop, and the second start."""
+    up, down = [program, "up", "-d", "--port", "0"], [program, "down"]
     with tempfile.TemporaryDirectory() as folder:
-        up = measure([program, "up", "-d", "--port", "0", "--topic", "wide:1000:3"], folder)
-        return up[0], measure([program, "down"], folder)[0]
+        return [measure(command, folder)[0] for command in ([*up, "--topic", "wide:1000:3"], down, up, down)][:3]
 
 
 def row(name: str, ours: Sequence[float], baseline: Sequence[float] = ()) -> str:
@@ -80,7 +81,7 @@ def main(*selected: str) -> None:
             print(row(name, *(simulated(program, arguments) for program in programs)), flush=True)
     if "up".startswith(selected or ""):
         times = [up_and_down(program) for program in programs]
-        for at, name in enumerate(("up", "down")):
+        for at, name in enumerate(("up", "down", "up again")):
             print(row(f"{name}, 1,000 partitions", *([each[at]] for each in times)))
 
 

@@ -35,6 +35,31 @@ def test_responses_equal_those_of_the_full_read(version: int, isolation_level: i
     on_broker(run)
 
 
+CHANGES = {
+    "a record": lambda broker: append(broker, "orders", b"c"),
+    "a new leader epoch": lambda broker: broker.change_partition("orders", 0, leader_epoch=1),
+    "another leader": lambda broker: broker.change_partition("orders", 0, leader=2, leader_epoch=1, replicas=(1, 2)),
+    "deleted records": lambda broker: broker.partition("orders").delete_records(1),
+}
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_a_cached_result_does_not_outlive_a_change(change: str, monkeypatch: Any) -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        append(broker, "orders", b"a", b"b")
+        request = fetch(("orders", 2, {"current_leader_epoch": 0}), max_wait_ms=0)
+        monkeypatch.setattr("fencepost.protocol.wire.fetch._CACHED_FROM", 1)
+        before = await broker.client().ask(FETCH, 12, request)
+        assert broker.partition("orders").idle_fetch is not None
+        CHANGES[change](broker)
+        after = await broker.client().ask(FETCH, 12, request)
+        monkeypatch.setattr(_Reading, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows])
+        assert before != after == await broker.client().ask(FETCH, 12, request)
+
+    on_broker(run)
+
+
 def test_tagged_and_truncated_partitions_of_a_long_request() -> None:
     rows = [number.to_bytes(4, "big") + bytes(28) + (b"\1\x09\2ab" if number == 2 else b"\0") for number in range(5)]
     body = bytes(25) + b"\2\2t\6" + b"".join(rows) + b"\0\1\1\0"
