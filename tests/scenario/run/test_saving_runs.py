@@ -83,20 +83,23 @@ def test_without_a_worker_the_report_is_left_to_the_caller(record, monkeypatch, 
     assert record()[1].replay.result() is None
 
 
-def test_a_long_run_is_sampled_from_the_state_of_its_checks(finished, record, monkeypatch):
+@pytest.mark.parametrize("duration", ["2s", "60s"], ids=["longer than estimated", "estimated"])
+def test_a_long_run_is_sampled_from_the_state_of_its_checks(finished, record, monkeypatch, duration):
     plan, run, _ = finished
     monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
-    monkeypatch.setattr(recorder, "_WORKER", ("/no/such/python",))
-    replay = record(make_plan(plan.document, None, ["duration=60s"]))[1].replay.result()
+    monkeypatch.setattr(recorder, "_RELIABLE_FROM", 2)
+    replay = record(make_plan(plan.document, None, [f"duration={duration}", "steps=[]"]))[1].replay.result()
     early = boil_down(run.result, plan.document, run.trace, replay=replay)
     assert early.metric_rows is replay.metric_rows
     assert early == replace(boil_down(run.result, plan.document, run.trace), packed="")
 
 
-def test_a_run_that_is_longer_than_estimated_stops_the_worker(finished, record, monkeypatch):
+def test_incomplete_samples_are_not_used(finished, record, monkeypatch):
     plan, run, _ = finished
     monkeypatch.setattr(recorder, "PLAYED_EVENTS_MAX", len(run.trace) - 1)
-    assert record(make_plan(plan.document, None, ["duration=2s", "steps=[]"]))[1].replay.result() is None
+    monkeypatch.setattr(recorder, "_SAMPLE_US", 1)
+    monkeypatch.setattr(recorder, "_RELIABLE_FROM", 0)
+    assert record(make_plan(plan.document, None, ["duration=1ms", "steps=[]"]))[1].replay.result() is None
 
 
 def test_a_run_that_is_shorter_than_estimated_does_not_lose_its_frames(finished, record, monkeypatch):

@@ -31,7 +31,10 @@ _EVENTS_MIN = 12_000
 """Folding fewer events takes less time than starting the worker."""
 
 _SAMPLE_US = 2_000_000
-"""How much of the fault phase is used to estimate the length of a run."""
+"""How much of the fault phase is used for the first estimate of a run's length."""
+
+_RELIABLE_FROM = 0.2
+"""The share of the fault phase after which an estimate is rarely off by half."""
 
 _WORKER = (sys.executable, "-P", "-m", "fencepost.analysis.report.html.replay_worker")
 
@@ -56,7 +59,9 @@ class Recorder:
         self._duration_us = plan.scenario.duration
         self._sampler: StateSampler | None = None
         self._count = self._count_at_start = 0
+        self._is_sampling = True
         self._has_worker = False
+        self._unsent: list[list[bytes]] = []
         self._queue: SimpleQueue[object] = SimpleQueue()
         self._thread = ThreadPoolExecutor(1)  # a full pipe must not block the simulation
         self._frames: Future[Replay | None] = self._thread.submit(_feed_worker, self._queue)
@@ -68,38 +73,47 @@ class Recorder:
         # A frame covers a whole instant.
         if len(pending) >= _BATCH_SIZE and (now_us != pending[-1].time_us or self._count > PLAYED_EVENTS_MAX):
             self._encode(bisect_left(self._new_messages, now_us, key=attrgetter("time_us")))
-            if not self._has_worker and self._is_worker_useful(sampler.start_us, now_us):
-                self._has_worker = True
-                self._queue.put((self._head, sampler.start_us, self._partitions))
-                for batch in zip(self._events.members(), self.messages.members(), strict=True):
-                    self._queue.put(list(batch))
+            if sampler.start_us is not None and now_us - sampler.start_us >= _SAMPLE_US:
+                self._follow_estimate(sampler.start_us, now_us)
         pending += events
         self._count += len(events)
         if sampler.start_us is None:
             self._count_at_start = self._count
-        return events if self._has_worker else sampler.observe(events)
+        return sampler.observe(events) if self._is_sampling else events
 
     def _encode(self, message_count: int) -> None:
-        batch = [self._events.add(self._new_events), self.messages.add(self._new_messages[:message_count])]
+        self._unsent.append([self._events.add(self._new_events), self.messages.add(self._new_messages[:message_count])])
         del self._new_events[:], self._new_messages[:message_count]
-        if self._has_worker:
-            self._queue.put(batch if self._count <= PLAYED_EVENTS_MAX else None)  # the estimate may have been too low
+        if self._count > PLAYED_EVENTS_MAX:
+            self._unsent.clear()
+            self._queue.put(None)
 
-    def _is_worker_useful(self, start_us: int | None, now_us: int) -> bool:
-        """Whether the run will be long enough for a worker to pay, and short enough for frames."""
-        if start_us is None or now_us - start_us < _SAMPLE_US or (os.cpu_count() or 1) < 2:
-            return False
-        scale = max(1, self._duration_us / (now_us - start_us))
-        return _EVENTS_MIN <= self._count_at_start + (self._count - self._count_at_start) * scale <= PLAYED_EVENTS_MAX
+    def _follow_estimate(self, start_us: int, now_us: int) -> None:
+        """Do only the work that a run of the expected length needs. Early estimates are low: groups are joining."""
+        progress = (now_us - start_us) / max(self._duration_us, now_us - start_us)
+        expected = self._count_at_start + (self._count - self._count_at_start) / progress
+        if progress >= _RELIABLE_FROM and expected <= PLAYED_EVENTS_MAX / 2:
+            self._is_sampling = False
+        if _EVENTS_MIN <= expected <= PLAYED_EVENTS_MAX and (os.cpu_count() or 1) > 1:
+            if not self._has_worker:
+                self._has_worker = True
+                self._queue.put((self._head, start_us, self._partitions))
+            self._send()
+
+    def _send(self) -> None:
+        for batch in self._unsent:
+            self._queue.put(batch)
+        self._unsent.clear()
 
     def finish(self, done: Run) -> Recording:
         """Return the recording of the run."""
         self._encode(len(self._new_messages))
         sampler, self._sampler = self._sampler, None  # it refers to the whole cluster state
         end_us, replay = RunClock.of(done.trace).end_us, self._frames
-        if self._has_worker:
+        if self._count <= PLAYED_EVENTS_MAX and self._has_worker:
+            self._send()
             self._queue.put((done.result.to_json(), end_us))
-        elif sampler is not None and self._count > PLAYED_EVENTS_MAX:
+        elif self._count > PLAYED_EVENTS_MAX and self._is_sampling and sampler is not None:
             replay = Future()
             replay.set_result(sampler.finish(end_us))
         self.close()
