@@ -103,7 +103,7 @@ class Zygote:
 
     def _become_node(self, parent: int, row: dict[str, Any], cause_in: int) -> int:
         die_with_parent(parent)
-        os.setsid()  # Linux shares the CPU equally among sessions, so one busy client would get as much as all nodes
+        os.setsid()  # with autogroup scheduling, one busy client would otherwise get as much CPU as all nodes
         signal.set_wakeup_fd(-1)
         signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         self._orders.close()
