@@ -47,7 +47,7 @@ def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """Every closed segment is compacted, including records that may still be truncated."""
 
     def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
-        return log.cleaning.measure_dirt(log.settings, log.log_end_offset, now_ms)
+        return log.cleaning.find_dirty_range(log.settings, log.log_end_offset, now_ms)
 
     patch.setattr(log_cleaner, "dirty_range", dirty_range)
 

@@ -92,4 +92,4 @@ def read_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
 
 def take_commits_of_a_lost_member(patch: pytest.MonkeyPatch) -> None:
     """A member that was removed from a group can still commit offsets."""
-    patch.setattr(ClassicGroup, "commit_refusal", lambda group, identity, **how: ErrorCode.NONE)
+    patch.setattr(ClassicGroup, "validate_offset_commit", lambda group, identity, **how: ErrorCode.NONE)

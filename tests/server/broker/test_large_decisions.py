@@ -54,7 +54,7 @@ def test_a_group_is_deleted_with_more_offsets_than_a_batch_holds() -> None:
 
 def test_more_offsets_of_a_deleted_topic_than_a_batch_holds_are_forgotten() -> None:
     async def test(broker: LoneBroker) -> None:
-        broker.context.groups.tell_all(lambda shard: shard.forget_topics(["orders"]))
+        broker.context.groups.tell_all(lambda shard: shard.on_topics_deleted(["orders"]))
 
     with_many_offsets(test)
 
@@ -76,7 +76,7 @@ def test_more_transactional_ids_expire_than_a_batch_holds() -> None:
             request = InitRequest(f"{number}".rjust(50, "t"), 60_000, spare_producer_id=1000 + number)
             await transactions.decide(
                 request.transactional_id,
-                lambda shard, token, now, request=request: shard.initialise(token, request, now),
+                lambda shard, token, now, request=request: shard.init_producer_id(token, request, now),
             )
         await asyncio.sleep(150)
         assert not [each for shard in transactions.shards() for each in shard.listed()]

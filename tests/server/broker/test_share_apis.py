@@ -124,7 +124,7 @@ def test_markers_of_transactions_hold_nobody_up_however_little_is_read_at_once()
 def write_of(broker: LoneBroker, producer_id: int, sequence: int = 0) -> None:
     """Write one record in a producer's transaction, of which the coordinator has told."""
     producers = broker.partition("orders").log.producers
-    assert producers.admit(producer_id, producers.expect(producer_id))
+    assert producers.complete_verification(producer_id, producers.begin_verification(producer_id))
     record = [(None, b"%d" % producer_id, ())]
     of_one = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": sequence}
     write_batch(broker, bytes(build_batch(record, timestamp_ms=EPOCH_MS, transactional=True, **of_one)))

@@ -372,7 +372,9 @@ def test_no_pattern_keeps_a_broker_busy_and_none_that_is_broken_is_taken() -> No
         await producer.prepare()
         name = "a" * 40 + "!"
         request = InitRequest(name, 60_000, spare_producer_id=77)
-        await broker.context.transactions.decide(name, lambda shard, token, now: shard.initialise(token, request, now))
+        await broker.context.transactions.decide(
+            name, lambda shard, token, now: shard.init_producer_id(token, request, now)
+        )
         assert not await producer.listed(transactional_id_pattern="(a+)+")
         fields = {"state_filters": (), "producer_id_filters": (), "duration_filter": -1}
         broken = {**fields, "transactional_id_pattern": "(?=a)"}

@@ -16,8 +16,8 @@ from fencepost.base.errors import ErrorCode
 from fencepost.server.groups import (
     ConsumerGroup,
     DescribedConsumerGroup,
-    HeartbeatReply,
     HeartbeatRequest,
+    HeartbeatResponse,
     Partitions,
     Topics,
     named,
@@ -53,17 +53,17 @@ class DrivenConsumers(DrivenGroups):
     def have_image(self, image: MetadataImage) -> None:
         self.topics = Topics(image, self.topics.version)
 
-    def beat(self, member_id: str, epoch: int, **changes: Any) -> HeartbeatReply:
+    def beat(self, member_id: str, epoch: int, **changes: Any) -> HeartbeatResponse:
         """Send a heartbeat as it is; return its answer."""
         request = HeartbeatRequest(member_id, epoch, **changes)
         token = self.ask(lambda token: self.shard.consumer_heartbeat(token, GROUP, request, self.now))
         reply = self.replies[token]
         if isinstance(reply, ErrorCode):
-            return HeartbeatReply(reply)
-        assert isinstance(reply, HeartbeatReply)
+            return HeartbeatResponse(reply)
+        assert isinstance(reply, HeartbeatResponse)
         return reply
 
-    def join_new(self, member_id: str, *topics: str, **changes: Any) -> HeartbeatReply:
+    def join_new(self, member_id: str, *topics: str, **changes: Any) -> HeartbeatResponse:
         """Join with the new protocol, with names of topics unless a regular expression is given."""
         values: dict[str, Any] = {
             "rebalance_timeout_ms": REBALANCE_MS,
@@ -103,7 +103,7 @@ class Consumer:
         self.wanted: Partitions = NOTHING
         self.tells_all = True
 
-    def beat(self, *, answer_is_lost: bool = False, reports: bool = True) -> HeartbeatReply:
+    def beat(self, *, answer_is_lost: bool = False, reports: bool = True) -> HeartbeatResponse:
         """Send one heartbeat, and do as the answer says. After a lost answer everything is said again."""
         changes: dict[str, Any] = {}
         if self.epoch == 0 or self.tells_all:
@@ -133,7 +133,7 @@ class Consumer:
         """Give everything up, to join anew."""
         self.epoch, self.owned, self.wanted, self.tells_all = 0, NOTHING, NOTHING, True
 
-    def leave(self) -> HeartbeatReply:
+    def leave(self) -> HeartbeatResponse:
         reply = self.groups.beat(self.member_id, -1, instance_id=self.settings.get("instance_id"))
         self.forget()
         return reply

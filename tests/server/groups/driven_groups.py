@@ -16,14 +16,14 @@ from fencepost.base.ports import SilentTracer
 from fencepost.server.groups import (
     CommitOffset,
     DescribedGroup,
+    GroupSettings,
     GroupShard,
-    JoinReply,
     JoinRequest,
+    JoinResponse,
     MemberIdentity,
     Moment,
-    Settings,
-    SyncReply,
     SyncRequest,
+    SyncResponse,
     Topics,
 )
 from fencepost.server.metadata import MetadataImage
@@ -41,7 +41,7 @@ class DrivenGroups:
     """One shard. `join` and the others return a token; `reply(token)` is what came back, None while it waits."""
 
     def __init__(self, **settings: int) -> None:
-        self.settings = Settings(**settings)
+        self.settings = GroupSettings(**settings)
         self.topics = Topics(MetadataImage.empty("cluster"))
         self.shard = GroupShard(self.settings, SilentTracer(), lambda: self.topics)
         self.now_ms = START_MS
@@ -137,10 +137,12 @@ class DrivenGroups:
         """Commit one offset of `partition` (orders-0)."""
         partition = more.pop("partition", ORDERS)
         identity = MemberIdentity(member_id, more.pop("instance_id", None), generation)
-        speaks_epochs = more.pop("speaks_epochs", False)
+        supports_member_epoch = more.pop("supports_member_epoch", False)
         commits = {partition: CommitOffset(offset, commit_timestamp_ms=self.now.wall_ms, **more)}
         token = self.ask(
-            lambda token: self.shard.commit(token, GROUP, identity, commits, self.now, speaks_epochs=speaks_epochs)
+            lambda token: self.shard.commit(
+                token, GROUP, identity, commits, self.now, supports_member_epoch=supports_member_epoch
+            )
         )
         reply = self.replies[token]
         if isinstance(reply, ErrorCode):
@@ -184,14 +186,14 @@ class DrivenGroups:
 
     # --- stories ------------------------------------------------------------------------------
 
-    def joined(self, token: int) -> JoinReply:
+    def joined(self, token: int) -> JoinResponse:
         reply = self.replies[token]
-        assert isinstance(reply, JoinReply) and reply.error is ErrorCode.NONE, reply
+        assert isinstance(reply, JoinResponse) and reply.error is ErrorCode.NONE, reply
         return reply
 
-    def synced(self, token: int) -> SyncReply:
+    def synced(self, token: int) -> SyncResponse:
         reply = self.replies[token]
-        assert isinstance(reply, SyncReply) and reply.error is ErrorCode.NONE, reply
+        assert isinstance(reply, SyncResponse) and reply.error is ErrorCode.NONE, reply
         return reply
 
     def form(self, count: int, **changes: Any) -> list[str]:
@@ -202,7 +204,7 @@ class DrivenGroups:
         self.assign(replies)
         return [reply.member_id for reply in replies]
 
-    def assign(self, replies: list[JoinReply]) -> None:
+    def assign(self, replies: list[JoinResponse]) -> None:
         """Let everybody sync, the leader last; every member gets its own name."""
         shares = {reply.member_id: f"share of {reply.member_id}".encode() for reply in replies}
         tokens = {}

@@ -355,9 +355,9 @@ def test_commits_and_fetches_need_the_present_epoch() -> None:
     groups = DrivenConsumers()
     member = Consumer(groups, "m1")
     settle(member)
-    assert groups.commit(7, "m1", member.epoch, speaks_epochs=True) is ErrorCode.NONE
-    assert groups.commit(8, "m1", member.epoch - 1, speaks_epochs=True) is ErrorCode.STALE_MEMBER_EPOCH
-    assert groups.commit(8, "m2", member.epoch, speaks_epochs=True) is GONE
+    assert groups.commit(7, "m1", member.epoch, supports_member_epoch=True) is ErrorCode.NONE
+    assert groups.commit(8, "m1", member.epoch - 1, supports_member_epoch=True) is ErrorCode.STALE_MEMBER_EPOCH
+    assert groups.commit(8, "m2", member.epoch, supports_member_epoch=True) is GONE
     assert groups.commit(8) is GONE, "it has members: an admin may not"
     assert groups.commit(8, "m1", member.epoch) is ErrorCode.UNSUPPORTED_VERSION
     assert groups.fetched("m1", member.epoch) == 7
@@ -387,7 +387,7 @@ def test_a_producer_that_names_no_member_commits_for_a_group_that_has_some() -> 
 
 def test_a_commit_for_a_group_that_is_not_there_says_so() -> None:
     groups = DrivenConsumers()
-    assert groups.commit(1, "m1", 3, speaks_epochs=True) is ErrorCode.GROUP_ID_NOT_FOUND
+    assert groups.commit(1, "m1", 3, supports_member_epoch=True) is ErrorCode.GROUP_ID_NOT_FOUND
     assert groups.commit(1, "m1", 3) is ErrorCode.ILLEGAL_GENERATION
 
 
@@ -412,7 +412,7 @@ def test_offsets_of_topics_that_are_read_cannot_be_deleted() -> None:
     groups = DrivenConsumers()
     member = Consumer(groups, "m1")
     settle(member)
-    groups.commit(7, "m1", member.epoch, speaks_epochs=True)
+    groups.commit(7, "m1", member.epoch, supports_member_epoch=True)
     assert groups.deleted_offsets("orders-0", "payments-0") == [ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE]
 
 

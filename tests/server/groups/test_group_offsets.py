@@ -109,7 +109,7 @@ def test_deleting_a_group_takes_its_offsets_along_and_nobody_elses() -> None:
 
 def test_an_id_that_was_given_out_does_not_keep_a_group() -> None:
     groups = DrivenGroups()
-    token = groups.join(needs_known_id=True)
+    token = groups.join(requires_known_member_id=True)
     assert groups.replies[token].error is ErrorCode.MEMBER_ID_REQUIRED
     assert groups.deleted() is ErrorCode.NONE
     again = groups.replies[groups.join(groups.replies[token].member_id)]
@@ -145,5 +145,5 @@ def test_a_deleted_topic_takes_its_offsets_along() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.commit(2, partition=PAYMENTS)
-    groups.carry_out(groups.shard.forget_topics(("orders",)))
+    groups.carry_out(groups.shard.on_topics_deleted(("orders",)))
     assert groups.committed() == groups.moved().committed() == {PAYMENTS: 2}

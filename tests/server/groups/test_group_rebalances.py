@@ -47,16 +47,16 @@ def test_the_first_wait_ends_with_the_rebalance_timeout_however_many_come() -> N
 
 def test_whoever_has_no_id_is_given_one_and_comes_again_with_it() -> None:
     groups = DrivenGroups()
-    refused = groups.reply(groups.join(needs_known_id=True))
+    refused = groups.reply(groups.join(requires_known_member_id=True))
     assert (refused.error, refused.member_id) == (ErrorCode.MEMBER_ID_REQUIRED, "m1")
-    token = groups.join("m1", needs_known_id=True)
+    token = groups.join("m1", requires_known_member_id=True)
     groups.sleep(3_001)
     assert groups.joined(token).member_id == "m1"
 
 
 def test_an_id_that_is_not_used_within_the_session_timeout_is_void() -> None:
     groups = DrivenGroups()
-    groups.join(needs_known_id=True)
+    groups.join(requires_known_member_id=True)
     groups.sleep(SESSION_MS)
     assert groups.reply(groups.join("m1")).error is ErrorCode.UNKNOWN_MEMBER_ID
     groups.sleep(groups.settings.offsets_retention_check_ms)
@@ -66,10 +66,10 @@ def test_an_id_that_is_not_used_within_the_session_timeout_is_void() -> None:
 def test_a_rebalance_waits_for_an_id_that_was_given_away() -> None:
     groups = DrivenGroups()
     (member,) = groups.form(1)
-    groups.join(needs_known_id=True)
+    groups.join(requires_known_member_id=True)
     token = groups.join(member, protocols=(("range", b"other"),))
     assert groups.reply(token) is None
-    other = groups.join("m2", needs_known_id=True)
+    other = groups.join("m2", requires_known_member_id=True)
     assert {groups.joined(token).generation, groups.joined(other).generation} == {2}
 
 

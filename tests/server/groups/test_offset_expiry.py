@@ -68,7 +68,7 @@ def test_a_consumer_group_keeps_what_it_subscribes_to_and_goes_when_it_is_empty(
     member = Consumer(groups, "m1")
     settle(member)
     for partition in (ORDERS, OTHER):
-        groups.commit(5, "m1", member.epoch, partition=partition, speaks_epochs=True)
+        groups.commit(5, "m1", member.epoch, partition=partition, supports_member_epoch=True)
     for _ in range(8 * 24 * 2):
         groups.sleep(HOUR_MS // 2 - 1)
         member.beat()
@@ -112,7 +112,7 @@ def test_offsets_of_a_deleted_topic_do_not_come_back_with_their_transaction() ->
     groups = DrivenGroups()
     commit_in_transaction(groups, ORDERS)
     commit_in_transaction(groups, OTHER)
-    groups.carry_out(groups.shard.forget_topics(["orders"]))
+    groups.carry_out(groups.shard.on_topics_deleted(["orders"]))
     groups.shard.replay_marker(9, is_commit=True)
     assert groups.committed() == {OTHER: 7}
 
@@ -120,7 +120,7 @@ def test_offsets_of_a_deleted_topic_do_not_come_back_with_their_transaction() ->
 def test_an_id_that_was_given_out_is_good_on_a_coordinator_that_had_no_group_for_long() -> None:
     groups = DrivenGroups().moved()
     groups.sleep(CHECK_MS)
-    refused = groups.reply(groups.join(needs_known_id=True))
+    refused = groups.reply(groups.join(requires_known_member_id=True))
     assert refused.error is ErrorCode.MEMBER_ID_REQUIRED
     groups.sleep(1)
     joining = groups.join(refused.member_id)

@@ -11,7 +11,14 @@ from driven_groups import GROUP
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import INT16, INT32, string
-from fencepost.server.groups import ClassicGroup, ConsumerGroup, GroupState, JoinReply, SyncReply, assigned_partitions
+from fencepost.server.groups import (
+    ClassicGroup,
+    ConsumerGroup,
+    GroupState,
+    JoinResponse,
+    SyncResponse,
+    assigned_partitions,
+)
 from fencepost.server.groups.consumer_protocol import write_assignment
 
 GONE = ErrorCode.UNKNOWN_MEMBER_ID
@@ -41,17 +48,17 @@ class ClassicConsumer:
         value: str | None = self.settings.get("instance_id")
         return value
 
-    def join(self) -> JoinReply:
+    def join(self) -> JoinResponse:
         protocols = (("cooperative-sticky", subscription(*self.owned)),)
         token = self.groups.join(self.member_id, protocols=protocols, **self.settings)
-        reply: JoinReply = self.groups.replies[token]
+        reply: JoinResponse = self.groups.replies[token]
         if reply.error is ErrorCode.NONE:
             self.member_id, self.generation = reply.member_id, reply.generation
         return reply
 
-    def sync(self) -> SyncReply:
+    def sync(self) -> SyncResponse:
         token = self.groups.sync(self.member_id, self.generation, instance_id=self.instance_id)
-        reply: SyncReply = self.groups.replies[token]
+        reply: SyncResponse = self.groups.replies[token]
         if reply.error is ErrorCode.NONE:
             self.owned = assigned_partitions(reply.assignment)
         return reply

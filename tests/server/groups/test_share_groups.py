@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.groups import HeartbeatReply, SharedTopic, ShareGroup, ShareHeartbeat
+from fencepost.server.groups import HeartbeatResponse, SharedTopic, ShareGroup, ShareHeartbeat
 from fencepost.server.groups.assignors import Subscriber, assign_shared
 from fencepost.server.metadata.image import GROUP_RESOURCE
 
@@ -21,11 +21,11 @@ from fencepost.server.metadata.image import GROUP_RESOURCE
 class DrivenShares(DrivenConsumers):
     """A shard with a share group."""
 
-    def share(self, member_id: str, epoch: int, *topics: str, **changes: Any) -> HeartbeatReply:
+    def share(self, member_id: str, epoch: int, *topics: str, **changes: Any) -> HeartbeatResponse:
         request = ShareHeartbeat(member_id, epoch, topics=topics or None, **changes)
         token = self.ask(lambda token: self.shard.share_heartbeat(token, GROUP, request, self.now))
         reply = self.replies[token]
-        assert isinstance(reply, HeartbeatReply)
+        assert isinstance(reply, HeartbeatResponse)
         return reply
 
     @property

@@ -6,10 +6,10 @@ import pytest
 from driven_groups import SESSION_MS, DrivenGroups
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.groups import JoinReply
+from fencepost.server.groups import JoinResponse
 
 
-def static_group(groups: DrivenGroups) -> tuple[JoinReply, JoinReply]:
+def static_group(groups: DrivenGroups) -> tuple[JoinResponse, JoinResponse]:
     """Form a group of two static members, i1 and i2; i1 leads."""
     tokens = [groups.join(instance_id="i1"), groups.join(instance_id="i2")]
     groups.sleep(6_001)
@@ -22,7 +22,7 @@ def static_group(groups: DrivenGroups) -> tuple[JoinReply, JoinReply]:
 def test_a_restarted_member_gets_its_share_back_and_nobody_notices(skips: bool) -> None:
     groups = DrivenGroups()
     one, two = static_group(groups)
-    back = groups.joined(groups.join(instance_id="i2", skips_assignment=skips))
+    back = groups.joined(groups.join(instance_id="i2", supports_skip_assignment=skips))
     assert (back.generation, back.members, back.skip_assignment) == (1, (), False)
     assert back.member_id not in (one.member_id, two.member_id) and back.leader == one.member_id
     assert groups.state == "Stable" and groups.heartbeat(one.member_id, 1, "i1") is ErrorCode.NONE
@@ -33,7 +33,7 @@ def test_a_restarted_member_gets_its_share_back_and_nobody_notices(skips: bool) 
 def test_a_restarted_leader_is_told_not_to_assign_anew() -> None:
     groups = DrivenGroups()
     one, two = static_group(groups)
-    back = groups.joined(groups.join(instance_id="i1", skips_assignment=True))
+    back = groups.joined(groups.join(instance_id="i1", supports_skip_assignment=True))
     assert back.skip_assignment and back.leader == back.member_id
     assert [member.member_id for member in back.members] == [back.member_id, two.member_id]
     old_client = groups.joined(groups.join(instance_id="i1"))

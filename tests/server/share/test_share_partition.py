@@ -125,17 +125,17 @@ def test_what_a_member_leaves_behind_is_for_others() -> None:
     records = share()
     records.acquire("m1", [(0, 1)], 10, 0)
     records.acquire("m2", [(2, 3)], 10, 0)
-    assert records.release_all_of("m1") and not records.release_all_of("m3")
+    assert records.release_acquired_records("m1") and not records.release_acquired_records("m3")
     assert records.acquire("m2", [(0, 3)], 10, 0) == [Acquired(0, 1, 2)]
 
 
 def test_what_retention_deleted_nobody_gets() -> None:
     records = share()
     records.acquire("m1", [(0, 3)], 10, 0)
-    records.log_starts_at(2)
+    records.on_log_start_offset(2)
     assert records.start_offset == 2
     assert records.acknowledge("m1", said(0, 3), 0) is ErrorCode.NONE
-    records.log_starts_at(9)
+    records.on_log_start_offset(9)
     assert records.next_fetch_offset == 9
 
 
@@ -143,7 +143,7 @@ def test_what_was_done_behind_a_record_that_retention_deleted_is_waited_for_no_l
     records = share()
     records.acquire("m1", [(0, 3)], 10, 0)
     records.acknowledge("m1", said(1, 2), 0)
-    records.log_starts_at(1)
+    records.on_log_start_offset(1)
     assert records.start_offset == 3
 
 
@@ -151,7 +151,7 @@ def test_what_compaction_took_is_waited_for_no_longer() -> None:
     records = share()
     records.acquire("m1", [(0, 5)], 10, 0)
     records.acknowledge("m1", [*said(0, 1, RELEASE), *said(4, 4, RELEASE)], 0)
-    records.found_only(0, [(3, 3)], 5)
+    records.archive_gaps(0, [(3, 3)], 5)
     assert records.next_fetch_offset == 6
     records.acknowledge("m1", [*said(2, 3), *said(5, 5)], 0)
     assert records.start_offset == 6
@@ -159,9 +159,9 @@ def test_what_compaction_took_is_waited_for_no_longer() -> None:
 
 def test_a_gap_may_be_longer_than_what_may_be_in_delivery() -> None:
     records = share()
-    records.found_only(0, [(50, 51)], 52)
+    records.archive_gaps(0, [(50, 51)], 52)
     assert records.acquire("m1", [(50, 51)], 10, 0) == [Acquired(50, 51, 1)]
-    records.found_only(52, [(100, 100)], 101)
+    records.archive_gaps(52, [(100, 100)], 101)
     assert records.acquire("m2", [(100, 100)], 10, 0) == []
     records.acknowledge("m1", said(50, 51), 0)
     assert records.acquire("m2", [(100, 100)], 10, 0) == [Acquired(100, 100, 1)]
@@ -171,11 +171,11 @@ def test_records_that_take_the_place_of_lost_ones_are_given() -> None:
     records = share()
     records.acquire("m1", [(0, 5)], 10, 0)
     records.acknowledge("m1", said(1, 5), 0)
-    records.log_ends_at(3)
+    records.on_log_end_offset(3)
     assert records.next_fetch_offset == 3
     assert records.acknowledge("m1", said(0, 0), 0) is ErrorCode.NONE
     assert records.start_offset == 3
-    records.log_ends_at(1)
+    records.on_log_end_offset(1)
     assert records.acquire("m2", [(1, 2)], 10, 0) == [Acquired(1, 2, 1)]
 
 
@@ -236,7 +236,7 @@ def live(seed: int) -> None:
                 if kind == ACCEPT:
                     accepted[offset] = None
         elif action == 2:
-            records.release_all_of(member)
+            records.release_acquired_records(member)
             held = {offset: holder for offset, holder in held.items() if holder[0] != member}
         elif action == 3:
             now_ms += rng.choice((100, 700))

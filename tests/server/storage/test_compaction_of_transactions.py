@@ -38,7 +38,7 @@ class Transactions:
             transactional=True,
         )
         states = self.log.producers
-        states.admit(producer, states.expect(producer))  # the coordinator knows of the transaction
+        states.complete_verification(producer, states.begin_verification(producer))
         self.log.append_as_leader(memoryview(batch), 0, NOW_MS)
         written = (key.encode(), (self.log.log_end_offset - 1, value.encode()))
         self._pending.setdefault(producer, []).append(written)

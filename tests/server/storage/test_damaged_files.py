@@ -47,7 +47,7 @@ def keyed(number: int) -> bytearray:
 
 def transaction(log: Log, epoch: int, is_commit: bool) -> None:
     producers = log.producers
-    assert producers.admit(9, producers.expect(9))
+    assert producers.complete_verification(9, producers.begin_verification(9))
     sequence = 0 if (state := producers.get(9)) is None else state.last_sequence + 1
     batch = build_batch(
         [(b"key-9", b"in a transaction", ())],

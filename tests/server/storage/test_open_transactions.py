@@ -85,7 +85,7 @@ class Writer:
 
     def admit(self, producer: int) -> None:
         producers = self.log.producers
-        assert producers.admit(producer, producers.expect(producer))
+        assert producers.complete_verification(producer, producers.begin_verification(producer))
 
     def end(self, producer: int, is_commit: bool, epoch: int = 0) -> int:
         appended = self.log.append_marker(EndMarker(producer, epoch, is_commit, 0), 0, NOW_MS, is_strict=False)
@@ -167,10 +167,10 @@ def test_a_marker_from_the_past_is_refused(epoch: int, coordinator_epoch: int, i
 def test_what_was_asked_about_before_a_marker_is_not_admitted_after_it() -> None:
     writer = Writer()
     producers = writer.log.producers
-    token = producers.expect(1)
+    token = producers.begin_verification(1)
     writer.end(1, is_commit=False)
-    assert not producers.admit(1, token)
-    assert producers.admit(1, producers.expect(1))
+    assert not producers.complete_verification(1, token)
+    assert producers.complete_verification(1, producers.begin_verification(1))
 
 
 def test_a_marker_leaves_a_question_about_the_next_transaction_alone() -> None:
@@ -178,12 +178,12 @@ def test_a_marker_leaves_a_question_about_the_next_transaction_alone() -> None:
     writer = Writer()
     writer.write(1)
     producers = writer.log.producers
-    following = producers.expect(1, 1, 0, raises_epoch=True)
+    following = producers.begin_verification(1, 1, 0, bumps_epoch=True)
     writer.end(1, is_commit=True, epoch=1)
-    assert producers.admit(1, following)
-    present = producers.expect(2, 1, 0, raises_epoch=True)
+    assert producers.complete_verification(1, following)
+    present = producers.begin_verification(2, 1, 0, bumps_epoch=True)
     writer.end(2, is_commit=True, epoch=2)
-    assert not producers.admit(2, present), "it was asked about the transaction that has ended"
+    assert not producers.complete_verification(2, present), "it was asked about the transaction that has ended"
 
 
 def test_a_marker_that_comes_once_more_leaves_a_later_question_alone() -> None:
@@ -191,9 +191,9 @@ def test_a_marker_that_comes_once_more_leaves_a_later_question_alone() -> None:
     writer.write(1)
     writer.end(1, is_commit=True, epoch=1)
     producers = writer.log.producers
-    following = producers.expect(1, 2, 0, raises_epoch=True)
+    following = producers.begin_verification(1, 2, 0, bumps_epoch=True)
     writer.end(1, is_commit=True, epoch=1)
-    assert producers.admit(1, following)
+    assert producers.complete_verification(1, following)
 
 
 def transactional(producer: int, epoch: int, sequence: int = 0) -> memoryview:
@@ -217,7 +217,7 @@ def test_an_open_transaction_of_one_epoch_does_not_let_in_the_next() -> None:
 def test_a_producer_that_changes_its_epoch_begins_with_sequence_0() -> None:
     writer = Writer()
     producers = writer.log.producers
-    assert producers.admit(1, producers.expect(1, 1, 3, raises_epoch=True))
+    assert producers.complete_verification(1, producers.begin_verification(1, 1, 3, bumps_epoch=True))
     with pytest.raises(KafkaError) as refused:
         writer.log.append_as_leader(transactional(1, 1, 3), 0, NOW_MS)
     assert refused.value.code is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
@@ -237,7 +237,7 @@ def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
     writer = Writer()
     writer.write(1)
     writer.log.producers.expire(NOW_MS + 10**9, 1)
-    assert writer.log.producers.has_open(1, 0)
+    assert writer.log.producers.has_ongoing_transaction(1, 0)
 
 
 STEPS = st.one_of(
@@ -323,9 +323,9 @@ def test_a_log_without_transactions_writes_no_index() -> None:
 def test_questions_that_led_to_nothing_are_forgotten_and_may_be_asked_again() -> None:
     writer = Writer()
     producers = writer.log.producers
-    refused = producers.expect(1)
+    refused = producers.begin_verification(1)
     producers.expire(NOW_MS, 1000)
-    assert producers.expect(1) is refused, "its answer may still be under way"
+    assert producers.begin_verification(1) is refused, "its answer may still be under way"
     producers.expire(NOW_MS, 1000)
-    assert not producers.admit(1, refused)
-    assert producers.admit(1, producers.expect(1))
+    assert not producers.complete_verification(1, refused)
+    assert producers.complete_verification(1, producers.begin_verification(1))

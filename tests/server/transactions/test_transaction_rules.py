@@ -20,10 +20,10 @@ from fencepost.server.transactions import (
     AddRequest,
     EndRequest,
     InitRequest,
-    Reply,
-    Settings,
     Transaction,
     TransactionEvent,
+    TransactionResponse,
+    TransactionSettings,
     TransactionShard,
     TransactionState,
     next_state,
@@ -78,7 +78,7 @@ class Coordinator:
     """A shard whose decisions are written at once, and the clock."""
 
     def __init__(self) -> None:
-        self.shard = TransactionShard(Settings(id_expiration_ms=10_000), SilentTracer())
+        self.shard = TransactionShard(TransactionSettings(id_expiration_ms=10_000), SilentTracer())
         self.now_ms = 1_000_000
         self.log: list[LogRecord] = []
 
@@ -86,20 +86,22 @@ class Coordinator:
     def now(self) -> Moment:
         return Moment(self.now_ms, self.now_ms)
 
-    def take(self, decision: Decision) -> Reply:
+    def take(self, decision: Decision) -> TransactionResponse:
         self.log += decision.records
         self.shard.accept(decision)
-        reply: Reply = decision.answers[0].reply
+        reply: TransactionResponse = decision.answers[0].reply
         return reply
 
-    def init(self, producer: tuple[int, int] = (-1, -1), spare: int = 7, timeout_ms: int = 60_000) -> Reply:
+    def init(
+        self, producer: tuple[int, int] = (-1, -1), spare: int = 7, timeout_ms: int = 60_000
+    ) -> TransactionResponse:
         request = InitRequest("t", timeout_ms, *producer, spare)
-        return self.take(self.shard.initialise(1, request, self.now))
+        return self.take(self.shard.init_producer_id(1, request, self.now))
 
-    def add(self, producer: tuple[int, int], version: int = 0) -> Reply:
+    def add(self, producer: tuple[int, int], version: int = 0) -> TransactionResponse:
         return self.take(self.shard.add_partitions(1, AddRequest("t", *producer, [PARTITION], version), self.now))
 
-    def end(self, producer: tuple[int, int], is_commit: bool, version: int = 0, spare: int = -1) -> Reply:
+    def end(self, producer: tuple[int, int], is_commit: bool, version: int = 0, spare: int = -1) -> TransactionResponse:
         return self.take(self.shard.end(1, EndRequest("t", *producer, is_commit, version, spare), self.now))
 
     def complete(self) -> None:
@@ -119,7 +121,7 @@ class Coordinator:
 def begun(version: int = 0) -> Coordinator:
     """A producer with id 7 and epoch 0 that has begun a transaction."""
     coordinator = Coordinator()
-    assert coordinator.init() == Reply(ErrorCode.NONE, 7, 0)
+    assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 0)
     assert coordinator.add((7, 0), version).error is ErrorCode.NONE
     return coordinator
 
@@ -214,9 +216,9 @@ def test_an_end_that_is_repeated_gets_the_same_answer(version: int) -> None:
     coordinator = begun(version)
     first = coordinator.end((7, 0), True, version)
     again = coordinator.end((7, 0), True, version)
-    assert again == Reply(ErrorCode.CONCURRENT_TRANSACTIONS), "and no second set of markers"
+    assert again == TransactionResponse(ErrorCode.CONCURRENT_TRANSACTIONS), "and no second set of markers"
     coordinator.complete()
-    assert coordinator.end((7, 0), True, version) == Reply(ErrorCode.NONE, first.producer_id, first.epoch)
+    assert coordinator.end((7, 0), True, version) == TransactionResponse(ErrorCode.NONE, first.producer_id, first.epoch)
     assert coordinator.end((7, 0), False, version).error is ErrorCode.INVALID_TXN_STATE
 
 
@@ -226,7 +228,7 @@ def test_a_producer_that_comes_back_aborts_what_it_left_open_and_gets_its_own_ep
     assert first.error is ErrorCode.CONCURRENT_TRANSACTIONS and first.ending is not None
     assert (coordinator.state.state, coordinator.state.epoch) == (STATES.PREPARE_ABORT, 1)
     coordinator.complete()
-    assert coordinator.init() == Reply(ErrorCode.NONE, 7, 2)
+    assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 2)
     assert coordinator.add((7, 0)).error is ErrorCode.PRODUCER_FENCED, "the zombie"
     assert coordinator.end((7, 0), True).error is ErrorCode.PRODUCER_FENCED
 
@@ -250,20 +252,20 @@ def timed_out(client_version: int, transaction_version: int, epoch: int = 0) -> 
 def test_a_producer_whose_transaction_took_too_long_may_abort_it_and_go_on() -> None:
     coordinator = timed_out(2, 2)
     assert coordinator.end((7, 0), True, 2).error is ErrorCode.INVALID_TXN_STATE
-    assert coordinator.end((7, 0), False, 2) == Reply(ErrorCode.NONE, 7, 1)
+    assert coordinator.end((7, 0), False, 2) == TransactionResponse(ErrorCode.NONE, 7, 1)
     assert coordinator.add((7, 1), 2).error is ErrorCode.NONE
 
 
 def test_an_older_producer_whose_transaction_took_too_long_asks_for_its_next_epoch() -> None:
     coordinator = timed_out(0, 2)
     assert coordinator.end((7, 0), False).error is ErrorCode.PRODUCER_FENCED
-    assert coordinator.init((7, 0)) == Reply(ErrorCode.NONE, 7, 1)
+    assert coordinator.init((7, 0)) == TransactionResponse(ErrorCode.NONE, 7, 1)
 
 
 def test_with_an_older_transaction_version_a_transaction_that_took_too_long_shuts_its_producer_out() -> None:
     coordinator = timed_out(0, 1)
     assert coordinator.init((7, 0)).error is ErrorCode.PRODUCER_FENCED
-    assert coordinator.init() == Reply(ErrorCode.NONE, 7, 2)
+    assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 2)
 
 
 def test_a_transaction_that_took_too_long_under_the_last_epoch_leaves_its_producer_another_id() -> None:
@@ -271,19 +273,19 @@ def test_a_transaction_that_took_too_long_under_the_last_epoch_leaves_its_produc
     assert coordinator.end((7, LAST_EPOCH + 1), False, 2, spare=9).error is ErrorCode.PRODUCER_FENCED
     assert coordinator.end((7, LAST_EPOCH), False, 2).error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     for _ in range(2):  # the second time because its answer was lost
-        assert coordinator.end((7, LAST_EPOCH), False, 2, spare=9) == Reply(ErrorCode.NONE, 9, 0)
+        assert coordinator.end((7, LAST_EPOCH), False, 2, spare=9) == TransactionResponse(ErrorCode.NONE, 9, 0)
     assert coordinator.add((9, 0), 2).error is ErrorCode.NONE
 
 
 @pytest.mark.parametrize(
     ("producer", "expected"),
     [
-        ((7, 0), Reply(ErrorCode.NONE, 7, 1)),
-        ((8, 0), Reply(ErrorCode.PRODUCER_FENCED)),
-        ((7, 5), Reply(ErrorCode.PRODUCER_FENCED)),
+        ((7, 0), TransactionResponse(ErrorCode.NONE, 7, 1)),
+        ((8, 0), TransactionResponse(ErrorCode.PRODUCER_FENCED)),
+        ((7, 5), TransactionResponse(ErrorCode.PRODUCER_FENCED)),
     ],
 )
-def test_only_the_producer_itself_may_raise_its_epoch(producer: tuple[int, int], expected: Reply) -> None:
+def test_only_the_producer_itself_may_raise_its_epoch(producer: tuple[int, int], expected: TransactionResponse) -> None:
     coordinator = Coordinator()
     coordinator.init()
     assert coordinator.init(producer) == expected
@@ -292,9 +294,9 @@ def test_only_the_producer_itself_may_raise_its_epoch(producer: tuple[int, int],
 def test_a_raised_epoch_whose_answer_was_lost_is_told_again() -> None:
     coordinator = Coordinator()
     coordinator.init()
-    assert coordinator.init((7, 0)) == Reply(ErrorCode.NONE, 7, 1)
-    assert coordinator.init((7, 0)) == Reply(ErrorCode.NONE, 7, 1)
-    assert coordinator.init((7, 1)) == Reply(ErrorCode.NONE, 7, 2)
+    assert coordinator.init((7, 0)) == TransactionResponse(ErrorCode.NONE, 7, 1)
+    assert coordinator.init((7, 0)) == TransactionResponse(ErrorCode.NONE, 7, 1)
+    assert coordinator.init((7, 1)) == TransactionResponse(ErrorCode.NONE, 7, 2)
     assert coordinator.init((7, 0)).error is ErrorCode.PRODUCER_FENCED
 
 
@@ -304,8 +306,8 @@ def test_when_epochs_are_used_up_the_producer_gets_another_id() -> None:
     coordinator.put(epoch=LAST_EPOCH)
     assert coordinator.shard.needs_producer_id("t")
     assert coordinator.init(spare=-1).error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-    assert coordinator.init(spare=9) == Reply(ErrorCode.NONE, 9, 0)
-    assert coordinator.init((7, LAST_EPOCH), spare=10) == Reply(ErrorCode.PRODUCER_FENCED)
+    assert coordinator.init(spare=9) == TransactionResponse(ErrorCode.NONE, 9, 0)
+    assert coordinator.init((7, LAST_EPOCH), spare=10) == TransactionResponse(ErrorCode.PRODUCER_FENCED)
 
 
 def test_an_end_with_the_last_epoch_brings_another_id_and_can_be_repeated() -> None:
@@ -317,7 +319,7 @@ def test_an_end_with_the_last_epoch_brings_another_id_and_can_be_repeated() -> N
     assert (reply.error, reply.producer_id, reply.epoch) == (ErrorCode.NONE, 9, 0)
     assert reply.ending is not None and (reply.ending.producer_id, reply.ending.epoch) == (7, LAST_EPOCH + 1)
     coordinator.complete()
-    assert coordinator.end((7, LAST_EPOCH), True, 2) == Reply(ErrorCode.NONE, 9, 0)
+    assert coordinator.end((7, LAST_EPOCH), True, 2) == TransactionResponse(ErrorCode.NONE, 9, 0)
     assert coordinator.add((9, 0), 2).error is ErrorCode.NONE
 
 
@@ -339,7 +341,7 @@ def test_a_refusal_waits_until_what_is_known_is_committed_once_more() -> None:
     assert key == write_key("t") and value == write_transaction(shard.get("t"))
     unknown = shard.end(2, EndRequest("u", 7, 0, True, 2), now)
     assert unknown.records == ((write_key("u"), None),)
-    asked_again = shard.initialise(3, InitRequest("t", 60_000), now)
+    asked_again = shard.init_producer_id(3, InitRequest("t", 60_000), now)
     assert asked_again.after and asked_again.answers[0].reply.error is ErrorCode.CONCURRENT_TRANSACTIONS
 
 
@@ -378,7 +380,7 @@ def test_an_id_that_is_not_used_is_forgotten_but_not_in_the_middle_of_something(
 def test_the_log_alone_makes_the_same_state() -> None:
     coordinator = begun(2)
     coordinator.end((7, 0), True, 2)
-    successor = TransactionShard(Settings(), SilentTracer())
+    successor = TransactionShard(TransactionSettings(), SilentTracer())
     for key, value in coordinator.log:
         successor.replay(key, value)
     assert [replace(each, last_epoch=0) for each in successor.listed()] == [replace(coordinator.state, last_epoch=0)]

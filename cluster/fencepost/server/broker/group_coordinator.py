@@ -14,7 +14,7 @@ from fencepost.server.broker.coordinator import (
     HostedShard,
     ShardState,
 )
-from fencepost.server.groups import GroupShard, Settings, Topics
+from fencepost.server.groups import GroupSettings, GroupShard, Topics
 from fencepost.server.metadata import MetadataImage
 
 
@@ -38,7 +38,7 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
             return
         gone = tuple(name for name, topic in before.topics.items() if not _has_topic(image, name, topic.topic_id))
         if gone:
-            self.tell_all(lambda shard: shard.forget_topics(gone))
+            self.tell_all(lambda shard: shard.on_topics_deleted(gone))
 
     async def serve(self, hosted: HostedShard[GroupShard]) -> None:
         """The same; and the offsets of topics go that went while nobody coordinated."""
@@ -47,7 +47,7 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
             for event in hosted.shard.traced() if self._host.tracer.enabled else ():
                 if isinstance(event, OffsetCommitted):
                     self._host.tracer.emit(OffsetLoaded(event.group, event.topic, event.partition, event.offset))
-            hosted.tell(lambda shard: shard.forget_missing_topics())
+            hosted.tell(lambda shard: shard.delete_offsets_of_missing_topics())
 
 
 def _has_topic(image: MetadataImage, name: str, topic_id: TopicId) -> bool:
@@ -56,9 +56,9 @@ def _has_topic(image: MetadataImage, name: str, topic_id: TopicId) -> bool:
     return topic is not None and topic.topic_id == topic_id
 
 
-def settings_of(configs: Configs) -> Settings:
+def settings_of(configs: Configs) -> GroupSettings:
     """Return what groups have to know of a broker's configs."""
-    return Settings(
+    return GroupSettings(
         initial_rebalance_delay_ms=configs.integer("group.initial.rebalance.delay.ms"),
         session_timeout_ms_min=configs.integer("group.min.session.timeout.ms"),
         session_timeout_ms_max=configs.integer("group.max.session.timeout.ms"),

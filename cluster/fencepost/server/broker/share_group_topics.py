@@ -37,7 +37,7 @@ async def change_shared_topics(
 ) -> None:
     """Have the group coordinator note what a share group without members reads. Raises KafkaError."""
     error: ErrorCode = await context.groups.ask(
-        group_id, lambda shard, token, now: shard.change_shared(token, group_id, added, removed)
+        group_id, lambda shard, token, now: shard.alter_share_topics(token, group_id, added, removed)
     )
     if error is not ErrorCode.NONE:
         raise KafkaError(error, _MESSAGES.get(error, ""))

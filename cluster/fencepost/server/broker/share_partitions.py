@@ -157,8 +157,8 @@ class HostedSharePartition:
         share = self._share
         assert share is not None, "the caller has loaded it"
         share.limits = share_limits(self._context, self.key.group_id)
-        share.log_starts_at(self.partition.log.log_start_offset)
-        share.log_ends_at(self.partition.log_end_offset)
+        share.on_log_start_offset(self.partition.log.log_start_offset)
+        share.on_log_end_offset(self.partition.log_end_offset)
         return share
 
     def available_bytes(self) -> int | None:
@@ -196,7 +196,7 @@ class HostedSharePartition:
         for position, header in iterate_headers(data):
             end = header.next_offset
             ends.append((end - 1, position + header.size_bytes))
-        share.found_only(read_at, ranges, end)
+        share.archive_gaps(read_at, ranges, end)
         acquired = share.acquire(
             member,
             ranges,
@@ -221,9 +221,9 @@ class HostedSharePartition:
             return error
         return await self._changed()
 
-    async def release_all_of(self, member: str) -> None:
+    async def release_acquired_records(self, member: str) -> None:
         """A member has closed its session: others may have what it was given."""
-        if self._share is not None and self._share.release_all_of(member):
+        if self._share is not None and self._share.release_acquired_records(member):
             await self._changed()
 
     def when_released(self, wake: Callable[[], None]) -> Callable[[], None]:

@@ -25,7 +25,13 @@ from fencepost.server.broker.coordinator import (
     ShardState,
 )
 from fencepost.server.metadata import feature_level
-from fencepost.server.transactions import EPOCH_PER_TRANSACTION, Reply, Settings, Transaction, TransactionShard
+from fencepost.server.transactions import (
+    EPOCH_PER_TRANSACTION,
+    Transaction,
+    TransactionResponse,
+    TransactionSettings,
+    TransactionShard,
+)
 
 log = logging.getLogger(__name__)
 
@@ -78,10 +84,12 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
         """Return the level of the feature transaction.version: from 2 on epochs rise with every transaction."""
         return feature_level(self._broker.image(), self._broker.configs, "transaction.version")
 
-    async def decide(self, transactional_id: str, decide: Callable[[TransactionShard, int, Moment], Decision]) -> Reply:
+    async def decide(
+        self, transactional_id: str, decide: Callable[[TransactionShard, int, Moment], Decision]
+    ) -> TransactionResponse:
         """Return the reply of a shard, and carry out what it has decided. Raises KafkaError as `ask`."""
         hosted = self.hosted_for(transactional_id)
-        reply: Reply = await self.ask(transactional_id, decide)
+        reply: TransactionResponse = await self.ask(transactional_id, decide)
         if reply.ending is not None and hosted is not None:
             self._carry_out(hosted, reply.ending)
         return reply
@@ -118,7 +126,7 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
     async def _fence(self, hosted: Hosted, transactional_id: str) -> None:
         version = self.transaction_version()
         try:
-            reply: Reply = await hosted.ask(
+            reply: TransactionResponse = await hosted.ask(
                 lambda shard, token, now: shard.fence(token, transactional_id, version, now)
             )
         except KafkaError as error:  # it is looked after again
@@ -211,8 +219,8 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
         return {TopicPartition(each.topic, each.partition): ErrorCode(each.error_code) for each in reply.errors}
 
 
-def settings_of(configs: Configs) -> Settings:
+def settings_of(configs: Configs) -> TransactionSettings:
     """Return what transactions have to know of a broker's configs."""
-    return Settings(
+    return TransactionSettings(
         id_expiration_ms=configs.integer("transactional.id.expiration.ms"),
     )

@@ -61,11 +61,13 @@ async def _admit_once(
     adds: bool,
 ) -> dict[TopicPartition, ErrorCode]:
     producer_id, epoch = producer
-    asked = [each for each in partitions if not each.log.producers.has_open(producer_id, epoch)]
+    asked = [each for each in partitions if not each.log.producers.has_ongoing_transaction(producer_id, epoch)]
     errors = {each.topic_partition: ErrorCode.NONE for each in partitions}
     if not asked:
         return errors
-    tokens = [each.log.producers.expect(producer_id, epoch, partitions[each], raises_epoch=adds) for each in asked]
+    tokens = [
+        each.log.producers.begin_verification(producer_id, epoch, partitions[each], bumps_epoch=adds) for each in asked
+    ]
     if adds or context.replicas.configs.flag("transaction.partition.verification.enable"):
         names = [each.topic_partition for each in asked]
         request = rpc.AddPartitionsRequest(
@@ -79,9 +81,9 @@ async def _admit_once(
     for partition, token in zip(asked, tokens, strict=True):
         name = partition.topic_partition
         producers = partition.log.producers
-        if errors[name] is not ErrorCode.NONE or producers.has_open(producer_id, epoch):
+        if errors[name] is not ErrorCode.NONE or producers.has_ongoing_transaction(producer_id, epoch):
             continue
-        if not producers.admit(producer_id, token):
+        if not producers.complete_verification(producer_id, token):
             errors[name] = ErrorCode.INVALID_TXN_STATE
     return errors
 

@@ -40,7 +40,7 @@ def unknown_partitions(context: BrokerContext, message: ProduceRequest) -> dict[
             for _, header in iterate_headers(records):
                 producer = (header.producer_id, header.producer_epoch)
                 is_part_of_one = header.is_transactional and header.has_producer_id
-                if is_part_of_one and not partition.log.producers.has_open(*producer):
+                if is_part_of_one and not partition.log.producers.has_ongoing_transaction(*producer):
                     found.setdefault(producer, {})[partition] = header.base_sequence
                 break
     return found

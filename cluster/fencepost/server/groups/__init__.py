@@ -12,14 +12,14 @@ from fencepost.server.groups.classic.requests import (
     DescribedGroup,
     DescribedMember,
     JoinedMember,
-    JoinReply,
     JoinRequest,
-    SyncReply,
+    JoinResponse,
     SyncRequest,
+    SyncResponse,
 )
 from fencepost.server.groups.classic.states import TRANSITIONS, GroupEvent, GroupState, next_state
 from fencepost.server.groups.consumer.group import ConsumerGroup
-from fencepost.server.groups.consumer.heartbeat import NOT_SAID, HeartbeatRequest
+from fencepost.server.groups.consumer.heartbeat import TIMEOUT_UNCHANGED, HeartbeatRequest
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState, MemberState
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, assigned_partitions
@@ -32,10 +32,10 @@ from fencepost.server.groups.requests import (
     CommitOffset,
     DescribedConsumer,
     DescribedConsumerGroup,
-    HeartbeatReply,
+    HeartbeatResponse,
     MemberIdentity,
 )
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.groups.shard import GroupShard
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.heartbeat import ShareHeartbeat
@@ -43,8 +43,8 @@ from fencepost.server.groups.share.heartbeat import ShareHeartbeat
 __all__ = [
     "ASSIGNORS",
     "CONSUMER_PROTOCOL",
-    "NOT_SAID",
     "NO_COMMIT",
+    "TIMEOUT_UNCHANGED",
     "TRANSITIONS",
     "UNSTABLE",
     "ClassicGroup",
@@ -59,25 +59,25 @@ __all__ = [
     "DescribedMember",
     "GroupEvent",
     "GroupKey",
+    "GroupSettings",
     "GroupShard",
     "GroupState",
-    "HeartbeatReply",
     "HeartbeatRequest",
-    "JoinReply",
+    "HeartbeatResponse",
     "JoinRequest",
+    "JoinResponse",
     "JoinedMember",
     "MemberIdentity",
     "MemberState",
     "Moment",
     "OffsetKey",
     "Partitions",
-    "Settings",
     "ShareGroup",
     "ShareHeartbeat",
     "SharedTopic",
     "Subject",
-    "SyncReply",
     "SyncRequest",
+    "SyncResponse",
     "TopicIdPartition",
     "Topics",
     "assigned_partitions",

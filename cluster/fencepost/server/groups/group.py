@@ -17,7 +17,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.server.groups.requests import NO_TIMESTAMP, ListedGroup, MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 
@@ -69,7 +69,9 @@ class Group(Generic[M]):
     # --- committed offsets ------------------------------------------------------------------------
 
     @abstractmethod
-    def commit_refusal(self, identity: MemberIdentity, *, speaks_epochs: bool, in_transaction: bool) -> ErrorCode:
+    def validate_offset_commit(
+        self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
+    ) -> ErrorCode:
         """Return why somebody may not commit for it, or NONE (Kafka: `validateOffsetCommit`).
 
         Whoever is no member, such as an admin or a consumer that assigns itself, may commit for an empty group only. A
@@ -113,7 +115,7 @@ class Group(Generic[M]):
         """Return when something happens to it if nobody asks it anything."""
 
     @abstractmethod
-    def renewed(self, settings: Settings, now_ms: int) -> Self:
+    def renewed(self, settings: GroupSettings, now_ms: int) -> Self:
         """Return it as a new coordinator takes it over: all members have a full session to find that coordinator."""
 
     @abstractmethod

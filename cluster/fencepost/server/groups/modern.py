@@ -31,7 +31,7 @@ from fencepost.server.groups.requests import (
     ListedGroup,
     MemberIdentity,
 )
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 LEAVES = -1
@@ -177,7 +177,7 @@ class ModernGroup(Group[M], Struct, frozen=True):
         """Return it as ListGroups shows it."""
         return ListedGroup(self.group_id, self.state.value, self.group_type, self.group_type)
 
-    def described(self, settings: Settings) -> DescribedConsumerGroup:
+    def described(self, settings: GroupSettings) -> DescribedConsumerGroup:
         """Return it as ConsumerGroupDescribe and ShareGroupDescribe show it."""
         members = tuple(
             member.described(self.targets.get(member_id, NO_PARTITIONS)) for member_id, member in self.members.items()
@@ -200,11 +200,13 @@ class ModernGroup(Group[M], Struct, frozen=True):
     # --- what differs from kind to kind -----------------------------------------------------------
 
     @abstractmethod
-    def assignor(self, settings: Settings) -> str:
+    def assignor(self, settings: GroupSettings) -> str:
         """Return the name of the assignor that makes its target assignment."""
 
     @abstractmethod
-    def assigned(self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: Settings) -> dict[str, Partitions]:
+    def assigned(
+        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    ) -> dict[str, Partitions]:
         """Return the target assignment of every member."""
 
     @abstractmethod
@@ -277,7 +279,7 @@ class ModernGroup(Group[M], Struct, frozen=True):
         epoch = self.epoch + is_next
         return replace(group, epoch=epoch, metadata_hash=metadata_hash, topics_seen=topics.version)
 
-    def with_targets(self, topics: Topics, settings: Settings) -> Self:
+    def with_targets(self, topics: Topics, settings: GroupSettings) -> Self:
         """Return the group with the target assignment of its epoch."""
         if self.epoch <= self.target_epoch:
             return self

@@ -12,7 +12,7 @@ from fencepost.base.decisions import Answer
 from fencepost.base.moments import Moment
 from fencepost.base.trace.events import TraceEvent
 from fencepost.server.groups.group import AnyGroup
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 
@@ -36,7 +36,7 @@ class GroupOperation(Generic[G]):
 
     group: G
     topics: Topics
-    settings: Settings
+    settings: GroupSettings
     now: Moment
     answers: list[Answer] = field(default_factory=list)
     traces: list[TraceEvent] = field(default_factory=list)

@@ -58,7 +58,7 @@ UNSTABLE = CommitOffset(NO_OFFSET, metadata="unstable")
 # --- heartbeats of the new protocol -----------------------------------------------------------------
 
 
-class HeartbeatReply(Struct, frozen=True):
+class HeartbeatResponse(Struct, frozen=True):
     """The answer to ConsumerGroupHeartbeat and ShareGroupHeartbeat; `assignment` is None when it is what it was."""
 
     error: ErrorCode = ErrorCode.NONE

@@ -9,7 +9,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 
-class Settings(Struct, frozen=True):
+class GroupSettings(Struct, frozen=True):
     """The configs that groups go by; the names are Kafka's."""
 
     initial_rebalance_delay_ms: int = 3000
@@ -37,7 +37,7 @@ class Settings(Struct, frozen=True):
     share_heartbeat_interval_ms_max: int = 15_000
     share_members_max: int = 200
 
-    def for_group(self, own: Mapping[str, str]) -> Settings:
+    def for_group(self, own: Mapping[str, str]) -> GroupSettings:
         """Return the settings that hold for a group with configs of its own."""
         changes: dict[str, Any] = {}
         for name, value in own.items():

@@ -27,7 +27,7 @@ from fencepost.server.groups.classic.joining import join
 from fencepost.server.groups.classic.leaving import leave, time_passed
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.record_codec import read_group
-from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
+from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncRequest, SyncResponse
 from fencepost.server.groups.classic.syncing import sync
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest
@@ -40,7 +40,7 @@ from fencepost.server.groups.offsets import CommittedOffsets, commit_records, de
 from fencepost.server.groups.operation import GroupOperation, Topics
 from fencepost.server.groups.record_codec import OffsetKey, Subject, read_key
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, CommitOffset, ListedGroup, MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.groups.share import heartbeat as shares
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.heartbeat import ShareHeartbeat
@@ -56,7 +56,7 @@ G = TypeVar("G", bound=AnyGroup)
 class GroupShard(Shard):
     """Groups by id, and their offsets. `topics` returns the cluster's topics as this coordinator knows them."""
 
-    def __init__(self, settings: Settings, tracer: Tracer, topics: Callable[[], Topics]) -> None:
+    def __init__(self, settings: GroupSettings, tracer: Tracer, topics: Callable[[], Topics]) -> None:
         self.settings = settings
         self._tracer = tracer
         self._topics = topics
@@ -205,18 +205,18 @@ class GroupShard(Shard):
         """JoinGroup: answered with a JoinReply, mostly when the others have joined too."""
         settings, member_id = self.settings, request.member.member_id
         if not settings.session_timeout_ms_min <= request.session_timeout_ms <= settings.session_timeout_ms_max:
-            return reply_now(token, JoinReply(ErrorCode.INVALID_SESSION_TIMEOUT, member_id))
+            return reply_now(token, JoinResponse(ErrorCode.INVALID_SESSION_TIMEOUT, member_id))
         group = self._groups.get(group_id)
         ended: list[LogRecord] = []
         match group:
             case ShareGroup():
-                return reply_now(token, JoinReply(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id))
+                return reply_now(token, JoinResponse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id))
             case ConsumerGroup() if group.members:
                 return consumers.decide_join(self._turn(group, now), token, request)
             case ConsumerGroup():  # the next ones to use this name speak the classic protocol
                 ended, group = group.tombstones(), None
         if group is None and member_id != UNKNOWN_MEMBER:
-            refused = reply_now(token, JoinReply(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
+            refused = reply_now(token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
             return replace(refused, records=tuple(ended), after=((group_id, None),)) if ended else refused
         decision = join(self._classic_turn(group or ClassicGroup(group_id), now), token, request)
         return replace(decision, records=(*ended, *decision.records)) if ended else decision
@@ -228,7 +228,7 @@ class GroupShard(Shard):
                 return sync(self._classic_turn(group, now), token, request)
             case ConsumerGroup() as group:
                 return consumers.decide_sync(self._turn(group, now), token, request)
-        return reply_now(token, SyncReply(ErrorCode.UNKNOWN_MEMBER_ID))
+        return reply_now(token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
 
     def heartbeat(self, token: int, group_id: str, identity: MemberIdentity, now: Moment) -> Decision:
         """Heartbeat: answered with an ErrorCode, at once."""
@@ -270,21 +270,23 @@ class GroupShard(Shard):
         commits: Mapping[TopicPartition, CommitOffset],
         now: Moment,
         *,
-        speaks_epochs: bool = False,
+        supports_member_epoch: bool = False,
         producer: tuple[int, int] | None = None,
     ) -> Decision:
         """OffsetCommit: answered with an ErrorCode for each partition, once committed.
 
-        `speaks_epochs`: the request is of version 9 or later, and its generation may be a member epoch (KIP-848). With
+        `supports_member_epoch`: the request is version 9 or later and may carry a member epoch (KIP-848). With
         a producer's id and epoch, TxnOffsetCommit: what it commits counts when its transaction does.
         """
         group = self._groups.get(group_id)
         if group is None and identity.generation >= 0:
-            error = ErrorCode.GROUP_ID_NOT_FOUND if speaks_epochs else ErrorCode.ILLEGAL_GENERATION
+            error = ErrorCode.GROUP_ID_NOT_FOUND if supports_member_epoch else ErrorCode.ILLEGAL_GENERATION
             return reply_now(token, dict.fromkeys(commits, error))
         before = group or ClassicGroup(group_id)
         in_transaction = producer is not None
-        error = before.commit_refusal(identity, speaks_epochs=speaks_epochs, in_transaction=in_transaction)
+        error = before.validate_offset_commit(
+            identity, supports_member_epoch=supports_member_epoch, in_transaction=in_transaction
+        )
         if error is not ErrorCode.NONE:
             return reply_now(token, dict.fromkeys(commits, error))
         records, errors = commit_records(group_id, commits, self.settings.offset_metadata_bytes_max)
@@ -324,13 +326,13 @@ class GroupShard(Shard):
             "deleted", Decision(self._offsets.tombstones(group_id, allowed), (Answer(token, refusals),))
         )
 
-    def forget_topics(self, topics: Sequence[str]) -> Decision:
+    def on_topics_deleted(self, topics: Sequence[str]) -> Decision:
         """Topics were deleted: so are all offsets committed for them, pending ones too. Nobody is answered."""
         return self._removing(
             "topic-deleted", Decision(self._offsets.tombstones_of_topics(lambda name: name in topics), is_atomic=False)
         )
 
-    def forget_missing_topics(self) -> Decision:
+    def delete_offsets_of_missing_topics(self) -> Decision:
         """The same, of those that were deleted while nobody coordinated.
 
         Whoever coordinated before took offsets of topics only that it knew, and did not know yet of its successor, who
@@ -368,7 +370,7 @@ class GroupShard(Shard):
             return reply_now(token, None)
         return reply_when_committed(token, (group.described(self._settings_of(group_id)), group.shared))
 
-    def change_shared(
+    def alter_share_topics(
         self, token: int, group_id: str, added: Mapping[TopicId, SharedTopic], removed: Collection[TopicId]
     ) -> Decision:
         """An admin has moved a share group, or let it forget topics: answered with an ErrorCode, once committed.
@@ -425,7 +427,7 @@ class GroupShard(Shard):
     def _classic_turn(self, group: ClassicGroup, now: Moment) -> ClassicOperation:
         return ClassicOperation(group, self._topics(), self.settings, now)
 
-    def _settings_of(self, group_id: str) -> Settings:
+    def _settings_of(self, group_id: str) -> GroupSettings:
         return self.settings.for_group(self._topics().image.group_configs(group_id))
 
 

@@ -132,7 +132,7 @@ class Partition:
         (`UnifiedLog.maybeIncrementFirstUnstableOffset`).
         """
         producers = self.log.producers
-        if producers.all_settled:
+        if producers.all_transactions_stable:
             return self.high_watermark
         stable = producers.stable_offset(self.high_watermark)
         return max(stable, min(self.log.log_start_offset, self.high_watermark))
@@ -659,7 +659,7 @@ class Partition:
     def _set_high_watermark(self, high_watermark: int) -> None:
         assert high_watermark <= self.log.log_end_offset, "nobody claims more than he holds"
         self.high_watermark = high_watermark
-        self.log.producers.settle(high_watermark)
+        self.log.producers.on_high_watermark_updated(high_watermark)
         if self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(

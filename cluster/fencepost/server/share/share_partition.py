@@ -124,7 +124,7 @@ class SharePartition:
 
     # --- delivering -------------------------------------------------------------------------------
 
-    def found_only(self, first: int, ranges: Sequence[tuple[int, int]], end: int) -> None:
+    def archive_gaps(self, first: int, ranges: Sequence[tuple[int, int]], end: int) -> None:
         """Between `first`, which was read at, and `end` the log has these ranges of records: nobody gets the rest.
 
         What was free may have been taken by compaction, and what follows may be markers of transactions.
@@ -272,7 +272,7 @@ class SharePartition:
         self._advance()
         return ErrorCode.NONE
 
-    def release_all_of(self, member: str) -> bool:
+    def release_acquired_records(self, member: str) -> bool:
         """A member is gone: others may have what it was given. Returns whether there was something."""
         return self._release_those(offset for offset, each in self._acquired().items() if each.member == member)
 
@@ -281,7 +281,7 @@ class SharePartition:
         late = (offset for offset, each in self._acquired().items() if each.lock_until_ms <= now_ms)
         return self._release_those(late)
 
-    def log_starts_at(self, offset: int) -> None:
+    def on_log_start_offset(self, offset: int) -> None:
         """Retention has deleted what lies below an offset: nobody will have it."""
         if offset > self._start:
             for gone in range(self._start, min(offset, self._end)):
@@ -290,7 +290,7 @@ class SharePartition:
             self._end = max(self._end, offset)
             self._advance()
 
-    def log_ends_at(self, offset: int) -> None:
+    def on_log_end_offset(self, offset: int) -> None:
         """Records were lost with the log of an earlier leader: what takes their place is new to everybody."""
         if offset < self._end:
             for lost in range(max(offset, self._start), self._end):

@@ -55,7 +55,7 @@ class DirtyRange(Struct, frozen=True):
         return self.first_offset < self.end_offset and (self.is_overdue or self.ratio > rules.min_dirty_ratio)
 
 
-def measure_dirt(
+def find_dirty_range(
     closed: Sequence[Cleanable], cleaned_offset: int, limit_offset: int, now_ms: int, rules: CleaningRules
 ) -> DirtyRange:
     """Measure the dirty part of closed segments; compaction ended at `cleaned_offset` and may reach `limit_offset`.

@@ -79,7 +79,7 @@ def _steps(log: Log, dirt: DirtyRange, now_ms: int) -> Iterator[str | None]:
 
 def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
     """Measure what there is to compact: nothing undecided (beyond the last stable offset), nothing unsynced."""
-    return log.cleaning.measure_dirt(log.settings, min(stable_offset, log.recovery_point), now_ms)
+    return log.cleaning.find_dirty_range(log.settings, min(stable_offset, log.recovery_point), now_ms)
 
 
 class _KeyOffsets:

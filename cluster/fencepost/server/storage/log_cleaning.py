@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from fencepost.base.ports import Disk
-from fencepost.server.storage.cleaning_plan import DirtyRange, measure_dirt
+from fencepost.server.storage.cleaning_plan import DirtyRange, find_dirty_range
 from fencepost.server.storage.log_checkpoints import write_cleaned_offset
 from fencepost.server.storage.log_segments import LogSegments
 from fencepost.server.storage.segment import Segment
@@ -65,10 +65,10 @@ class LogCleaning:
         if self._cleaned_offset is not None and self._cleaned_offset > offset:
             self.go_on_at(offset)
 
-    def measure_dirt(self, settings: LogSettings, limit_offset: int, now_ms: int) -> DirtyRange:
+    def find_dirty_range(self, settings: LogSettings, limit_offset: int, now_ms: int) -> DirtyRange:
         """Say which part of the log compaction has not seen and may touch, up to `limit_offset`."""
         cleaned_offset = max(self._cleaned_offset or 0, self._segments.base_offset)
-        return measure_dirt(self.closed_segments, cleaned_offset, limit_offset, now_ms, settings.cleaning)
+        return find_dirty_range(self.closed_segments, cleaned_offset, limit_offset, now_ms, settings.cleaning)
 
     def begin_segment(self, base_offset: int, settings: LogSettings) -> Segment:
         """Return an empty segment under a name that a crash makes worthless."""

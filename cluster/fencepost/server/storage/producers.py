@@ -57,15 +57,15 @@ class ProducerState:
 class _PendingVerification:
     """What a coordinator is being asked: whether the transaction is open that a batch of this number would begin.
 
-    `raises_epoch`: the producer has another epoch in every transaction (KIP-890).
+    `bumps_epoch`: the producer has another epoch in every transaction (KIP-890).
     """
 
-    __slots__ = ("epoch", "first_sequence", "raises_epoch")
+    __slots__ = ("bumps_epoch", "epoch", "first_sequence")
 
-    def __init__(self, epoch: int, first_sequence: int, raises_epoch: bool) -> None:
+    def __init__(self, epoch: int, first_sequence: int, bumps_epoch: bool) -> None:
         self.epoch = epoch
         self.first_sequence = first_sequence
-        self.raises_epoch = raises_epoch
+        self.bumps_epoch = bumps_epoch
 
 
 class ProducerStates:
@@ -176,18 +176,18 @@ class ProducerStates:
     # --- transactions -----------------------------------------------------------------------------
 
     @property
-    def all_settled(self) -> bool:
+    def all_transactions_stable(self) -> bool:
         """Whether no transaction is open or waits for its marker to be committed."""
         return not self._open and not self._unsettled
 
     def stable_offset(self, high_watermark: int) -> int:
         """Return the last stable offset under a high watermark: below it, the end of every transaction is committed."""
-        self.settle(high_watermark)
+        self.on_high_watermark_updated(high_watermark)
         starts = [high_watermark, *(first for first, _ in self._unsettled)]
         starts.append(next(iter(self._open), high_watermark))
         return min(starts)
 
-    def settle(self, high_watermark: int) -> None:
+    def on_high_watermark_updated(self, high_watermark: int) -> None:
         """Take note that markers below the high watermark stay."""
         unsettled = self._unsettled
         while unsettled and unsettled[0][1] < high_watermark:
@@ -197,7 +197,7 @@ class ProducerStates:
         """Return the producer ID and first offset of each open transaction, oldest first."""
         return [(producer_id, first_offset) for first_offset, producer_id in self._open.items()]
 
-    def has_open(self, producer_id: int, epoch: int) -> bool:
+    def has_ongoing_transaction(self, producer_id: int, epoch: int) -> bool:
         """Whether a producer has a transaction open under an epoch: it need not be asked for again."""
         state = self._states.get(producer_id)
         return state is not None and state.transaction_start >= 0 and state.epoch == epoch
@@ -226,7 +226,7 @@ class ProducerStates:
         state = self._states[marker.producer_id]
         state.coordinator_epoch = max(state.coordinator_epoch, marker.coordinator_epoch)
         question = self._expected.get(marker.producer_id)
-        if question is None or not question.raises_epoch or question.epoch < marker.producer_epoch:
+        if question is None or not question.bumps_epoch or question.epoch < marker.producer_epoch:
             self._forget_question(marker.producer_id)
         first_offset, state.transaction_start = state.transaction_start, NO_OFFSET
         if first_offset < 0:
@@ -238,28 +238,28 @@ class ProducerStates:
         stable = next(iter(self._open), header.next_offset)
         return AbortedTransaction(marker.producer_id, first_offset, header.base_offset, stable)
 
-    def expect(
+    def begin_verification(
         self,
         producer_id: int,
         epoch: int = NO_EPOCH,
         first_sequence: int = NO_SEQUENCE,
         *,
-        raises_epoch: bool = False,
+        bumps_epoch: bool = False,
     ) -> object:
         """Begin to ask whether a producer has a transaction open; return what `admit` wants to see then.
 
         A marker that comes in between ends what was asked about: what is appended after it would hang (KIP-890).
         `epoch` and `first_sequence` are those of the batch that is to be appended, when it has some. When the producer
-        `raises_epoch` with every transaction, the marker of the last one has the epoch of the next: it leaves a
+        `bumps_epoch` with every transaction, the marker of the last one has the epoch of the next: it leaves a
         question about the next one alone. So does a marker with an older epoch, which comes once more (Kafka forgets
         the question then, and refuses the batch).
         """
-        question = self._expected.setdefault(producer_id, _PendingVerification(epoch, first_sequence, raises_epoch))
+        question = self._expected.setdefault(producer_id, _PendingVerification(epoch, first_sequence, bumps_epoch))
         if epoch > question.epoch or (epoch == question.epoch and first_sequence < question.first_sequence):
             question.epoch, question.first_sequence = epoch, first_sequence
         return question
 
-    def admit(self, producer_id: int, token: object) -> bool:
+    def complete_verification(self, producer_id: int, token: object) -> bool:
         """Let a producer begin a transaction; False when a marker has come since `expect` returned this token."""
         if self._expected.get(producer_id) is not token:
             return False
@@ -280,11 +280,11 @@ class ProducerStates:
             return
         if header.base_sequence > question.first_sequence >= 0:
             _refuse_sequence(header, f"{question.first_sequence} was sent before and is still missing")
-        if question.raises_epoch and header.base_sequence > 0:
+        if question.bumps_epoch and header.base_sequence > 0:
             _refuse_sequence(header, "the first batch of an epoch must have sequence 0")
 
     def _refuse_unknown(self, header: BatchHeader, state: ProducerState | None) -> None:
-        if self.has_open(header.producer_id, header.producer_epoch):
+        if self.has_ongoing_transaction(header.producer_id, header.producer_epoch):
             return
         if state is not None and header.producer_epoch < state.epoch:
             _refuse_epoch(header.producer_id, header.producer_epoch, state)

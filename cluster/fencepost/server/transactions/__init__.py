@@ -1,7 +1,13 @@
 """The transaction coordinator's state machine and its records."""
 
 from fencepost.server.transactions.record_codec import read_key, read_transaction, write_key, write_transaction
-from fencepost.server.transactions.requests import AddRequest, EndRequest, InitRequest, Reply, Settings
+from fencepost.server.transactions.requests import (
+    AddRequest,
+    EndRequest,
+    InitRequest,
+    TransactionResponse,
+    TransactionSettings,
+)
 from fencepost.server.transactions.rules import EPOCH_PER_TRANSACTION
 from fencepost.server.transactions.shard import TransactionShard
 from fencepost.server.transactions.states import TRANSITIONS, TransactionEvent, TransactionState, next_state
@@ -13,10 +19,10 @@ __all__ = [
     "AddRequest",
     "EndRequest",
     "InitRequest",
-    "Reply",
-    "Settings",
     "Transaction",
     "TransactionEvent",
+    "TransactionResponse",
+    "TransactionSettings",
     "TransactionShard",
     "TransactionState",
     "next_state",

@@ -11,7 +11,7 @@ from fencepost.base.ids import NO_EPOCH, TopicPartition
 from fencepost.server.transactions.transaction import NO_PRODUCER_ID, Transaction
 
 
-class Settings(Struct, frozen=True):
+class TransactionSettings(Struct, frozen=True):
     """The configs that transactions go by. Times in milliseconds."""
 
     id_expiration_ms: int = 604_800_000
@@ -52,7 +52,7 @@ class EndRequest(Struct, frozen=True):
     spare_producer_id: int = NO_PRODUCER_ID
 
 
-class Reply(Struct, frozen=True):
+class TransactionResponse(Struct, frozen=True):
     """The answer to InitProducerId and EndTxn. `ending`: its markers are to be written now."""
 
     error: ErrorCode

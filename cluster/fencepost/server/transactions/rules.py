@@ -35,7 +35,7 @@ class Outcome(Struct, frozen=True):
 # --- InitProducerId -----------------------------------------------------------------------------------
 
 
-def initialise(known: Transaction | None, request: InitRequest, wall_ms: int) -> Outcome:
+def init_producer_id(known: Transaction | None, request: InitRequest, wall_ms: int) -> Outcome:
     """Give a producer its id and an epoch under which no other writes; abort what its predecessor left open."""
     if known is None:
         if request.spare_producer_id == NO_PRODUCER_ID:

@@ -12,14 +12,20 @@ from fencepost.base.shard import Shard
 from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.server.transactions.record_codec import read_key, read_transaction, write_key, write_transaction
-from fencepost.server.transactions.requests import AddRequest, EndRequest, InitRequest, Reply, Settings
+from fencepost.server.transactions.requests import (
+    AddRequest,
+    EndRequest,
+    InitRequest,
+    TransactionResponse,
+    TransactionSettings,
+)
 from fencepost.server.transactions.rules import (
     Outcome,
     add_partitions,
     complete,
     end,
     fence,
-    initialise,
+    init_producer_id,
     verify_partitions,
 )
 from fencepost.server.transactions.states import TransactionState
@@ -37,7 +43,7 @@ class TransactionShard(Shard):
     record is committed: the old coordinator cannot commit one.
     """
 
-    def __init__(self, settings: Settings, tracer: Tracer) -> None:
+    def __init__(self, settings: TransactionSettings, tracer: Tracer) -> None:
         self.settings = settings
         self._tracer = tracer
         self._transactions: dict[str, Transaction] = {}
@@ -82,10 +88,10 @@ class TransactionShard(Shard):
         known = self._transactions.get(transactional_id)
         return known is None or known.is_epoch_exhausted
 
-    def initialise(self, token: int, request: InitRequest, now: Moment) -> Decision:
+    def init_producer_id(self, token: int, request: InitRequest, now: Moment) -> Decision:
         """InitProducerId: answered with a Reply; CONCURRENT_TRANSACTIONS with something ending is to be asked again."""
         known = self._transactions.get(request.transactional_id)
-        return self._decide(token, request.transactional_id, initialise(known, request, now.wall_ms))
+        return self._decide(token, request.transactional_id, init_producer_id(known, request, now.wall_ms))
 
     def end(self, token: int, request: EndRequest, now: Moment) -> Decision:
         """EndTxn: answered with a Reply once it is committed how the transaction ends."""
@@ -109,7 +115,7 @@ class TransactionShard(Shard):
         """All markers are written: answered with a Reply. Nothing happens when somebody was faster."""
         known = self._transactions.get(ended.transactional_id)
         if known is None or not known.is_ending or known.epoch != ended.epoch:
-            return reply_now(token, Reply(ErrorCode.NONE))
+            return reply_now(token, TransactionResponse(ErrorCode.NONE))
         return self._decide(token, ended.transactional_id, Outcome(ErrorCode.NONE, complete(known, now.wall_ms)))
 
     def ending(self, token: int) -> Decision:
@@ -127,7 +133,7 @@ class TransactionShard(Shard):
         """Shut the producer of an ongoing transaction out and abort it: answered with a Reply."""
         known = self._transactions.get(transactional_id)
         if known is None or known.state is not TransactionState.ONGOING:
-            return reply_now(token, Reply(ErrorCode.INVALID_TXN_STATE))
+            return reply_now(token, TransactionResponse(ErrorCode.INVALID_TXN_STATE))
         fenced = fence(known, transaction_version, now.wall_ms)
         return self._decide(token, transactional_id, Outcome(ErrorCode.NONE, fenced))
 
@@ -156,7 +162,7 @@ class TransactionShard(Shard):
     def _decide(self, token: int, transactional_id: str, outcome: Outcome) -> Decision:
         known, after = self._transactions.get(transactional_id), outcome.transaction
         ending = after if after is not None and after.is_ending else None
-        answer = Answer(token, Reply(outcome.error, outcome.producer_id, outcome.epoch, ending))
+        answer = Answer(token, TransactionResponse(outcome.error, outcome.producer_id, outcome.epoch, ending))
         if after is None and outcome.error not in RETRIABLE:
             return _refusal(transactional_id, known, answer)
         if after is None or after is known:

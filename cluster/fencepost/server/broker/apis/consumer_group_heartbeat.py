@@ -25,9 +25,9 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.request import Request
 from fencepost.server.groups import (
-    NOT_SAID,
-    HeartbeatReply,
+    TIMEOUT_UNCHANGED,
     HeartbeatRequest,
+    HeartbeatResponse,
     Partitions,
     TopicIdPartition,
     by_topic,
@@ -44,16 +44,18 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     """Take a sign of life, and answer with the next step."""
     group_id: str = message.group_id
     if feature_level(context.image(), context.configs, GROUP_FEATURE) == 0:
-        return heartbeat_fields(HeartbeatReply(ErrorCode.UNSUPPORTED_VERSION, None, message.member_id))
+        return heartbeat_fields(HeartbeatResponse(ErrorCode.UNSUPPORTED_VERSION, None, message.member_id))
     if not group_id.strip():
-        return heartbeat_fields(HeartbeatReply(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id))
+        return heartbeat_fields(
+            HeartbeatResponse(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id)
+        )
     wanted = _heartbeat_of(context, request, message)
     try:
-        reply: HeartbeatReply = await context.groups.ask(
+        reply: HeartbeatResponse = await context.groups.ask(
             group_id, lambda shard, token, now: shard.consumer_heartbeat(token, group_id, wanted, now)
         )
     except KafkaError as error:
-        return heartbeat_fields(HeartbeatReply(error.code, error.message or None, message.member_id))
+        return heartbeat_fields(HeartbeatResponse(error.code, error.message or None, message.member_id))
     if context.tracer.enabled and reply.assignment is not None:
         partitions = tuple(map(str, named(reply.assignment, context.image())))
         context.tracer.emit(
@@ -89,7 +91,7 @@ def new_member_id(context: BrokerContext) -> str:
 
 def _timeout_ms(timeout: timedelta) -> int:
     timeout_ms = round(timeout.total_seconds() * 1000)
-    return timeout_ms if timeout_ms >= 0 else NOT_SAID
+    return timeout_ms if timeout_ms >= 0 else TIMEOUT_UNCHANGED
 
 
 def _owned(topics: Any) -> Partitions | None:
@@ -100,7 +102,7 @@ def _owned(topics: Any) -> Partitions | None:
     )
 
 
-def heartbeat_fields(reply: HeartbeatReply) -> Fields:
+def heartbeat_fields(reply: HeartbeatResponse) -> Fields:
     """Return the answer to a heartbeat of a consumer or of a member of a share group."""
     return {
         "error_code": reply.error,

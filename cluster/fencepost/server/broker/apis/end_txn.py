@@ -24,16 +24,16 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     """Decide how the transaction ends."""
     if not message.transactional_id:
         return {"error_code": ErrorCode.INVALID_REQUEST}
-    raises_epoch = version >= EPOCH_RAISED_SINCE
+    bumps_epoch = version >= EPOCH_RAISED_SINCE
     spare = None
-    if raises_epoch and context.transactions.needs_producer_id(message.transactional_id):
+    if bumps_epoch and context.transactions.needs_producer_id(message.transactional_id):
         spare = await new_producer_id(context)
     request = EndRequest(
         message.transactional_id,
         message.producer_id,
         message.producer_epoch,
         message.committed,
-        EPOCH_PER_TRANSACTION if raises_epoch else 0,
+        EPOCH_PER_TRANSACTION if bumps_epoch else 0,
         -1 if spare is None else spare,
     )
     try:

@@ -381,7 +381,7 @@ def _idle_fetch(partition: Partition, asked: FetchPartition, form: tuple[int, bo
     if not (
         offset == partition.high_watermark == log.log_end_offset
         and partition.is_leader
-        and log.producers.all_settled
+        and log.producers.all_transactions_stable
         and leader_epoch in (NO_EPOCH, partition.leader_epoch)
         and (fetched_epoch < 0 or fetched_epoch == log.latest_epoch)
     ):

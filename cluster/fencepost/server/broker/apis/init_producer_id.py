@@ -54,7 +54,7 @@ async def _initialise(context: BrokerContext, version: int, message: Message) ->
     )
     try:
         reply = await context.transactions.decide(
-            transactional_id, lambda shard, token, now: shard.initialise(token, request, now)
+            transactional_id, lambda shard, token, now: shard.init_producer_id(token, request, now)
         )
     except KafkaError as error:
         return {"error_code": error.code, **NO_ID}

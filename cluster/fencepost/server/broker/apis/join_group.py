@@ -19,14 +19,14 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.request import Request
-from fencepost.server.groups import JoinReply, JoinRequest, MemberIdentity
+from fencepost.server.groups import JoinRequest, JoinResponse, MemberIdentity
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     """Join; the answer may take as long as a rebalance."""
     group_id: str = message.group_id
     if not group_id:
-        return _response(request.version, JoinReply(ErrorCode.INVALID_GROUP_ID, message.member_id))
+        return _response(request.version, JoinResponse(ErrorCode.INVALID_GROUP_ID, message.member_id))
     wanted = _join_request(context, request, message)
     if context.tracer.enabled:
         timeouts = wanted.session_timeout_ms, wanted.rebalance_timeout_ms
@@ -34,7 +34,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     try:
         reply = await context.groups.ask(group_id, lambda shard, token, now: shard.join(token, group_id, wanted, now))
     except KafkaError as error:
-        reply = JoinReply(error.code, "")
+        reply = JoinResponse(error.code, "")
     return _response(request.version, reply)
 
 
@@ -53,12 +53,12 @@ def _join_request(context: BrokerContext, request: Request, message: Message) ->
         rebalance_timeout_ms=milliseconds(rebalance_timeout),
         protocol_type=message.protocol_type,
         protocols=tuple((protocol.name, bytes(protocol.metadata)) for protocol in message.protocols),
-        needs_known_id=request.version >= 4,
-        skips_assignment=request.version >= 9,
+        requires_known_member_id=request.version >= 4,
+        supports_skip_assignment=request.version >= 9,
     )
 
 
-def _response(version: int, reply: JoinReply) -> Fields:
+def _response(version: int, reply: JoinResponse) -> Fields:
     return {
         "error_code": reply.error,
         "generation_id": reply.generation,

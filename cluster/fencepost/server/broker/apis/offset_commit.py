@@ -105,7 +105,7 @@ async def _commit(
         errors: dict[TopicPartition, ErrorCode] = await context.groups.ask(
             group_id,
             lambda shard, token, now: shard.commit(
-                token, group_id, identity, commits, now, speaks_epochs=version >= MEMBER_EPOCHS_FROM
+                token, group_id, identity, commits, now, supports_member_epoch=version >= MEMBER_EPOCHS_FROM
             ),
         )
     except KafkaError as error:

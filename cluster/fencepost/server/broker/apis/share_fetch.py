@@ -113,7 +113,7 @@ async def release(context: BrokerContext, session: ShareSession) -> None:
     """The member ends its session: what it did not acknowledge is for others."""
     held = [_led_here(context, session, partition) for partition in session.partitions]
     await asyncio.gather(
-        *(led.release_all_of(session.member_id) for led in held if isinstance(led, HostedSharePartition))
+        *(led.release_acquired_records(session.member_id) for led in held if isinstance(led, HostedSharePartition))
     )
     if not context.share_sessions.has_group(session.group_id):
         context.share_partitions.forget_group(session.group_id)

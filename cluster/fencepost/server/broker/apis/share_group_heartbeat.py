@@ -12,14 +12,16 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.consumer_group_heartbeat import heartbeat_fields
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.request import Request
-from fencepost.server.groups import HeartbeatReply, ShareHeartbeat
+from fencepost.server.groups import HeartbeatResponse, ShareHeartbeat
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     """Take a sign of life, and say what to read."""
     group_id: str = message.group_id
     if not group_id.strip():
-        return heartbeat_fields(HeartbeatReply(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id))
+        return heartbeat_fields(
+            HeartbeatResponse(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id)
+        )
     names = message.subscribed_topic_names
     wanted = ShareHeartbeat(
         message.member_id,
@@ -30,9 +32,9 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         request.client_host,
     )
     try:
-        reply: HeartbeatReply = await context.groups.ask(
+        reply: HeartbeatResponse = await context.groups.ask(
             group_id, lambda shard, token, now: shard.share_heartbeat(token, group_id, wanted, now)
         )
     except KafkaError as error:
-        reply = HeartbeatReply(error.code, error.message or None, message.member_id)
+        reply = HeartbeatResponse(error.code, error.message or None, message.member_id)
     return heartbeat_fields(reply)

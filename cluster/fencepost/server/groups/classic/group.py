@@ -18,7 +18,7 @@ from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, Protoco
 from fencepost.server.groups.group import Group, Member
 from fencepost.server.groups.record_codec import Subject, write_key
 from fencepost.server.groups.requests import NO_TIMESTAMP, ListedGroup, MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 
@@ -123,7 +123,7 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
         if self.sync_deadline_ms is not None:
             yield self.sync_deadline_ms
 
-    def renewed(self, settings: Settings, now_ms: int) -> ClassicGroup:
+    def renewed(self, settings: GroupSettings, now_ms: int) -> ClassicGroup:
         """Return it as a new coordinator takes it over."""
         return self.with_members({key: member.heard(now_ms) for key, member in self.members.items()})
 
@@ -209,7 +209,9 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
 
     # --- committed offsets ------------------------------------------------------------------------
 
-    def commit_refusal(self, identity: MemberIdentity, *, speaks_epochs: bool, in_transaction: bool) -> ErrorCode:
+    def validate_offset_commit(
+        self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
+    ) -> ErrorCode:
         """Return why somebody may not commit for it, or NONE."""
         if in_transaction and identity.is_anonymous:
             return ErrorCode.NONE

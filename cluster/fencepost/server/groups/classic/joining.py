@@ -9,7 +9,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.rebalance import answer_join, complete_if_all_joined, rebalance
-from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply
+from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncResponse
 from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.requests import UNKNOWN_MEMBER
 
@@ -30,7 +30,7 @@ def _join_unknown(turn: ClassicOperation, token: int, request: JoinRequest) -> N
         _replace_static(turn, token, request, former)
     elif _is_full(turn):
         _refuse(turn, token, ErrorCode.GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER)
-    elif request.member.instance_id is None and request.needs_known_id:
+    elif request.member.instance_id is None and request.requires_known_member_id:
         until_ms = turn.now_ms + request.session_timeout_ms
         turn.group = replace(turn.group, pending={**turn.group.pending, request.new_member_id: until_ms})
         _refuse(turn, token, ErrorCode.MEMBER_ID_REQUIRED, request.new_member_id)
@@ -69,7 +69,7 @@ def _rejoin(turn: ClassicOperation, token: int, request: JoinRequest, member: Cl
         answer_join(turn, member, token, tells_members=is_leader)
         return
     # An earlier JoinGroup of it that still waits was given up by its client.
-    turn.answer(member.join_token, JoinReply(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
+    turn.answer(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
     changed = replace(
         member,
         protocols=request.protocols,
@@ -90,7 +90,7 @@ def rebalance_others_first(turn: ClassicOperation, member: ClassicMember, token:
 
     It must be counted as joined when the rebalance looks who is missing, and not be told that one has begun.
     """
-    turn.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))
+    turn.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
     joined = replace(member, join_token=token, sync_token=None, owes_sync=False)
     turn.group = turn.group.with_member(joined.heard(turn.now_ms))
     rebalance(turn)
@@ -127,8 +127,8 @@ def _replace_static(turn: ClassicOperation, token: int, request: JoinRequest, fo
     member gets the assignment that it had.
     """
     fenced = ErrorCode.FENCED_INSTANCE_ID
-    turn.answer(former.join_token, JoinReply(fenced, former.member_id))
-    turn.answer(former.sync_token, SyncReply(fenced))
+    turn.answer(former.join_token, JoinResponse(fenced, former.member_id))
+    turn.answer(former.sync_token, SyncResponse(fenced))
     before = turn.group
     member = replace(
         former,
@@ -163,14 +163,14 @@ def _answer_replaced(
     """Tell a leader that came back not to assign again: in so many words (KIP-814), or by naming its former self."""
     group = turn.group
     is_leader = group.leader == member.member_id
-    skips = request.skips_assignment and is_leader
-    reply = JoinReply(
+    skips = request.supports_skip_assignment and is_leader
+    reply = JoinResponse(
         ErrorCode.NONE,
         member.member_id,
         group.generation,
         group.protocol_type,
         group.protocol,
-        (group.leader or "") if request.skips_assignment else former_leader,
+        (group.leader or "") if request.supports_skip_assignment else former_leader,
         group.joined_members() if skips else (),
         skip_assignment=skips,
     )
@@ -182,4 +182,4 @@ def _is_full(turn: ClassicOperation) -> bool:
 
 
 def _refuse(turn: ClassicOperation, token: int, error: ErrorCode, member_id: str) -> None:
-    turn.answer(token, JoinReply(error, member_id))
+    turn.answer(token, JoinResponse(error, member_id))

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
 from fencepost.server.groups.classic.operation import ClassicOperation
-from fencepost.server.groups.classic.requests import JoinReply, SyncReply
+from fencepost.server.groups.classic.requests import JoinResponse, SyncResponse
 from fencepost.server.groups.classic.states import GroupEvent, GroupState
 
 MAY_REBALANCE = (GroupState.EMPTY, GroupState.COMPLETING, GroupState.STABLE)
@@ -49,8 +49,8 @@ def join_deadline_passed(turn: ClassicOperation) -> None:
 
 def remove_member(turn: ClassicOperation, member: ClassicMember) -> None:
     """Let a member go: what it still waits for ends with UNKNOWN_MEMBER_ID. The caller rebalances afterwards."""
-    turn.answer(member.join_token, JoinReply(ErrorCode.UNKNOWN_MEMBER_ID, member.member_id))
-    turn.answer(member.sync_token, SyncReply(ErrorCode.UNKNOWN_MEMBER_ID))
+    turn.answer(member.join_token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member.member_id))
+    turn.answer(member.sync_token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
     turn.group = turn.group.without_member(member.member_id)
     turn.lost_members += 1
 
@@ -58,7 +58,7 @@ def remove_member(turn: ClassicOperation, member: ClassicMember) -> None:
 def answer_join(turn: ClassicOperation, member: ClassicMember, token: int, *, tells_members: bool) -> None:
     """Tell a member of the present generation."""
     group = turn.group
-    reply = JoinReply(
+    reply = JoinResponse(
         ErrorCode.NONE,
         member.member_id,
         group.generation,
@@ -98,7 +98,7 @@ def _refuse_waiting_syncs(turn: ClassicOperation) -> None:
     """
     members = {}
     for member in turn.group.members.values():
-        turn.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))
+        turn.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
         waited = member.sync_token is not None
         after = member.heard(turn.now_ms) if waited else member
         members[member.member_id] = replace(after, assignment=b"", sync_token=None, owes_sync=False)

@@ -14,8 +14,8 @@ from fencepost.server.groups.requests import NO_GENERATION, MemberIdentity
 class JoinRequest(Struct, frozen=True):
     """JoinGroup. `new_member_id` is what somebody without a member id shall be called, if it comes to that.
 
-    `needs_known_id`: whoever has no id is given one and has to come again with it (version 4, KIP-394).
-    `skips_assignment`: a leader that comes back may be told not to assign again (version 9, KIP-814).
+    `requires_known_member_id`: whoever has no id is given one and has to come again with it (version 4, KIP-394).
+    `supports_skip_assignment`: a leader that comes back may be told not to assign again (version 9, KIP-814).
     """
 
     member: MemberIdentity
@@ -26,8 +26,8 @@ class JoinRequest(Struct, frozen=True):
     rebalance_timeout_ms: int
     protocol_type: str
     protocols: Protocols
-    needs_known_id: bool = False
-    skips_assignment: bool = False
+    requires_known_member_id: bool = False
+    supports_skip_assignment: bool = False
 
 
 class JoinedMember(Struct, frozen=True):
@@ -38,7 +38,7 @@ class JoinedMember(Struct, frozen=True):
     metadata: bytes
 
 
-class JoinReply(Struct, frozen=True):
+class JoinResponse(Struct, frozen=True):
     """The answer to JoinGroup; only the leader is told who the members are."""
 
     error: ErrorCode
@@ -60,7 +60,7 @@ class SyncRequest(Struct, frozen=True):
     protocol: str | None = None
 
 
-class SyncReply(Struct, frozen=True):
+class SyncResponse(Struct, frozen=True):
     """The answer to SyncGroup."""
 
     error: ErrorCode

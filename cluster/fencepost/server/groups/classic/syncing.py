@@ -12,7 +12,7 @@ from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicGroup, ClassicMember
 from fencepost.server.groups.classic.operation import ClassicOperation
-from fencepost.server.groups.classic.requests import SyncReply, SyncRequest
+from fencepost.server.groups.classic.requests import SyncRequest, SyncResponse
 from fencepost.server.groups.classic.states import GroupEvent, GroupState
 
 
@@ -21,11 +21,11 @@ def sync(turn: ClassicOperation, token: int, request: SyncRequest) -> Decision:
     group = turn.group
     member = group.find_present(request.member)
     if isinstance(member, ErrorCode):
-        turn.answer(token, SyncReply(member))
+        turn.answer(token, SyncResponse(member))
     elif _names_other_protocol(group, request):
-        turn.answer(token, SyncReply(ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
+        turn.answer(token, SyncResponse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL))
     elif group.state is GroupState.PREPARING:
-        turn.answer(token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))
+        turn.answer(token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
     elif group.state is GroupState.COMPLETING:
         _wait_or_assign(turn, token, request, member)
     else:
@@ -41,7 +41,7 @@ def _names_other_protocol(group: ClassicGroup, request: SyncRequest) -> bool:
 
 
 def _wait_or_assign(turn: ClassicOperation, token: int, request: SyncRequest, member: ClassicMember) -> None:
-    turn.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))  # given up by its client
+    turn.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))  # given up by its client
     waiting = replace(member.heard(turn.now_ms), sync_token=token, owes_sync=False)
     turn.group = turn.group.with_member(waiting)
     if turn.group.leader == member.member_id:
@@ -63,8 +63,8 @@ def _assign(turn: ClassicOperation, request: SyncRequest) -> None:
     _end_sync_wait(turn)
 
 
-def _share_of(group: ClassicGroup, member: ClassicMember) -> SyncReply:
-    return SyncReply(ErrorCode.NONE, group.protocol_type, group.protocol, member.assignment)
+def _share_of(group: ClassicGroup, member: ClassicMember) -> SyncResponse:
+    return SyncResponse(ErrorCode.NONE, group.protocol_type, group.protocol, member.assignment)
 
 
 def _end_sync_wait(turn: ClassicOperation) -> None:

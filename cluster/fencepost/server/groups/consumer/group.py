@@ -18,7 +18,7 @@ from fencepost.server.groups.operation import Topics
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition
 from fencepost.server.groups.record_codec import Subject, write_key
 from fencepost.server.groups.requests import MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 
 
 class ResolvedRegex(Struct, frozen=True):
@@ -70,7 +70,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
             return member.topics
         return tuple(sorted({*member.topics, *resolved.topics}))
 
-    def assignor(self, settings: Settings) -> str:
+    def assignor(self, settings: GroupSettings) -> str:
         """Return the assignor that most members ask for; the first of `group.consumer.assignors` when nobody does.
 
         Where Kafka leaves a tie to the order of a hash map, the first of the configured ones wins.
@@ -81,7 +81,9 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
                 votes[member.assignor] += 1
         return max(settings.assignors, key=votes.__getitem__)
 
-    def assigned(self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: Settings) -> dict[str, Partitions]:
+    def assigned(
+        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    ) -> dict[str, Partitions]:
         """Return the target assignment of every member, in the order of members."""
         given = ASSIGNORS[self.assignor(settings)](subscribers, sizes)
         return {member_id: given[member_id] for member_id in self.members}
@@ -92,14 +94,16 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
 
     # --- committed offsets ------------------------------------------------------------------------
 
-    def commit_refusal(self, identity: MemberIdentity, *, speaks_epochs: bool, in_transaction: bool) -> ErrorCode:
+    def validate_offset_commit(
+        self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
+    ) -> ErrorCode:
         """Return why somebody may not commit for it, or NONE."""
         if in_transaction and identity.is_anonymous:
             return ErrorCode.NONE
         if identity.generation < 0 and not self.members:
             return ErrorCode.NONE
         member = self.members.get(identity.member_id)
-        if member is not None and not member.is_classic and not (speaks_epochs or in_transaction):
+        if member is not None and not member.is_classic and not (supports_member_epoch or in_transaction):
             return ErrorCode.UNSUPPORTED_VERSION
         refusal = self.epoch_refusal(identity)
         is_stale = refusal is ErrorCode.STALE_MEMBER_EPOCH
@@ -138,7 +142,7 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
         }
         return replace(self, members=members, targets=targets)
 
-    def renewed(self, settings: Settings, now_ms: int) -> ConsumerGroup:
+    def renewed(self, settings: GroupSettings, now_ms: int) -> ConsumerGroup:
         """Return it as a new coordinator takes it over."""
         session_ms = settings.consumer_session_timeout_ms
         members = {key: member.renewed(session_ms, now_ms) for key, member in self.members.items()}

@@ -17,10 +17,10 @@ from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern import JOINS, LEAVES
 from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, named
-from fencepost.server.groups.requests import HeartbeatReply, MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.requests import HeartbeatResponse, MemberIdentity
+from fencepost.server.groups.settings import GroupSettings
 
-NOT_SAID = -1
+TIMEOUT_UNCHANGED = -1
 """A rebalance timeout that did not change since the last heartbeat."""
 
 
@@ -36,7 +36,7 @@ class HeartbeatRequest(Struct, frozen=True):
     new_member_id: str = ""
     instance_id: str | None = None
     rack_id: str | None = None
-    rebalance_timeout_ms: int = NOT_SAID
+    rebalance_timeout_ms: int = TIMEOUT_UNCHANGED
     topics: Sequence[str] | None = None
     regex: str | None = None
     assignor: str | None = None
@@ -50,18 +50,18 @@ class HeartbeatRequest(Struct, frozen=True):
     def says_everything(self) -> bool:
         """Whether it is a full request, which is answered with the assignment even if that has not changed."""
         says_topics = self.topics is not None or self.regex is not None
-        is_full = self.rebalance_timeout_ms != NOT_SAID and says_topics and self.owned is not None
+        is_full = self.rebalance_timeout_ms != TIMEOUT_UNCHANGED and says_topics and self.owned is not None
         return self.member_epoch == JOINS or is_full
 
 
-def check_heartbeat(request: HeartbeatRequest, settings: Settings) -> None:
+def check_heartbeat(request: HeartbeatRequest, settings: GroupSettings) -> None:
     """Raise KafkaError when a request makes no sense whatever the group is."""
     _refuse_if(request.instance_id == "", "InstanceId can't be empty.")
     _refuse_if(request.rack_id == "", "RackId can't be empty.")
     is_known = request.member_epoch > 0 or request.member_epoch in (LEAVES, LEAVES_FOR_A_WHILE)
     _refuse_if((request.needs_member_id or is_known) and not request.member_id.strip(), "MemberId can't be empty.")
     if request.member_epoch == JOINS:
-        no_timeout = request.rebalance_timeout_ms == NOT_SAID
+        no_timeout = request.rebalance_timeout_ms == TIMEOUT_UNCHANGED
         _refuse_if(no_timeout, "RebalanceTimeoutMs must be provided in first request.")
         owns_something = request.owned is None or bool(request.owned)
         _refuse_if(owns_something, "TopicPartitions must be empty when (re-)joining.")
@@ -97,7 +97,7 @@ def heartbeat(turn: GroupOperation[ConsumerGroup], token: int, request: Heartbea
         owned = tuple(map(str, named(request.owned, turn.topics.image)))
         turn.traces.append(ConsumerReported(turn.group.group_id, after.member_id, request.member_epoch, owned))
     tells = request.says_everything or after.assigned != before.assigned
-    reply = HeartbeatReply(
+    reply = HeartbeatResponse(
         member_id=after.member_id,
         member_epoch=after.epoch,
         heartbeat_interval_ms=turn.settings.consumer_heartbeat_interval_ms,
@@ -161,7 +161,7 @@ def _updated(turn: GroupOperation[ConsumerGroup], member: ConsumerMember, reques
         member,
         instance_id=member.instance_id if request.instance_id is None else request.instance_id,
         rack_id=member.rack_id if request.rack_id is None else request.rack_id,
-        rebalance_timeout_ms=member.rebalance_timeout_ms if timeout_ms == NOT_SAID else timeout_ms,
+        rebalance_timeout_ms=member.rebalance_timeout_ms if timeout_ms == TIMEOUT_UNCHANGED else timeout_ms,
         topics=member.topics if request.topics is None else tuple(sorted({*request.topics})),
         regex=member.regex if request.regex is None else request.regex,
         assignor=member.assignor if request.assignor is None else request.assignor,
@@ -209,4 +209,4 @@ def _leave(turn: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRe
         turn.group = group.with_member(stepped_out)
     else:
         turn.group = group.without_members([member.member_id], turn.topics, turn.now)
-    turn.answer(token, HeartbeatReply(member_id=member.member_id, member_epoch=request.member_epoch))
+    turn.answer(token, HeartbeatResponse(member_id=member.member_id, member_epoch=request.member_epoch))

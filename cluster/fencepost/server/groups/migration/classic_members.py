@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import MalformedMessage
-from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
+from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncRequest, SyncResponse
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import take_step
 from fencepost.server.groups.consumer.member import ClassicMemberMetadata, ConsumerMember
@@ -37,8 +37,8 @@ def join(turn: GroupOperation[ConsumerGroup], token: int, request: JoinRequest) 
         subscription = read_subscription(request.protocols[0][1])
     except MalformedMessage as error:
         raise KafkaError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, str(error)) from None
-    if is_unknown and identity.instance_id is None and request.needs_known_id:
-        turn.answer(token, JoinReply(ErrorCode.MEMBER_ID_REQUIRED, member_id))
+    if is_unknown and identity.instance_id is None and request.requires_known_member_id:
+        turn.answer(token, JoinResponse(ErrorCode.MEMBER_ID_REQUIRED, member_id))
         return
     before = _member_who_joins(turn, identity, member_id, is_unknown)
     member = replace(
@@ -58,7 +58,7 @@ def join(turn: GroupOperation[ConsumerGroup], token: int, request: JoinRequest) 
         sync_deadline_ms=turn.now_ms + request.rebalance_timeout_ms,
     )
     after = take_step(turn, before, member, identified(subscription.owned, turn.topics.image))
-    reply = JoinReply(ErrorCode.NONE, after.member_id, after.epoch, CONSUMER_PROTOCOL, request.protocols[0][0])
+    reply = JoinResponse(ErrorCode.NONE, after.member_id, after.epoch, CONSUMER_PROTOCOL, request.protocols[0][0])
     turn.answer(token, reply)
 
 
@@ -102,7 +102,7 @@ def sync(turn: GroupOperation[ConsumerGroup], token: int, request: SyncRequest) 
     turn.group = turn.group.with_member(replace(member, expires_ms=expires_ms, sync_deadline_ms=None))
     version = read_subscription(classic.protocols[0][1]).version
     assignment = write_assignment(named(member.assigned, turn.topics.image), version)
-    turn.answer(token, SyncReply(ErrorCode.NONE, CONSUMER_PROTOCOL, classic.protocols[0][0], assignment))
+    turn.answer(token, SyncResponse(ErrorCode.NONE, CONSUMER_PROTOCOL, classic.protocols[0][0], assignment))
 
 
 def heartbeat(turn: GroupOperation[ConsumerGroup], token: int, identity: MemberIdentity) -> None:

@@ -23,7 +23,7 @@ from fencepost.server.groups.consumer_protocol import (
 )
 from fencepost.server.groups.modern import hash_of_topics
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, identified, named
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 UPGRADING = ("upgrade", "bidirectional")
@@ -31,7 +31,7 @@ DOWNGRADING = ("downgrade", "bidirectional")
 """The policies that allow each way."""
 
 
-def upgraded(group: ClassicGroup, settings: Settings, image: MetadataImage, now: Moment) -> ConsumerGroup:
+def upgraded(group: ClassicGroup, settings: GroupSettings, image: MetadataImage, now: Moment) -> ConsumerGroup:
     """Return the consumer group that a classic group becomes. Raises KafkaError when it cannot or must not.
 
     Each member keeps what it was assigned last: nobody else gets it before the member has given it up.
@@ -78,7 +78,7 @@ def upgraded(group: ClassicGroup, settings: Settings, image: MetadataImage, now:
     return replace(upgraded, metadata_hash=hash_of_topics(upgraded.subscribed_topics(), image))
 
 
-def _check_upgrade(group: ClassicGroup, settings: Settings) -> None:
+def _check_upgrade(group: ClassicGroup, settings: GroupSettings) -> None:
     reason = ""
     if settings.migration_policy.lower() not in UPGRADING:
         reason = "online upgrade is disabled"
@@ -95,7 +95,7 @@ def _metadata_of(group: ClassicGroup, member: ClassicMember) -> bytes:
     return member.metadata_for(group.protocol) or member.protocols[0][1]
 
 
-def may_downgrade(group: ConsumerGroup, settings: Settings) -> bool:
+def may_downgrade(group: ConsumerGroup, settings: GroupSettings) -> bool:
     """Whether a group of which only these members are left is to become classic."""
     allowed = settings.migration_policy.lower() in DOWNGRADING
     return (

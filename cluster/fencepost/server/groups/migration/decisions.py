@@ -11,7 +11,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.rebalance import rebalance
-from fencepost.server.groups.classic.requests import JoinReply, JoinRequest, SyncReply, SyncRequest
+from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncRequest, SyncResponse
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest, check_heartbeat, heartbeat
 from fencepost.server.groups.consumer.record_codec import difference
@@ -20,7 +20,7 @@ from fencepost.server.groups.migration import classic_members
 from fencepost.server.groups.migration.conversion import downgraded, may_downgrade, upgraded
 from fencepost.server.groups.modern import JOINS, leave
 from fencepost.server.groups.operation import GroupOperation
-from fencepost.server.groups.requests import HeartbeatReply, MemberIdentity
+from fencepost.server.groups.requests import HeartbeatResponse, MemberIdentity
 
 ConsumerTurn = GroupOperation[ConsumerGroup]
 
@@ -32,7 +32,7 @@ def decide_heartbeat(group: AnyGroup | None, turn: ConsumerTurn, token: int, req
         waiting = _become_consumer_group(group, turn, request)
         heartbeat(turn, token, request)
     except KafkaError as error:
-        return reply_now(token, HeartbeatReply(error.code, error.message or None, request.member_id))
+        return reply_now(token, HeartbeatResponse(error.code, error.message or None, request.member_id))
     decision = _decided(group, turn)
     return replace(decision, answers=(*waiting, *decision.answers))
 
@@ -55,8 +55,8 @@ def _become_consumer_group(group: AnyGroup | None, turn: ConsumerTurn, request: 
     turn.group = upgraded(group, turn.settings, turn.topics.image, turn.now)
     ending = ClassicOperation(group, turn.topics, turn.settings, turn.now)
     for member in group.members.values():
-        ending.answer(member.join_token, JoinReply(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
-        ending.answer(member.sync_token, SyncReply(ErrorCode.REBALANCE_IN_PROGRESS))
+        ending.answer(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
+        ending.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
     return ending.answers
 
 
@@ -67,7 +67,7 @@ def decide_join(turn: ConsumerTurn, token: int, request: JoinRequest) -> Decisio
     try:
         classic_members.join(turn, token, request)
     except KafkaError as error:
-        return reply_now(token, JoinReply(error.code, request.member.member_id))
+        return reply_now(token, JoinResponse(error.code, request.member.member_id))
     # The last one who spoke the new protocol is a static member that came back with the old one.
     if former is not None and not former.is_classic and may_downgrade(turn.group, turn.settings):
         return _downgrade(before, turn, must_rebalance=turn.group.epoch != before.epoch)
@@ -80,7 +80,7 @@ def decide_sync(turn: ConsumerTurn, token: int, request: SyncRequest) -> Decisio
     try:
         classic_members.sync(turn, token, request)
     except KafkaError as error:
-        return reply_now(token, SyncReply(error.code))
+        return reply_now(token, SyncResponse(error.code))
     return _decided(before, turn)
 
 

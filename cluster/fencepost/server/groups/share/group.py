@@ -15,7 +15,7 @@ from fencepost.server.groups.modern import Keys, ModernGroup, ModernMember
 from fencepost.server.groups.partitions import Partitions
 from fencepost.server.groups.record_codec import Subject, write_key
 from fencepost.server.groups.requests import MemberIdentity
-from fencepost.server.groups.settings import Settings
+from fencepost.server.groups.settings import GroupSettings
 
 
 class ShareGroupState(Enum):
@@ -62,11 +62,13 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
         """What the group is doing."""
         return ShareGroupState.STABLE if self.members else ShareGroupState.EMPTY
 
-    def assignor(self, settings: Settings) -> str:
+    def assignor(self, settings: GroupSettings) -> str:
         """Return the name of the only assignor that there is."""
         return SHARE_ASSIGNOR
 
-    def assigned(self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: Settings) -> dict[str, Partitions]:
+    def assigned(
+        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    ) -> dict[str, Partitions]:
         """Return what every member reads."""
         return assign_shared(subscribers, sizes)
 
@@ -74,7 +76,7 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
         """Return the key of the topics that it has read."""
         yield write_key(Subject.SHARE_TOPICS, self.group_id)
 
-    def renewed(self, settings: Settings, now_ms: int) -> ShareGroup:
+    def renewed(self, settings: GroupSettings, now_ms: int) -> ShareGroup:
         """Return it as a new coordinator takes it over."""
         expires_ms = now_ms + settings.share_session_timeout_ms
         members = {key: replace(member, expires_ms=expires_ms) for key, member in self.members.items()}
@@ -82,7 +84,9 @@ class ShareGroup(ModernGroup[ModernMember], frozen=True):
 
     # --- committed offsets, which it has none of --------------------------------------------------
 
-    def commit_refusal(self, identity: MemberIdentity, *, speaks_epochs: bool, in_transaction: bool) -> ErrorCode:
+    def validate_offset_commit(
+        self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
+    ) -> ErrorCode:
         """Refuse every commit."""
         return ErrorCode.GROUP_ID_NOT_FOUND
 

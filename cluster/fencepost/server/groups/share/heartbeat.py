@@ -14,7 +14,7 @@ from fencepost.server.groups.group import AnyGroup
 from fencepost.server.groups.modern import JOINS, LEAVES, ModernMember
 from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS
-from fencepost.server.groups.requests import HeartbeatReply
+from fencepost.server.groups.requests import HeartbeatResponse
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 from fencepost.server.groups.share.record_codec import difference
 
@@ -43,7 +43,7 @@ def decide_heartbeat(
             raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {turn.group.group_id} is not a share group.")
         _heartbeat(turn, token, request)
     except KafkaError as error:
-        return reply_now(token, HeartbeatReply(error.code, error.message or None, request.member_id))
+        return reply_now(token, HeartbeatResponse(error.code, error.message or None, request.member_id))
     return _decided(group, turn)
 
 
@@ -65,7 +65,7 @@ def _heartbeat(turn: GroupOperation[ShareGroup], token: int, request: ShareHeart
     before = _member(turn, request)
     if request.member_epoch == LEAVES:
         turn.group = turn.group.without_members([request.member_id], turn.topics, turn.now)
-        turn.answer(token, HeartbeatReply(member_id=request.member_id, member_epoch=LEAVES))
+        turn.answer(token, HeartbeatResponse(member_id=request.member_id, member_epoch=LEAVES))
         return
     member = replace(
         before,
@@ -82,7 +82,7 @@ def _heartbeat(turn: GroupOperation[ShareGroup], token: int, request: ShareHeart
     after = _take_target(turn, member)
     _remember_topics(turn)
     tells = request.member_epoch == JOINS or request.topics is not None or after.assigned != before.assigned
-    reply = HeartbeatReply(
+    reply = HeartbeatResponse(
         member_id=after.member_id,
         member_epoch=after.epoch,
         heartbeat_interval_ms=turn.settings.share_heartbeat_interval_ms,
