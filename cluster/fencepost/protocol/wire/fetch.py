@@ -9,8 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
-from functools import cache
-from struct import Struct, iter_unpack
+from struct import Struct
 from typing import NamedTuple
 
 from fencepost.base.errors import ErrorCode
@@ -22,10 +21,6 @@ FLEXIBLE_FROM = 12
 TOPIC_IDS_FROM = 13
 REPLICA_STATE_FROM = 15
 NODE_ENDPOINTS_FROM = 16
-
-_CACHED_FROM = 4
-_CACHED_PARTITIONS = 8192
-"""A client without a session repeats its idle partitions in every request, and gets the same entries back."""
 
 
 class FetchPartition(NamedTuple):
@@ -96,7 +91,7 @@ def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
     topics: list[tuple[TopicKey, list[FetchPartition]]] = []
     for _ in cursor.elements(flexible):
         key = _topic(cursor, version)
-        topics.append((key, _decode_partitions(cursor, version)))
+        topics.append((key, [_decode_partition(cursor, version) for _ in cursor.elements(flexible)]))
         if flexible:
             cursor.tags()
     forgotten = _decode_forgotten(cursor, version) if version >= 7 else []
@@ -131,33 +126,6 @@ _PARTITION_12 = Struct(">iiqiqi")
 _PARTITION_9 = Struct(">iiqqi")
 _PARTITION_5 = Struct(">iqqi")
 _PARTITION_4 = Struct(">iqi")
-
-
-def _decode_partitions(cursor: Cursor, version: int) -> list[FetchPartition]:
-    flexible = version >= FLEXIBLE_FROM
-    count = len(cursor.elements(flexible))
-    form = _PARTITION_9 if version >= 9 else _PARTITION_5 if version >= 5 else _PARTITION_4
-    size = _PARTITION_12.size + len(NO_TAGS) if flexible else form.size
-    rows = cursor.buffer[cursor.position : cursor.position + count * size]
-    if count < _CACHED_FROM or (flexible and any(rows[size - 1 :: size])):  # tagged fields vary the size
-        return [_decode_partition(cursor, version) for _ in range(count)]
-    return list(map(_decoded_rows(version).__getitem__, iter_unpack(f"{size}s", cursor.take(count * size))))
-
-
-class _DecodedRows(dict[tuple[bytes], FetchPartition]):
-    """A cache of one version's partition entries. A hit costs a fraction of one in an `lru_cache`."""
-
-    def __init__(self, version: int) -> None:
-        self._version = version
-
-    def __missing__(self, row: tuple[bytes]) -> FetchPartition:
-        if len(self) >= _CACHED_PARTITIONS:
-            self.clear()
-        decoded = self[row] = _decode_partition(Cursor(row[0]), self._version)
-        return decoded
-
-
-_decoded_rows = cache(_DecodedRows)
 
 
 def _decode_partition(cursor: Cursor, version: int) -> FetchPartition:

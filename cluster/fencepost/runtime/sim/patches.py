@@ -26,14 +26,10 @@ from typing import Any, NoReturn
 
 import aiokafka.admin
 import aiokafka.producer.message_accumulator as accumulator
-import aiokafka.util
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
-from aiokafka.protocol.struct import Struct
 
-from fencepost.runtime.sim import aiokafka_codec
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.sorted_sets import SortedFrozenSet, SortedSet
-from fencepost.runtime.sim.waiting import wait
 
 EPOCH_S = 1_767_225_600.0
 """The wall-clock time at which the monotonic clock is zero: the first second of 2026, UTC."""
@@ -199,15 +195,11 @@ def _aiokafka_patches() -> Iterator[Patch]:
         stamp = int(time.time() * 1000) if timestamp is None else timestamp  # its C code would read the real clock
         return append(builder, timestamp=stamp, key=key, value=value, headers=headers or [])
 
-    yield Struct, "__init__", aiokafka_codec.initialize
-    yield Struct, "encode", aiokafka_codec.encode
-    yield Struct, "decode", classmethod(aiokafka_codec.decode)
     yield accumulator.BatchBuilder, "append", append_stamped
     yield accumulator.MessageBatch, "__hash__", stand_in(object.__hash__, lambda _, batch: hash(batch.future))
     yield aiokafka.AIOKafkaProducer, "_PRODUCER_CLIENT_ID_SEQUENCE", 0  # part of the default client.id
     yield StickyPartitionAssignor, "member_assignment", None  # class-level state would carry over to the next seed
     yield StickyPartitionAssignor, "generation", StickyPartitionAssignor.DEFAULT_GENERATION_ID
-    yield _fast_function(aiokafka.util, "get_running_loop", _running_loop)
     for name, module in list(sys.modules.items()):
         if name.startswith("aiokafka."):
             yield module, "set", SortedSet
@@ -219,7 +211,6 @@ _PATCHES: tuple[Patch, ...] = (
     _fast_function(asyncio, "get_running_loop", _running_loop),
     _fast_function(asyncio.events, "get_running_loop", _running_loop),
     _fast_function(asyncio, "get_event_loop", _running_loop),
-    (asyncio, "wait", wait),
     (random, "_urandom", STAND_INS[os.urandom]),
     (uuid, "_generate_time_safe", None),
     (uuid, "_last_timestamp", None),

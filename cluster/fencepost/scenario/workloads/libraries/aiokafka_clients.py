@@ -28,7 +28,6 @@ from fencepost.scenario.language.client_configs import (
 )
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.guarded_producer import new_producer
-from fencepost.scenario.workloads.libraries.aiokafka_consumer import IdleSkippingConsumer
 
 RETRY_S = 0.5
 
@@ -39,23 +38,7 @@ def make_producer(target: Target, name: str, client: Client) -> AIOKafkaProducer
     """Return an unstarted producer. Idempotence is off unless it is configured."""
     options = {"request_timeout_ms": REQUEST_TIMEOUT_MS[target.spec.profile], **_connection(target, name)}
     options |= arguments(client.config, PRODUCER_CONFIGS)
-    producer = new_producer(target, acks=client.acks, transactional_id=client.transactional_id, **options)
-    _share_partition_sets(producer.client.cluster)
-    return producer
-
-
-def _share_partition_sets(metadata: Any) -> None:
-    """Build the set of a topic's partitions once per metadata update, instead of three times per record."""
-    build = metadata.partitions_for_topic
-    known: dict[str, tuple[object, set[int] | None]] = {}
-
-    def partitions_for_topic(topic: str) -> set[int] | None:
-        entry = known.get(topic)
-        if entry is None or entry[0] is not metadata._partitions:
-            entry = known[topic] = metadata._partitions, build(topic)
-        return entry[1]
-
-    metadata.partitions_for_topic = partitions_for_topic
+    return new_producer(target, acks=client.acks, transactional_id=client.transactional_id, **options)
 
 
 def make_consumer(target: Target, name: str, group: str | None = None, **options: Any) -> AIOKafkaConsumer:
@@ -65,7 +48,7 @@ def make_consumer(target: Target, name: str, group: str | None = None, **options
         "enable_auto_commit": False,
         "request_timeout_ms": max(REQUEST_TIMEOUT_MS[target.spec.profile], 5_000),
     }
-    consumer = IdleSkippingConsumer(group_id=group, **_connection(target, name), **(defaults | options))
+    consumer = AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
     back_off_without_leader(consumer._client, options.get("retry_backoff_ms", 100))
     report_timeouts(consumer._client)
     return consumer
