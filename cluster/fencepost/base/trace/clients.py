@@ -152,6 +152,18 @@ class ShareRecordsFetched(TraceEvent, frozen=True):
     delivery_count: int
 
 
+class RecordProcessed(TraceEvent, frozen=True):
+    """An application reported that it has finished a record. Brokers cannot see this, so the lab emits it.
+
+    An empty `group` stands for the only group that consumes the partition.
+    """
+
+    group: str
+    topic: str
+    partition: int
+    offset: int
+
+
 class OffsetListed(TraceEvent, frozen=True):
     """A client looked up an offset, as it does to reset its position. `timestamp` is -1 for latest, -2 for earliest."""
 
