@@ -12,7 +12,7 @@ from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records import BatchHeader
 from fencepost.server.replication import Partition, Waiter
-from fencepost.server.replication.leadership import Leadership
+from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.outcomes import ReadOutcome
 from fencepost.server.replication.reads import Reads
 from fencepost.server.storage import Appended, EpochEndOffset, Log
@@ -42,9 +42,9 @@ def commit_what_the_leader_has(patch: pytest.MonkeyPatch) -> None:
 
 def commit_over_a_silent_member(patch: pytest.MonkeyPatch) -> None:
     """A member of the ISR that has not fetched under this epoch does not hold the high watermark back."""
-    original = Leadership.high_watermark
+    original = LeaderState.high_watermark
 
-    def high_watermark(leadership: Leadership, *args: Any) -> int:
+    def high_watermark(leadership: LeaderState, *args: Any) -> int:
         followers = leadership.followers
         leadership.followers = {node: each for node, each in followers.items() if each.log_end_offset >= 0}
         try:
@@ -52,12 +52,12 @@ def commit_over_a_silent_member(patch: pytest.MonkeyPatch) -> None:
         finally:
             leadership.followers = followers
 
-    patch.setattr(Leadership, "high_watermark", high_watermark)
+    patch.setattr(LeaderState, "high_watermark", high_watermark)
 
 
 def commit_below_min_isr(patch: pytest.MonkeyPatch) -> None:
     """`min.insync.replicas` is ignored."""
-    patch.setattr(Leadership, "is_under_min_isr", lambda leadership, configured: False)
+    patch.setattr(LeaderState, "is_under_min_isr", lambda leadership, configured: False)
 
 
 def shrink_the_isr_unconfirmed(patch: pytest.MonkeyPatch) -> None:
@@ -115,10 +115,10 @@ def claim_the_leaders_high_watermark(patch: pytest.MonkeyPatch) -> None:
 def truncate_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """A new follower truncates its log to its own high watermark (before KIP-101)."""
 
-    def begin_to_compare(replica: Partition) -> None:
+    def begin_epoch_validation(replica: Partition) -> None:
         replica._truncate(replica.high_watermark)
 
-    patch.setattr(Partition, "_begin_to_compare", begin_to_compare)
+    patch.setattr(Partition, "_begin_epoch_validation", begin_epoch_validation)
 
 
 def truncate_nothing_on_divergence(patch: pytest.MonkeyPatch) -> None:

@@ -37,7 +37,7 @@ LAG_MS = 1000
 
 
 class Recorder:
-    """A tracer that keeps what it hears."""
+    """A tracer that records all events."""
 
     enabled = True
 
@@ -49,7 +49,7 @@ class Recorder:
 
 
 class Stream:
-    """One follower's stream to one leader: both ends, joined by bytes."""
+    """Both ends of one follower's fetch stream, connected through serialized messages."""
 
     def __init__(self, cluster: ReplicaCluster, follower: NodeId, leader: NodeId, max_bytes: int) -> None:
         self.wakes = 0
@@ -65,27 +65,27 @@ class Stream:
     def _woken(self) -> None:
         self.wakes += 1
 
-    def ask(self) -> FetchRequest:
+    def send_request(self) -> FetchRequest:
         epoch = self._cluster.image.brokers[self._follower].broker_epoch
         request = self.feed.request(epoch, 500, self.max_bytes, self._cluster.now_ms)
         received = FetchRequest.FromString(request.SerializeToString())
         self.session.accept(received, self._cluster.now_ms)
         return received
 
-    def answer(self) -> FetchResponse:
+    def send_response(self) -> FetchResponse:
         response = FetchResponse.FromString(self.session.respond().SerializeToString())
         self.feed.receive(response, self._cluster.now_ms, self._cluster.wall_ms)
         return response
 
     def fetch(self) -> FetchResponse:
-        self.ask()
-        return self.answer()
+        self.send_request()
+        return self.send_response()
 
 
 class ReplicaCluster:
-    """Brokers 1 to n with one partition, `orders-0`, on all of them; broker 1 leads at first."""
+    """Brokers 1 to n that all replicate one partition, `orders-0`. Broker 1 is the initial leader."""
 
-    def __init__(self, size: int = 3, told: bool = True, **configs: str) -> None:
+    def __init__(self, size: int = 3, publish: bool = True, **configs: str) -> None:
         self.now_ms = 0
         self.configs = Configs(
             {
@@ -105,10 +105,10 @@ class ReplicaCluster:
             for node in self.nodes
         }
         state = PartitionState(TOPIC_ID, self.nodes, self.nodes, self.nodes[0])
-        self._become(replace(self.image, brokers=brokers))
-        self.decide(state)
-        if told:
-            self.tell(*self.nodes)
+        self._set_image(replace(self.image, brokers=brokers))
+        self.commit_state(state)
+        if publish:
+            self.publish(*self.nodes)
 
     @property
     def wall_ms(self) -> int:
@@ -123,21 +123,21 @@ class ReplicaCluster:
     def _start(self, node: NodeId) -> Replicas:
         return Replicas(node, self.disks[node], self.configs, self.recorders[node])
 
-    def _become(self, image: MetadataImage) -> None:
+    def _set_image(self, image: MetadataImage) -> None:
         self.image = replace(image, offset=self.image.offset + 1)
 
     # --- the controller ---------------------------------------------------------------------------
 
-    def decide(self, state: PartitionState) -> None:
-        """Commit a partition's state; nobody hears of it yet."""
+    def commit_state(self, state: PartitionState) -> None:
+        """Commit a partition state without publishing it to the brokers."""
         topic = TopicState(TOPIC.topic, TOPIC_ID, (state,))
-        self._become(replace(self.image, topics={TOPIC.topic: topic}, topic_names={TOPIC_ID: TOPIC.topic}))
+        self._set_image(replace(self.image, topics={TOPIC.topic: topic}, topic_names={TOPIC_ID: TOPIC.topic}))
 
     def elect(self, leader: int, isr: Sequence[int] | None = None) -> None:
-        """Commit another leader under the next epoch."""
+        """Commit a new leader with the next leader epoch."""
         state = self.state
         members = state.isr if isr is None else tuple(NodeId(node) for node in isr)
-        self.decide(
+        self.commit_state(
             replace(
                 state,
                 leader=NodeId(leader),
@@ -151,32 +151,32 @@ class ReplicaCluster:
         """Commit a broker's fencing, unfencing or new registration."""
         broker = self.image.brokers[node]
         changed = replace(broker, fenced=fenced, broker_epoch=broker_epoch or broker.broker_epoch)
-        self._become(replace(self.image, brokers={**self.image.brokers, node: changed}))
+        self._set_image(replace(self.image, brokers={**self.image.brokers, node: changed}))
 
-    def tell(self, *nodes: int) -> None:
-        """Let brokers hear of everything that is committed."""
+    def publish(self, *nodes: int) -> None:
+        """Apply all committed metadata on the given brokers."""
         for number in nodes:
             replicas = self.replicas[NodeId(number)]
             replicas.apply(delta_between(replicas.image, self.image), self.now_ms, self.wall_ms)
 
     def commit_proposal(self, node: int) -> IsrResponse:
-        """Commit what a leader proposes, as a controller that agrees; return the answer, which may get lost."""
+        """Commit a leader's ISR proposal, and return the response without delivering it."""
         proposal = self[node].pending_isr_change
         assert proposal is not None, "nothing was proposed"
         assert (proposal.leader_epoch, proposal.partition_epoch) == (
             self.state.leader_epoch,
             self.state.partition_epoch,
         )
-        self.decide(replace(self.state, isr=proposal.isr, partition_epoch=self.state.partition_epoch + 1))
+        self.commit_state(replace(self.state, isr=proposal.isr, partition_epoch=self.state.partition_epoch + 1))
         state = self.state
         return IsrResponse(ErrorCode.NONE, state.leader, state.leader_epoch, state.isr, state.partition_epoch)
 
-    def answer_proposal(self, node: int, answer: IsrResponse | None = None) -> bool:
-        """Let a leader hear the answer to its proposal: yes, unless another is given."""
+    def respond_to_proposal(self, node: int, response: IsrResponse | None = None) -> bool:
+        """Deliver a response to a leader's ISR proposal. By default, the proposal is committed."""
         partition = self[node]
         proposal = partition.pending_isr_change
         assert proposal is not None, "nothing was proposed"
-        return partition.isr_change_answered(proposal, answer or self.commit_proposal(node), self.now_ms)
+        return partition.on_alter_partition_response(proposal, response or self.commit_proposal(node), self.now_ms)
 
     # --- brokers ----------------------------------------------------------------------------------
 
@@ -189,7 +189,7 @@ class ReplicaCluster:
         return Stream(self, NodeId(follower), NodeId(leader), max_bytes)
 
     def catch_up(self, follower: int, leader: int, rounds: int = 10) -> None:
-        """Fetch over a new stream until everything is copied and known to be."""
+        """Fetch over a new stream until all records are replicated and acknowledged."""
         stream = self.stream(follower, leader)
         for _ in range(rounds):
             stream.fetch()
@@ -200,7 +200,7 @@ class ReplicaCluster:
         return self[node].append(memoryview(batch), acks, self.now_ms, self.wall_ms)
 
     def values(self, node: int, end_offset: int | None = None) -> list[str]:
-        """What a replica's log holds, below `end_offset`."""
+        """Return the record values in a replica's log below `end_offset`."""
         log = self[node].log
         end = log.log_end_offset if end_offset is None else end_offset
         found: list[str] = []
@@ -212,13 +212,13 @@ class ReplicaCluster:
         return found
 
     def kill(self, node: int, checkpointed: bool = True) -> None:
-        """End a broker's process and start it again; it hears of nothing until it is told. Files stay."""
+        """Kill and restart a broker, keeping its files. It has no metadata until the next `publish`."""
         if checkpointed:
             self.replicas[NodeId(node)].checkpoint_high_watermarks()
         self.replicas[NodeId(node)] = self._start(NodeId(node))
 
     def lose_tail(self, node: int, end_offset: int) -> None:
-        """Let a loss of power take what a broker did not sync."""
+        """Simulate a power loss that drops a broker's unflushed records."""
         self[node].log.truncate_to(end_offset)
         self.kill(node, checkpointed=False)
 

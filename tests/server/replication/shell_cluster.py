@@ -36,7 +36,7 @@ PROPERTIES = {"replica.lag.time.max.ms": str(LAG_MS), "broker.session.timeout.ms
 
 
 class Broker:
-    """One process: replicas and their shell."""
+    """One broker process: its replicas and their replication tasks."""
 
     def __init__(self, lab: ShellCluster, number: int) -> None:
         self.name = f"b{number}"
@@ -65,13 +65,13 @@ class Broker:
         self.started.set()
         await self.shell.run()
 
-    async def hear(self) -> None:
-        """Take the controller's image."""
+    async def apply_image(self) -> None:
+        """Apply the controller's current image."""
         await self.started.wait()
         await self.take(delta_between(self.replicas.image, self.lab.image))
 
     async def take(self, delta: MetadataDelta) -> None:
-        """Take one delta, on behalf of this process."""
+        """Apply one delta in this process."""
         await self.shell.prepare(delta)
         self.shell.on_delta(delta)
 
@@ -82,12 +82,12 @@ class Broker:
 
 
 class ShellCluster:
-    """Brokers 1 to 3, and a controller that agrees. It has the face of a ControllerClient."""
+    """Brokers 1 to 3, and a stub controller with the ControllerClient interface that accepts ISR changes."""
 
     def __init__(self, simulation: Simulation, properties: dict[str, str]) -> None:
         self.simulation = simulation
         self.properties = properties
-        self.asked: list[AlterPartitionRequest] = []
+        self.requests: list[AlterPartitionRequest] = []
         self.failures = 0
         brokers = {
             number: BrokerRegistration(
@@ -104,13 +104,13 @@ class ShellCluster:
         self.brokers = {number: Broker(self, number) for number in (1, 2, 3)}
 
     def create(self, name: str = "orders", replicas: tuple[int, ...] = (1, 2, 3)) -> None:
-        """Commit a new topic led by its first replica, and tell everybody."""
+        """Commit and publish a new topic, led by its first replica."""
         nodes = tuple(NodeId(node) for node in replicas)
         topic_id = UUID(int=100 + len(self.image.topics))
         self._commit(TopicState(name, topic_id, (PartitionState(topic_id, nodes, nodes, nodes[0]),)))
 
     def change(self, name: str = "orders", **changes: Any) -> None:
-        """Commit a change of a topic's only partition, and tell everybody."""
+        """Commit and publish a change to a topic's only partition."""
         topic = self.image.topics[name]
         state = topic.partitions[0]
         changed = replace(state, **{"partition_epoch": state.partition_epoch + 1, **changes})
@@ -126,12 +126,12 @@ class ShellCluster:
         self.image = replace(self.image, offset=self.image.offset + 1, topics=topics, topic_names=names)
         for broker in self.brokers.values():
             if broker.process.runs:
-                broker.process.spawn(broker.hear())
+                broker.process.spawn(broker.apply_image())
 
     async def call(self, method: str, request: AlterPartitionRequest, *, timeout_ms: int) -> AlterPartitionReply:
-        """Commit what a leader asks for."""
+        """Handle AlterPartition by committing the requested ISRs."""
         assert method == "AlterPartition"
-        self.asked.append(AlterPartitionRequest.FromString(request.SerializeToString()))
+        self.requests.append(AlterPartitionRequest.FromString(request.SerializeToString()))
         await asyncio.sleep(0.001)
         reply = AlterPartitionReply()
         if self.failures > 0:
@@ -163,29 +163,29 @@ class ShellCluster:
     async def restart(self, number: int) -> None:
         self.brokers[number] = Broker(self, number)
         await self.brokers[number].started.wait()
-        self.brokers[number].process.spawn(self.brokers[number].hear())
+        self.brokers[number].process.spawn(self.brokers[number].apply_image())
 
     async def produce(self, leader: int, value: str, topic: str = "orders", limit_s: float = 10) -> ErrorCode:
-        """Append one record with acks=all and wait for the answer."""
+        """Append one record with acks=all and wait for the result."""
         broker = self.brokers[leader]
         batch = build_batch([(None, value.encode(), ())], timestamp_ms=broker.runtime.clock.wall_ms())
-        answered: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
+        result: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
         async def append() -> None:
             clock = broker.runtime.clock
             partition = broker.partition(topic)
             outcome = partition.append(memoryview(batch), -1, clock.monotonic_ms(), clock.wall_ms())
             if outcome.error is not ErrorCode.NONE:
-                answered.set_result(outcome.error)
+                result.set_result(outcome.error)
                 return
-            partition.when_committed(outcome.required_offset, answered.set_result)
+            partition.when_committed(outcome.required_offset, result.set_result)
             if partition.flush_needed():
                 await broker.shell.flush(partition)
 
         appending = broker.process.spawn(append())
         async with asyncio.timeout(limit_s):
             await appending
-            return await answered
+            return await result
 
 
 def simulate(

@@ -1,4 +1,4 @@
-"""What compaction leaves out must not make logs that parted look like one."""
+"""Compaction must not hide the divergence of two logs."""
 
 from __future__ import annotations
 
@@ -24,36 +24,36 @@ def compact_fully(cluster: ReplicaCluster, node: int) -> None:
             disk.sync_now(path)
 
 
-def parted_and_compacted() -> ReplicaCluster:
-    """The first leader has a record that nobody else has; what its successor wrote there is superseded."""
+def diverged_cluster() -> ReplicaCluster:
+    """The first leader has an unreplicated record. The next leader's record at that offset is superseded."""
     cluster = ReplicaCluster(3, log_cleanup_policy="compact", log_cleaner_min_cleanable_ratio="0")
     put(cluster, 1, "a", "old")
     cluster.catch_up(2, 1), cluster.catch_up(3, 1)
     put(cluster, 1, "b", "lost")
     cluster.elect(2, isr=[2])
-    cluster.tell(2, 3)
+    cluster.publish(2, 3)
     put(cluster, 2, "a", "new")
     put(cluster, 2, "a", "newest")
     return cluster
 
 
-def test_a_replica_that_copied_a_compacted_log_knows_where_histories_part() -> None:
-    cluster = parted_and_compacted()
+def test_divergence_is_detected_by_leader_that_replicated_a_compacted_log() -> None:
+    cluster = diverged_cluster()
     compact_fully(cluster, 2)
     cluster.catch_up(3, 2)
     assert cluster.values(3) == ["old", "newest"]
     cluster.elect(3, isr=[2, 3])
-    cluster.tell(1, 2, 3)
+    cluster.publish(1, 2, 3)
     cluster.catch_up(1, 3)
     assert "lost" not in cluster.values(1)
 
 
-def test_a_replica_that_reads_its_compacted_log_again_knows_where_histories_part() -> None:
-    cluster = parted_and_compacted()
+def test_divergence_is_detected_after_rebuilding_epochs_from_a_compacted_log() -> None:
+    cluster = diverged_cluster()
     compact_fully(cluster, 2)
     for name in [name for name in cluster.disks[NodeId(2)].files if name.endswith("leader-epoch-checkpoint")]:
         cluster.disks[NodeId(2)].delete(name)
     cluster.kill(2)
-    cluster.tell(1, 2)
+    cluster.publish(1, 2)
     cluster.catch_up(1, 2)
     assert "lost" not in cluster.values(1)

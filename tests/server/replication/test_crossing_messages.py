@@ -1,8 +1,8 @@
-"""Whatever crosses on the way between leaders and followers: when nothing moves any more, all replicas agree.
+"""Replicas converge under any interleaving of fetch requests, responses and metadata updates.
 
-Each direction between two brokers is a stream as the shell drives it: one fetch is outstanding, a second one only when
-there is news, and a leader answers when it has something to say. Nothing else wakes anybody, so that whoever was not
-told stays behind.
+Each direction between two brokers is a stream, driven as in `ReplicationShell`. One fetch is in flight, a second only
+if there are pending changes, and the leader responds when it has pending data. There are no other wakeups, so a missed
+notification leaves a replica behind.
 """
 
 from __future__ import annotations
@@ -20,8 +20,8 @@ from fencepost.server.replication import FetcherState, FollowerSession
 BACKOFF_MS = 100
 
 
-class Road:
-    """A follower, a leader, and the messages between them."""
+class Link:
+    """A follower, a leader, and the messages in flight between them."""
 
     def __init__(self, cluster: ReplicaCluster, follower: int, leader: int) -> None:
         self.cluster, self.follower, self.leader = cluster, NodeId(follower), NodeId(leader)
@@ -30,10 +30,10 @@ class Road:
         self.followed_epoch: int | None = None
         self.requests: list[bytes] = []
         self.responses: list[bytes] = []
-        self.held = self.unanswered = 0
+        self.held = self.in_flight = 0
 
     def reconcile(self) -> None:
-        """Follow whom metadata says, as the follower knows them."""
+        """Follow or unfollow the leader according to the follower's metadata."""
         partition = self.cluster[self.follower]
         if self.cluster.replicas[self.follower].leader_of(partition) != self.leader:
             self.feed.unfollow(partition)
@@ -42,12 +42,12 @@ class Road:
             self.feed.follow(partition)
             self.followed_epoch = partition.leader_epoch
 
-    def ask(self) -> bool:
-        if self.unanswered > 1 or (self.unanswered == 1 and not self.feed.has_news):
+    def send_request(self) -> bool:
+        if self.in_flight > 1 or (self.in_flight == 1 and not self.feed.has_pending_changes):
             return False
         request = self.feed.request(self.follower, 500, 1 << 20, self.cluster.now_ms)
         self.requests.append(request.SerializeToString())
-        self.unanswered += 1
+        self.in_flight += 1
         return True
 
     def accept(self) -> bool:
@@ -57,8 +57,8 @@ class Road:
         self.held += 1
         return True
 
-    def answer(self, time_is_up: bool = False) -> bool:
-        if self.held == 0 or not (time_is_up or self.held > 1 or self.session.has_news):
+    def send_response(self, timed_out: bool = False) -> bool:
+        if self.held == 0 or not (timed_out or self.held > 1 or self.session.has_pending_data):
             return False
         self.responses.append(self.session.respond().SerializeToString())
         self.held -= 1
@@ -69,68 +69,68 @@ class Road:
             return False
         response = FetchResponse.FromString(self.responses.pop(0))
         self.feed.receive(response, self.cluster.now_ms, self.cluster.wall_ms)
-        self.unanswered -= 1
+        self.in_flight -= 1
         return True
 
     def step(self, rng: random.Random) -> None:
-        rng.choice((self.ask, self.accept, self.answer, self.receive))()
+        rng.choice((self.send_request, self.accept, self.send_response, self.receive))()
 
 
-def live(cluster: ReplicaCluster, roads: list[Road], rng: random.Random) -> None:
-    """Let one thing happen somewhere."""
+def random_step(cluster: ReplicaCluster, links: list[Link], rng: random.Random) -> None:
+    """Perform one random action."""
     node = rng.choice(cluster.nodes)
-    match rng.choices(("message", "produce", "delete", "elect", "tell", "isr"), (65, 12, 6, 3, 9, 3))[0]:
+    match rng.choices(("message", "produce", "delete", "elect", "publish", "isr"), (65, 12, 6, 3, 9, 3))[0]:
         case "produce" if cluster[node].is_leader:
             cluster.produce(node, str(rng.random()))
         case "delete" if cluster[node].is_leader:
             cluster[node].delete_records(-1)
         case "elect":
             cluster.elect(rng.choice(cluster.state.isr))
-        case "tell":
-            cluster.tell(node)
-            for road in roads:
-                road.reconcile()
+        case "publish":
+            cluster.publish(node)
+            for link in links:
+                link.reconcile()
         case "isr":
-            agree_to_proposals(cluster)
+            commit_proposals(cluster)
         case _:
-            rng.choice(roads).step(rng)
+            rng.choice(links).step(rng)
 
 
-def agree_to_proposals(cluster: ReplicaCluster) -> bool:
+def commit_proposals(cluster: ReplicaCluster) -> bool:
     before = cluster.state
     for node in cluster.nodes:
         proposal = cluster[node].pending_isr_change
         if proposal is not None and proposal.partition_epoch == cluster.state.partition_epoch:
-            cluster.answer_proposal(node)
+            cluster.respond_to_proposal(node)
     return cluster.state != before
 
 
-def come_to_rest(cluster: ReplicaCluster, roads: list[Road]) -> None:
-    """Deliver everything until nobody has anything to say."""
+def run_until_idle(cluster: ReplicaCluster, links: list[Link]) -> None:
+    """Deliver messages until none are left."""
     for _ in range(100):
-        cluster.tell(*cluster.nodes)
-        moved = agree_to_proposals(cluster)
-        for road in roads:
-            road.reconcile()
-            moved = any([road.ask(), road.accept(), road.answer(), road.receive()]) or moved
+        cluster.publish(*cluster.nodes)
+        moved = commit_proposals(cluster)
+        for link in links:
+            link.reconcile()
+            moved = any([link.send_request(), link.accept(), link.send_response(), link.receive()]) or moved
         if not moved:
             return
-    raise AssertionError("they never stop talking")
+    raise AssertionError("the replicas did not become idle")
 
 
 @pytest.mark.parametrize("seed", range(150))
-def test_a_cluster_that_is_left_alone_comes_to_rest_and_agrees(seed: int) -> None:
+def test_replicas_converge_after_random_interleaving(seed: int) -> None:
     rng = random.Random(seed)
     cluster = ReplicaCluster(rng.choice((2, 3)))
-    roads = [Road(cluster, follower, leader) for follower, leader in permutations(cluster.nodes, 2)]
+    links = [Link(cluster, follower, leader) for follower, leader in permutations(cluster.nodes, 2)]
     for _ in range(150):
-        live(cluster, roads, rng)
-    for _ in range(3):  # a refused partition is asked for again after a pause
-        come_to_rest(cluster, roads)
+        random_step(cluster, links, rng)
+    for _ in range(3):  # a partition that got an error is retried after a backoff
+        run_until_idle(cluster, links)
         cluster.now_ms += BACKOFF_MS
-        for road in roads:
-            road.answer(time_is_up=True)
-    come_to_rest(cluster, roads)
+        for link in links:
+            link.send_response(timed_out=True)
+    run_until_idle(cluster, links)
     leader = cluster[cluster.state.leader]
     assert leader.high_watermark == leader.log_end_offset
     assert leader.low_watermark == leader.log.log_start_offset

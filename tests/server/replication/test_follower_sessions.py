@@ -1,4 +1,4 @@
-"""Both ends of a replication stream: what requests and responses name, when a stream is woken, how refusals pause."""
+"""Both ends of a fetch stream: incremental requests and responses, wakeups, and backoff after errors."""
 
 from __future__ import annotations
 
@@ -19,98 +19,98 @@ from fencepost.server.storage import read_checkpoint
 from memory_disk import MemoryDisk
 
 
-def test_a_request_names_only_what_moved() -> None:
+def test_request_includes_only_changed_partitions() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
-    assert len(stream.ask().partitions) == 1
-    stream.answer()
-    assert len(stream.ask().partitions) == 0
-    stream.answer()
+    assert len(stream.send_request().partitions) == 1
+    stream.send_response()
+    assert len(stream.send_request().partitions) == 0
+    stream.send_response()
     cluster.produce(1, "a")
-    assert len(stream.ask().partitions) == 0
-    stream.answer()
-    named = stream.ask().partitions
-    assert [(row.fetch_offset, row.last_fetched_epoch) for row in named] == [(1, 0)]
+    assert len(stream.send_request().partitions) == 0
+    stream.send_response()
+    partitions = stream.send_request().partitions
+    assert [(row.fetch_offset, row.last_fetched_epoch) for row in partitions] == [(1, 0)]
 
 
-def test_records_that_are_sent_twice_because_messages_crossed_are_taken_once() -> None:
-    """A second fetch leaves before the first response has arrived: the leader cannot know that it will."""
+def test_records_sent_twice_in_overlapping_fetches_are_appended_once() -> None:
+    """The follower sends a second fetch before the first response arrives, so the leader sends the records again."""
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
-    stream.ask()
+    stream.send_request()
     cluster.produce(1, "a")
     first = stream.session.respond()
-    stream.ask()
+    stream.send_request()
     second = stream.session.respond()
     assert [bool(row.records) for row in (*first.partitions, *second.partitions)] == [True, True]
     stream.feed.receive(first, cluster.now_ms, cluster.wall_ms)
-    stream.ask()
+    stream.send_request()
     stream.feed.receive(second, cluster.now_ms, cluster.wall_ms)
     assert cluster.values(2) == ["a"]
     cluster.produce(1, "b")
-    stream.answer()
+    stream.send_response()
     assert cluster.values(2) == ["a", "b"]
 
 
-def test_a_response_names_only_what_has_news() -> None:
+def test_response_includes_only_changed_partitions() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     assert len(stream.fetch().partitions) == 0
-    assert not stream.session.has_news
+    assert not stream.session.has_pending_data
     cluster.produce(1, "a")
     assert stream.session.is_urgent
     assert len(stream.fetch().partitions) == 1
 
 
-def test_a_moved_high_watermark_is_news_but_not_urgent() -> None:
+def test_high_watermark_change_is_pending_but_not_urgent() -> None:
     cluster = ReplicaCluster(3)
     two, three = cluster.stream(2, 1), cluster.stream(3, 1)
     cluster.produce(1, "a")
     two.fetch(), three.fetch()
-    two.ask()
-    assert not two.session.has_news
+    two.send_request()
+    assert not two.session.has_pending_data
     wakes = two.wakes
-    three.ask()
-    assert two.session.has_news
+    three.send_request()
+    assert two.session.has_pending_data
     assert not two.session.is_urgent
     assert two.wakes == wakes + 1
-    assert [row.high_watermark for row in two.answer().partitions] == [1]
+    assert [row.high_watermark for row in two.send_response().partitions] == [1]
     assert cluster[2].high_watermark == 1
 
 
-def test_a_log_start_that_moves_while_a_response_travels_is_told_with_the_next() -> None:
-    """Whoever deletes records waits for the followers, and nothing else may ever happen to the partition."""
+def test_log_start_change_during_in_flight_response_is_sent_next() -> None:
+    """DeleteRecords waits for the followers, and the partition may have no further activity."""
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
-    stream.ask()
+    stream.send_request()
     cluster.produce(1, "a")
-    stream.answer()
-    stream.ask()
+    stream.send_response()
+    stream.send_request()
     committed = stream.session.respond()
     assert cluster[1].delete_records(-1) == (ErrorCode.NONE, 1)
     stream.feed.receive(committed, cluster.now_ms, cluster.wall_ms)
-    stream.fetch(), stream.ask()
+    stream.fetch(), stream.send_request()
     assert (cluster[2].log.log_start_offset, cluster[1].low_watermark) == (1, 1)
 
 
-def test_a_log_start_whose_response_is_void_is_told_again() -> None:
+def test_log_start_offset_is_resent_after_stale_response() -> None:
     cluster = ReplicaCluster(2)
     cluster.produce(1, "a")
     cluster.catch_up(2, 1)
     stream = cluster.stream(2, 1)
-    stream.ask()
+    stream.send_request()
     cluster[1].delete_records(1)
-    told = stream.session.respond()
+    response = stream.session.respond()
     cluster.elect(1)
-    cluster.tell(1, 2)
+    cluster.publish(1, 2)
     stream.feed.follow(cluster[2])
-    stream.feed.receive(told, cluster.now_ms, cluster.wall_ms)
-    assert cluster[2].log.log_start_offset == 0, "it was said under another epoch"
+    stream.feed.receive(response, cluster.now_ms, cluster.wall_ms)
+    assert cluster[2].log.log_start_offset == 0, "the response is from an earlier epoch"
     stream.fetch()
     assert cluster[2].log.log_start_offset == 1
 
 
-def test_a_session_that_knows_everything_is_silent_however_often_it_is_asked() -> None:
+def test_caught_up_session_gets_empty_responses() -> None:
     cluster = ReplicaCluster(2)
     cluster.produce(1, "a")
     cluster.catch_up(2, 1)
@@ -118,7 +118,7 @@ def test_a_session_that_knows_everything_is_silent_however_often_it_is_asked() -
     assert [len(stream.fetch().partitions) for _ in range(3)] == [0, 0, 0]
 
 
-def test_a_response_holds_whole_batches_up_to_the_limit_and_at_least_one() -> None:
+def test_response_has_whole_batches_up_to_max_bytes_and_at_least_one() -> None:
     cluster = ReplicaCluster(2)
     for number in range(4):
         cluster.produce(1, f"{number}" * 1000)
@@ -130,114 +130,114 @@ def test_a_response_holds_whole_batches_up_to_the_limit_and_at_least_one() -> No
     assert cluster[2].log_end_offset == 3
 
 
-def test_a_forgotten_partition_is_heard_of_no_more() -> None:
+def test_forgotten_partition_does_not_wake_session() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     stream.fetch()
     stream.feed.unfollow(cluster[2])
-    assert len(stream.ask().forgotten) == 1
+    assert len(stream.send_request().forgotten) == 1
     wakes = stream.wakes
     cluster.produce(1, "a")
-    assert (stream.wakes, stream.session.has_news) == (wakes, False)
+    assert (stream.wakes, stream.session.has_pending_data) == (wakes, False)
 
 
-def test_a_partition_that_is_left_twice_between_two_requests_is_forgotten_all_the_same() -> None:
-    """A leader that goes on refusing it, and a follower that does not listen, would keep each other busy for ever."""
+def test_partition_unfollowed_twice_between_requests_is_still_forgotten() -> None:
+    """Otherwise the leader would keep returning an error that the follower ignores, in a busy loop."""
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     stream.fetch()
     stream.feed.unfollow(cluster[2])
     stream.feed.follow(cluster[2])
     stream.feed.unfollow(cluster[2])
-    assert len(stream.ask().forgotten) == 1
+    assert len(stream.send_request().forgotten) == 1
 
 
-def test_a_response_to_a_position_that_moved_meanwhile_is_void() -> None:
-    """A nudge may cross a response: the leader then says the same again."""
+def test_response_for_stale_position_is_ignored() -> None:
+    """If a second fetch overlaps a response, the leader sends the same records again."""
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     cluster.produce(1, "a")
-    stream.ask()
+    stream.send_request()
     response = stream.session.respond()
     for _ in range(2):
         stream.feed.receive(FetchResponse.FromString(response.SerializeToString()), 0, cluster.wall_ms)
     assert cluster.values(2) == ["a"]
 
 
-def test_what_was_said_and_not_named_again_is_said_again() -> None:
-    """The session keeps its last position: a follower that could not append is not passed over."""
+def test_unacknowledged_records_are_resent() -> None:
+    """The session keeps the last position, so a follower that failed to append gets the records again."""
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     cluster.produce(1, "a")
-    stream.ask()
+    stream.send_request()
     stream.session.respond()
     stream.session.accept(FetchRequest(replica_id=2, broker_epoch=2, max_bytes=1000), 0)
     assert stream.session.is_urgent
     assert [len(row.records) > 0 for row in stream.session.respond().partitions] == [True]
 
 
-def test_a_refusal_pauses_the_partition_longer_each_time_and_shortens_the_wait_of_the_rest() -> None:
+def test_partition_error_backs_off_exponentially_and_caps_max_wait() -> None:
     cluster = ReplicaCluster(2)
     cluster.elect(1)
-    cluster.tell(2)  # the leader does not know of its own epoch yet
+    cluster.publish(2)  # the leader has not learned of its new epoch yet
     stream = cluster.stream(2, 1)
     assert [row.error_code for row in stream.fetch().partitions] == [ErrorCode.UNKNOWN_LEADER_EPOCH]
-    request = stream.ask()
+    request = stream.send_request()
     assert (len(request.partitions), len(request.forgotten), request.max_wait_ms) == (0, 1, FIRST_BACKOFF_MS)
-    stream.answer()
+    stream.send_response()
     cluster.now_ms += FIRST_BACKOFF_MS
-    assert len(stream.ask().partitions) == 1
-    stream.answer()
-    assert stream.ask().max_wait_ms == 2 * FIRST_BACKOFF_MS
-    stream.answer()
-    cluster.tell(1)
+    assert len(stream.send_request().partitions) == 1
+    stream.send_response()
+    assert stream.send_request().max_wait_ms == 2 * FIRST_BACKOFF_MS
+    stream.send_response()
+    cluster.publish(1)
     cluster.produce(1, "a")
     cluster.now_ms += 2 * FIRST_BACKOFF_MS
     stream.fetch()
     assert cluster.values(2) == ["a"]
 
 
-def test_a_newer_stream_of_a_follower_takes_the_place_of_the_older() -> None:
+def test_new_follower_stream_replaces_old_one() -> None:
     cluster = ReplicaCluster(2)
     old, new = cluster.stream(2, 1), cluster.stream(2, 1)
-    old.ask(), new.ask()
+    old.send_request(), new.send_request()
     old.session.close()
     cluster.produce(1, "a")
     assert (old.wakes, new.wakes) == (0, 1)
 
 
-def test_a_stream_hears_at_once_that_its_leader_leads_no_more() -> None:
+def test_leadership_loss_completes_delayed_fetch_immediately() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
-    stream.ask()
+    stream.send_request()
     cluster.elect(2)
-    cluster.tell(1)
+    cluster.publish(1)
     assert stream.session.is_urgent
     assert [row.error_code for row in stream.session.respond().partitions] == [ErrorCode.FENCED_LEADER_EPOCH]
 
 
-def test_a_watch_hears_of_moves_until_it_is_cancelled() -> None:
+def test_watch_is_notified_until_cancelled() -> None:
     cluster = ReplicaCluster(1)
-    heard: list[str] = []
+    notifications: list[str] = []
     replicas = cluster.replicas[NodeId(1)]
-    watch = replicas.watch([TOPIC, TopicPartition("not-yet", 0)], lambda: heard.append("moved"))
+    watch = replicas.watch([TOPIC, TopicPartition("not-yet", 0)], lambda: notifications.append("moved"))
     cluster.produce(1, "a")
-    assert heard == ["moved"]
+    assert notifications == ["moved"]
     watch.cancel()
     watch.cancel()
     cluster.produce(1, "b")
-    assert heard == ["moved"]
+    assert notifications == ["moved"]
 
 
-def test_a_deleted_topic_is_gone_with_its_files_and_whoever_waits_hears_of_it() -> None:
+def test_topic_deletion_removes_files_and_fails_waiters() -> None:
     cluster = ReplicaCluster(2)
     replicas = cluster.replicas[NodeId(1)]
-    answered: list[ErrorCode] = []
-    cluster[1].when_committed(cluster.produce(1, "a").required_offset, answered.append)
+    results: list[ErrorCode] = []
+    cluster[1].when_committed(cluster.produce(1, "a").required_offset, results.append)
     empty = MetadataImage(99, 0, "c", brokers=cluster.image.brokers)
     replicas.apply(delta_between(replicas.image, empty), 0, cluster.wall_ms)
     assert (replicas.get(TOPIC), replicas.by_id(TOPIC_ID, 0), len(replicas)) == (None, None, 0)
-    assert answered == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
+    assert results == [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
     finish(replicas.delete_files())
     assert not [name for name in cluster.disks[NodeId(1)].files if name.startswith("orders")]
 
@@ -259,7 +259,7 @@ def test_consumers_read_below_the_high_watermark_only() -> None:
     assert cluster[2].read(offset=0, max_bytes=1).error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_the_checkpoint_is_kafkas_text_and_a_damaged_one_is_only_less_knowledge() -> None:
+def test_checkpoint_uses_kafka_format_and_corrupt_file_reads_as_empty() -> None:
     disk = MemoryDisk()
     written = {TopicPartition("b", 1): 7, TopicPartition("a", 0): 3}
     write_high_watermarks(disk, written)
@@ -270,7 +270,7 @@ def test_the_checkpoint_is_kafkas_text_and_a_damaged_one_is_only_less_knowledge(
 
 
 def test_the_checkpoint_keeps_partitions_that_were_not_opened_yet() -> None:
-    """A broker that stops before it hears of its partitions must not forget what it knew."""
+    """A broker that stops before it receives metadata must keep its checkpointed high watermarks."""
     cluster = ReplicaCluster(1)
     cluster.produce(1, "a")
     cluster.kill(1)

@@ -10,10 +10,10 @@ from fencepost.server.storage.epochs import LeaderEpochs
 from memory_disk import MemoryDisk
 
 
-def test_a_follower_that_registered_again_sends_every_position_again() -> None:
+def test_follower_resends_all_positions_after_broker_epoch_change() -> None:
     """The leader keeps a broker epoch per partition, and never admits a follower with an old one to the ISR."""
     stream = ReplicaCluster(2).stream(2, 1)
-    epoch = stream.ask().broker_epoch
+    epoch = stream.send_request().broker_epoch
     requests = [stream.feed.request(each, 500, 1 << 20, 0) for each in (epoch, epoch + 1, epoch + 1)]
     assert [len(request.partitions) for request in requests] == [0, 1, 0]
 
@@ -26,4 +26,4 @@ def test_becoming_the_leader_of_an_idle_partition_does_not_wait_for_a_sync() -> 
         epochs.assign(epoch, 5)
     assert (LeaderEpochs(disk, "orders-0").entries, disk.replace.call_count) == (((3, 5),), 0)
     epochs.assign(4, 2)
-    assert disk.replace.call_count == 1, "forgetting an epoch that may have had records is durable at once"
+    assert disk.replace.call_count == 1, "removing an epoch that may have had records is synced immediately"

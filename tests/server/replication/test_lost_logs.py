@@ -1,4 +1,4 @@
-"""What a broker that comes back reports as lost: records that went by damage, none that went on purpose."""
+"""A restarted broker reports records lost through damage, but not records that were removed on purpose."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ NODE = NodeId(2)
 
 
 def with_checkpoint() -> ReplicaCluster:
-    """Broker 2 has written down that three records are committed."""
+    """Broker 2 has checkpointed a high watermark of 3."""
     cluster = ReplicaCluster(3)
     for value in ("a", "b", "c"):
         cluster.produce(1, value)
@@ -30,38 +30,38 @@ def with_checkpoint() -> ReplicaCluster:
 
 
 def lost_after_a_kill(cluster: ReplicaCluster) -> list[str]:
-    """What broker 2 would tell the controller if its process ended now."""
+    """Return the logs that broker 2 would report as lost if it were killed now."""
     replicas = Replicas(NODE, cluster.disks[NODE], cluster.configs, cluster.recorders[NODE])
     replicas.open_logs(cluster.wall_ms)
     return [f"{lost.topic}-{lost.partition}" for lost in replicas.lost_logs()]
 
 
-def test_a_log_that_is_gone_without_a_reason_is_lost() -> None:
+def test_missing_log_directory_is_reported_lost() -> None:
     cluster = with_checkpoint()
     assert lost_after_a_kill(cluster) == []
     cluster.disks[NODE].delete("orders-0")
     assert lost_after_a_kill(cluster) == ["orders-0"]
 
 
-def test_a_replica_that_moves_away_and_comes_back_has_lost_nothing() -> None:
+def test_replica_reassigned_away_and_back_is_not_reported_lost() -> None:
     cluster = with_checkpoint()
     here = cluster.state
-    cluster.decide(replace(here, replicas=(NodeId(1), NodeId(3)), isr=(NodeId(1), NodeId(3))))
-    cluster.tell(2)
+    cluster.commit_state(replace(here, replicas=(NodeId(1), NodeId(3)), isr=(NodeId(1), NodeId(3))))
+    cluster.publish(2)
     assert lost_after_a_kill(cluster) == []
-    cluster.decide(here)
-    cluster.tell(2)
+    cluster.commit_state(here)
+    cluster.publish(2)
     assert cluster[2].log.log_end_offset == 0
     assert lost_after_a_kill(cluster) == []
 
 
 @pytest.mark.parametrize("at_once", [True, False])
-def test_a_topic_that_is_deleted_and_created_anew_has_lost_nothing(at_once: bool) -> None:
+def test_recreated_topic_is_not_reported_lost(at_once: bool) -> None:
     cluster = with_checkpoint()
     state = cluster.state
     if not at_once:
         cluster.image = replace(cluster.image, topics={}, topic_names={}, offset=cluster.image.offset + 1)
-        cluster.tell(2)
+        cluster.publish(2)
         assert lost_after_a_kill(cluster) == []
     new = TopicState("orders", UUID(int=8), (replace(state, topic_id=UUID(int=8)),))
     cluster.image = replace(
@@ -70,24 +70,24 @@ def test_a_topic_that_is_deleted_and_created_anew_has_lost_nothing(at_once: bool
         topic_names={new.topic_id: "orders"},
         offset=cluster.image.offset + 1,
     )
-    cluster.tell(2)
+    cluster.publish(2)
     assert cluster[2].log.log_end_offset == 0
     assert lost_after_a_kill(cluster) == []
 
 
-def test_what_an_unclean_election_takes_is_not_lost_by_the_follower() -> None:
+def test_truncation_after_unclean_election_is_not_reported_lost() -> None:
     cluster = with_checkpoint()
     cluster.disks[NodeId(3)] = MemoryDisk()
     cluster.kill(3, checkpointed=False)
     cluster.elect(3, isr=[3])
-    cluster.tell(3, 2)
+    cluster.publish(3, 2)
     cluster.produce(3, "d")
     cluster.catch_up(2, 3, rounds=2)
     assert cluster[2].log.log_end_offset < 3
     assert lost_after_a_kill(cluster) == []
 
 
-def test_a_log_that_is_set_aside_is_not_lost() -> None:
+def test_stray_log_is_not_reported_lost() -> None:
     cluster = with_checkpoint()
-    cluster.replicas[NODE].set_strays_aside(replace(cluster.image, topics={}, topic_names={}), cluster.wall_ms)
+    cluster.replicas[NODE].rename_stray_logs(replace(cluster.image, topics={}, topic_names={}), cluster.wall_ms)
     assert lost_after_a_kill(cluster) == []

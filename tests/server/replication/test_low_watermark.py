@@ -1,4 +1,4 @@
-"""The start of the log moves on every replica, and the leader knows when it has (KIP-107)."""
+"""DeleteRecords advances the log start offset on every replica, and the leader tracks the low watermark (KIP-107)."""
 
 from __future__ import annotations
 
@@ -23,23 +23,23 @@ def starts(lab: ShellCluster) -> list[int]:
     return [broker.partition().log.log_start_offset for broker in lab.brokers.values() if broker.process.runs]
 
 
-def test_deleting_records_moves_the_start_of_every_replica_within_a_round_trip() -> None:
+def test_delete_records_advances_log_start_on_all_replicas_within_a_round_trip() -> None:
     async def test(lab: ShellCluster) -> None:
         await fill(lab)
         leader = lab.brokers[1].partition()
         assert leader.delete_records(6) == (ErrorCode.NONE, 6)
-        assert leader.low_watermark == 0, "the followers have not heard"
+        assert leader.low_watermark == 0, "the followers have not fetched yet"
         seen: list[int] = []
         lab.brokers[1].replicas.watch([leader.topic_partition], lambda: seen.append(leader.low_watermark))
         await asyncio.sleep(0.1)
-        assert seen[-1] == 6, "whoever waits for the low watermark is told"
+        assert seen[-1] == 6, "watches are notified of the low watermark"
         assert starts(lab) == [6, 6, 6]
         assert await lab.produce(1, "more") is ErrorCode.NONE
 
     simulate(test)
 
 
-def test_what_cannot_be_deleted_is_refused() -> None:
+def test_delete_records_validates_offset_and_leadership() -> None:
     async def test(lab: ShellCluster) -> None:
         await fill(lab)
         await asyncio.sleep(1)
@@ -48,21 +48,21 @@ def test_what_cannot_be_deleted_is_refused() -> None:
         assert leader.delete_records(-2)[0] is ErrorCode.OFFSET_OUT_OF_RANGE
         assert follower.delete_records(1)[0] is ErrorCode.NOT_LEADER_OR_FOLLOWER
         assert leader.delete_records(-1) == (ErrorCode.NONE, 10), "-1 is the high watermark"
-        assert leader.delete_records(3) == (ErrorCode.NONE, 3), "what is gone is gone"
+        assert leader.delete_records(3) == (ErrorCode.NONE, 3), "an offset below the log start is accepted"
         await asyncio.sleep(1)
         assert starts(lab) == [10, 10, 10]
 
     simulate(test)
 
 
-def test_compacted_topics_delete_nothing() -> None:
+def test_delete_records_on_compacted_topic_gets_policy_violation() -> None:
     async def test(lab: ShellCluster) -> None:
         assert lab.brokers[1].partition().delete_records(0)[0] is ErrorCode.POLICY_VIOLATION
 
     simulate(test, log_cleanup_policy="compact")
 
 
-def test_a_replica_that_is_down_holds_the_low_watermark_only_while_it_is_believed_to_live() -> None:
+def test_stopped_replica_blocks_low_watermark_until_fenced() -> None:
     async def test(lab: ShellCluster) -> None:
         await fill(lab)
         lab.simulation.machine("b3").kill()
@@ -84,7 +84,7 @@ def test_a_replica_that_is_down_holds_the_low_watermark_only_while_it_is_believe
 
 @pytest.mark.parametrize("start", [1, 3, 4, 6, 7])
 def test_a_follower_fills_an_empty_log_that_starts_inside_a_batch(start: int) -> None:
-    """The leader has only whole batches to give: the follower begins where the first of them does."""
+    """The leader sends only whole batches, so the follower starts at the base offset of the first."""
     cluster = ReplicaCluster(3)
     cluster.produce(1, "a", "b", "c", "d")
     cluster.produce(1, "e", "f", "g")
@@ -93,7 +93,7 @@ def test_a_follower_fills_an_empty_log_that_starts_inside_a_batch(start: int) ->
     assert cluster[1].delete_records(start) == (ErrorCode.NONE, start)
     cluster.disks[NodeId(3)] = MemoryDisk()
     cluster.kill(3, checkpointed=False)
-    cluster.tell(3)
+    cluster.publish(3)
     cluster.catch_up(3, 1)
     replica = cluster[3]
     assert (replica.log.log_start_offset, replica.log_end_offset, replica.high_watermark) == (start, 7, 7)

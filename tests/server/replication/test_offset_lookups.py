@@ -1,4 +1,4 @@
-"""Offsets are looked up by time inside batches that nobody has read before: what is in them harms only who asks."""
+"""A timestamp lookup may be the first to parse a batch's records. Malformed records fail only that lookup."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from fencepost.protocol.records.header import CHECKED_OFFSET, CRC_OFFSET, HEADER
 from fencepost.server.replication import PartitionRole
 
 
-def nonsense(timestamp_ms: int) -> bytearray:
-    """A batch with a sound header and checksum, whose record has a sound length and time, and nothing else."""
+def malformed_batch(timestamp_ms: int) -> bytearray:
+    """Build a batch with a valid header and CRC, whose record is malformed after its length and timestamp."""
     batch = build_batch([(None, b"value", ())], timestamp_ms=timestamp_ms)
     batch[HEADER.size + 3 :] = b"\xff" * (len(batch) - HEADER.size - 3)
     batch[CRC_OFFSET:CHECKED_OFFSET] = compute_crc(memoryview(batch), 0, len(batch)).to_bytes(4, "big")
@@ -21,11 +21,11 @@ def nonsense(timestamp_ms: int) -> bytearray:
 
 
 @pytest.mark.parametrize("by_timestamp", [True, False])
-def test_a_batch_that_holds_nonsense_takes_nothing_offline(by_timestamp: bool) -> None:
+def test_malformed_batch_fails_lookup_but_replica_stays_online(by_timestamp: bool) -> None:
     cluster = ReplicaCluster(1)
     failures: list[Exception] = []
     cluster.replicas[cluster.nodes[0]].on_disk_failure = failures.append
-    appended = cluster[1].append(memoryview(nonsense(cluster.wall_ms)), 1, cluster.now_ms, cluster.wall_ms)
+    appended = cluster[1].append(memoryview(malformed_batch(cluster.wall_ms)), 1, cluster.now_ms, cluster.wall_ms)
     assert appended.error is ErrorCode.NONE
     search = cluster[1].offset_for_timestamp(cluster.wall_ms) if by_timestamp else cluster[1].max_timestamp()
     outcome = finish(search)
@@ -34,7 +34,7 @@ def test_a_batch_that_holds_nonsense_takes_nothing_offline(by_timestamp: bool) -
     assert cluster.produce(1, "after").error is ErrorCode.NONE
 
 
-def test_a_disk_that_fails_takes_the_replica_offline() -> None:
+def test_disk_failure_during_lookup_takes_replica_offline() -> None:
     cluster = ReplicaCluster(1)
     cluster.produce(1, "a")
     cluster.disks[cluster.nodes[0]].is_broken = True

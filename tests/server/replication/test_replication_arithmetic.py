@@ -1,4 +1,4 @@
-"""The pure arithmetic of replication: high watermark, membership, divergence, roles; exhaustive or by property."""
+"""Exhaustive and property-based tests of the pure rules: high watermark, ISR membership, divergence and roles."""
 
 from __future__ import annotations
 
@@ -30,50 +30,48 @@ OFFSETS = st.integers(0, 50)
 
 
 @given(OFFSETS, OFFSETS, st.lists(st.integers(-1, 50), max_size=4))
-def test_a_leader_commits_what_everybody_who_counts_holds_and_never_goes_back(
-    current: int, end: int, others: list[int]
-) -> None:
+def test_leader_high_watermark_is_minimum_end_offset_and_monotonic(current: int, end: int, others: list[int]) -> None:
     end = max(end, current)
     found = leader_high_watermark(current, end, others)
     assert current <= found <= end
     assert found == current or all(other >= found for other in others)
-    # It is the greatest such number: one more and somebody would lack a record.
+    # It is maximal: at the next offset, some replica would lack a record.
     assert found in (end, current) or any(other < found + 1 for other in others)
 
 
-def test_a_follower_whose_end_is_unknown_holds_the_high_watermark() -> None:
+def test_unknown_follower_end_offset_blocks_high_watermark() -> None:
     assert leader_high_watermark(3, 10, [10, -1]) == 3
 
 
 @given(OFFSETS, OFFSETS, OFFSETS)
-def test_a_follower_claims_no_more_than_it_holds_and_never_goes_back(current: int, leaders: int, end: int) -> None:
+def test_follower_high_watermark_is_capped_at_log_end_and_monotonic(current: int, leader_log: int, end: int) -> None:
     end = max(end, current)
-    found = follower_high_watermark(current, leaders, end)
+    found = follower_high_watermark(current, leader_log, end)
     assert current <= found <= end
-    assert found == max(current, min(leaders, end))
+    assert found == max(current, min(leader_log, end))
 
 
-def test_truncation_takes_the_high_watermark_along() -> None:
+def test_truncation_caps_high_watermark() -> None:
     assert high_watermark_after_truncation(5, 3) == 3
     assert high_watermark_after_truncation(2, 3) == 2
 
 
-def test_a_follower_at_the_end_has_caught_up_now() -> None:
+def test_follower_at_log_end_is_caught_up_now() -> None:
     assert caught_up_ms(5, 10, 99, leader_end_offset=10, end_offset_at_last_fetch=7, last_fetch_ms=50) == 99
 
 
-def test_a_follower_that_reached_the_end_of_its_last_fetch_had_caught_up_then() -> None:
+def test_follower_at_previous_log_end_was_caught_up_at_previous_fetch() -> None:
     assert caught_up_ms(5, 7, 99, leader_end_offset=10, end_offset_at_last_fetch=7, last_fetch_ms=50) == 50
     assert caught_up_ms(5, 6, 99, leader_end_offset=10, end_offset_at_last_fetch=7, last_fetch_ms=50) == 5
 
 
-def test_a_first_fetch_behind_the_end_proves_nothing() -> None:
+def test_first_fetch_below_log_end_is_not_caught_up() -> None:
     found = caught_up_ms(NEVER_MS, 6, 99, leader_end_offset=10, end_offset_at_last_fetch=-1, last_fetch_ms=NEVER_MS)
     assert found == NEVER_MS
 
 
 @given(st.tuples(*[st.integers(0, 100)] * 3), OFFSETS, OFFSETS, st.integers(-1, 50))
-def test_the_time_of_catching_up_never_goes_back_and_is_never_in_the_future(
+def test_caught_up_time_is_monotonic_and_never_in_the_future(
     times: tuple[int, int, int], offset: int, end: int, end_before: int
 ) -> None:
     previous, last, now = times
@@ -88,20 +86,20 @@ def test_the_time_of_catching_up_never_goes_back_and_is_never_in_the_future(
     ("follower_end", "caught_up_at", "now", "expected"),
     [(10, NEVER_MS, 500, True), (9, 100, 200, True), (9, 100, 201, False), (9, NEVER_MS, 0, False)],
 )
-def test_a_follower_stays_while_at_the_end_or_within_the_lag_time(
+def test_follower_is_in_sync_at_log_end_or_within_lag_time(
     follower_end: int, caught_up_at: int, now: int, expected: bool
 ) -> None:
     assert is_caught_up(follower_end, 10, caught_up_at, now, 100) is expected
 
 
 @pytest.mark.parametrize(("end", "high_watermark", "epoch_start"), list(product(range(4), repeat=3)))
-def test_a_follower_joins_with_all_that_is_committed_and_all_from_before_the_epoch(
+def test_joining_isr_requires_high_watermark_and_epoch_start_offset(
     end: int, high_watermark: int, epoch_start: int
 ) -> None:
     assert may_join(end, high_watermark, epoch_start) == (end >= max(high_watermark, epoch_start))
 
 
-def test_the_maximal_isr_grows_with_the_question_and_shrinks_with_the_answer() -> None:
+def test_maximal_isr_includes_pending_additions_and_removals() -> None:
     one, two, three = NodeId(1), NodeId(2), NodeId(3)
     assert maximal_isr((one, two), None) == (one, two)
     assert maximal_isr((one, two), (one, two, three)) == (one, two, three)
@@ -109,13 +107,13 @@ def test_the_maximal_isr_grows_with_the_question_and_shrinks_with_the_answer() -
     assert maximal_isr((one, two), (one, three)) == (one, two, three)
 
 
-def test_no_more_replicas_are_asked_for_than_there_are() -> None:
+def test_effective_min_isr_is_capped_at_replication_factor() -> None:
     assert effective_min_insync_replicas(2, 1) == 1
     assert effective_min_insync_replicas(2, 3) == 2
 
 
 def _epoch_end(history: tuple[int, ...], epoch: int) -> EpochEndOffset:
-    """The largest epoch not above `epoch` in a log whose record at offset o has epoch history[o], by definition."""
+    """Reference implementation of the epoch lookup, for a log whose record at offset o has epoch history[o]."""
     if epoch < 0 or not history or epoch > max(history):
         return EpochEndOffset(-1, -1)
     if epoch < history[0]:
@@ -125,54 +123,54 @@ def _epoch_end(history: tuple[int, ...], epoch: int) -> EpochEndOffset:
 
 
 def _histories() -> list[tuple[int, ...]]:
-    """All logs of up to four records with epochs 0 to 2; epochs never fall along a log."""
+    """Return all logs of up to four records with non-decreasing epochs from 0 to 2."""
     return [
         epochs for length in range(5) for epochs in product(range(3), repeat=length) if list(epochs) == sorted(epochs)
     ]
 
 
-def _are_possible(one: tuple[int, ...], other: tuple[int, ...]) -> bool:
-    """Whether two logs can exist side by side: who has a record of an epoch copied its leader's log up to there."""
+def _can_coexist(one: tuple[int, ...], other: tuple[int, ...]) -> bool:
+    """Whether two logs can coexist: logs that share an epoch are identical before that epoch's first record."""
     return all(
         one[: one.index(epoch)] == other[: other.index(epoch)] for epoch in range(3) if epoch in one and epoch in other
     )
 
 
-def test_iterated_truncation_ends_in_a_common_history_and_cuts_nothing_that_is_shared() -> None:
-    """KIP-279, for every pair of small logs: one epoch has one leader, so equal epochs agree where both have them."""
+def test_repeated_truncation_converges_and_keeps_common_prefix() -> None:
+    """KIP-279, for every pair of small logs. An epoch has one leader, so records with equal epoch and offset match."""
     pairs = 0
-    epoch = 3  # the leader has begun an epoch of its own, newer than all, without records yet
-    for leaders in _histories():
-        for follower in (log for log in _histories() if _are_possible(leaders, log)):
+    epoch = 3  # the leader's current epoch, which has no records yet
+    for leader_log in _histories():
+        for follower in (log for log in _histories() if _can_coexist(leader_log, log)):
             shared = 0
-            while shared < min(len(leaders), len(follower)) and leaders[shared] == follower[shared]:
+            while shared < min(len(leader_log), len(follower)) and leader_log[shared] == follower[shared]:
                 shared += 1
             log = follower
             for _ in range(10):
                 if not log:
                     break
-                answer = _epoch_end((*leaders, epoch), log[-1])
-                if not is_diverging(len(log), log[-1], answer):
+                leader_end = _epoch_end((*leader_log, epoch), log[-1])
+                if not is_diverging(len(log), log[-1], leader_end):
                     break
-                end_offset = truncation_offset(answer, _epoch_end(log, answer.epoch), len(log))
-                assert end_offset < len(log), "every step cuts something"
+                end_offset = truncation_offset(leader_end, _epoch_end(log, leader_end.epoch), len(log))
+                assert end_offset < len(log), "every round must truncate"
                 log = log[:end_offset]
-            assert log == leaders[: len(log)]
+            assert log == leader_log[: len(log)]
             assert len(log) >= shared
             pairs += 1
     assert pairs > 300
 
 
-def test_a_follower_without_epochs_believes_the_leader() -> None:
+def test_follower_without_epochs_truncates_to_leader_end_offset() -> None:
     assert truncation_offset(EpochEndOffset(3, 7), EpochEndOffset(-1, -1), 9) == 7
 
 
-def test_of_an_epoch_that_the_follower_never_saw_it_keeps_what_came_before() -> None:
+def test_follower_missing_leader_epoch_truncates_to_end_of_previous_epoch() -> None:
     assert truncation_offset(EpochEndOffset(1, 15), EpochEndOffset(0, 10), 12) == 10
 
 
 @pytest.mark.parametrize(("role", "event"), list(product(PartitionRole, RoleEvent)))
-def test_a_transition_is_in_the_table_or_a_bug(role: PartitionRole, event: RoleEvent) -> None:
+def test_role_transition_outside_table_raises(role: PartitionRole, event: RoleEvent) -> None:
     if event in TRANSITIONS[role]:
         assert next_role(role, event) is TRANSITIONS[role][event]
     else:
@@ -180,7 +178,7 @@ def test_a_transition_is_in_the_table_or_a_bug(role: PartitionRole, event: RoleE
             next_role(role, event)
 
 
-def test_nothing_leads_out_of_offline_and_every_role_can_fail() -> None:
+def test_offline_is_terminal_and_reachable_from_every_role() -> None:
     assert TRANSITIONS[PartitionRole.OFFLINE] == {}
     alive = [role for role in PartitionRole if role is not PartitionRole.OFFLINE]
     assert all(TRANSITIONS[role][RoleEvent.FAIL] is PartitionRole.OFFLINE for role in alive)

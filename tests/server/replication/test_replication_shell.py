@@ -1,4 +1,4 @@
-"""The shell around replication, over simulated links: it holds, wakes, reconnects, follows elections, and repeats."""
+"""The replication tasks over a simulated network: delayed fetches, reconnects, elections and retries."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ async def elapsed_ms(lab: ShellCluster, leader: int, value: str, topic: str = "o
     return (lab.simulation.now_us() - began_us) / 1000
 
 
-def test_acks_all_takes_round_trips_and_not_timers() -> None:
+def test_acks_all_latency_does_not_depend_on_timers() -> None:
     async def test(lab: ShellCluster) -> None:
         await elapsed_ms(lab, 1, "warm-up")
         for number in range(20):
@@ -34,8 +34,8 @@ def test_acks_all_takes_round_trips_and_not_timers() -> None:
     simulate(test)
 
 
-def exchanges(lab: ShellCluster, follower: int) -> int:
-    """Return at how many different times a follower of broker 1 acknowledged something."""
+def round_trips(lab: ShellCluster, follower: int) -> int:
+    """Count the distinct times at which a follower of broker 1 acknowledged records."""
     times = {
         traced.time_us
         for traced in lab.simulation.trace.events
@@ -44,38 +44,38 @@ def exchanges(lab: ShellCluster, follower: int) -> int:
     return len(times)
 
 
-def test_small_batches_of_a_pipelined_load_travel_together() -> None:
-    """An exchange costs the same for one batch as for fifty."""
+def test_pipelined_small_batches_share_fetch_responses() -> None:
+    """A round trip costs the same for one batch as for fifty."""
 
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "warm-up")
-        before = exchanges(lab, 2)
-        answers = []
-        for number in range(200):  # a batch every half millisecond, whether the last one is acknowledged or not
-            answers.append(asyncio.ensure_future(lab.produce(1, f"v{number}")))
+        before = round_trips(lab, 2)
+        results = []
+        for number in range(200):  # one batch every half millisecond, without waiting for acknowledgements
+            results.append(asyncio.ensure_future(lab.produce(1, f"v{number}")))
             await asyncio.sleep(0.0005)
-        assert set(await asyncio.gather(*answers)) == {ErrorCode.NONE}
-        assert exchanges(lab, 2) - before <= 12
+        assert set(await asyncio.gather(*results)) == {ErrorCode.NONE}
+        assert round_trips(lab, 2) - before <= 12
 
     simulate(test)
 
 
-def test_a_response_leaves_when_nothing_more_comes() -> None:
-    """Producers that have in flight what they may would otherwise wait for the response, and it for them."""
+def test_fetch_response_is_sent_when_appends_stop() -> None:
+    """Otherwise producers at their in-flight limit would wait for a response that is waiting for more appends."""
 
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "warm-up")
         began_us = lab.simulation.now_us()
         for _ in range(20):
             first = asyncio.ensure_future(lab.produce(1, "first"))
-            await asyncio.sleep(0.0003)  # the first is on its way to the followers
+            await asyncio.sleep(0.0003)  # the first batch is in flight to the followers
             await asyncio.gather(first, lab.produce(1, "second"))
         assert (lab.simulation.now_us() - began_us) / 20 < 10_000
 
     simulate(test)
 
 
-def test_a_partition_that_is_created_while_a_fetch_is_held_is_copied_at_once() -> None:
+def test_partition_created_during_delayed_fetch_is_replicated_immediately() -> None:
     """Otherwise the first acks=all of a topic would wait for replica.fetch.wait.max.ms."""
 
     async def test(lab: ShellCluster) -> None:
@@ -88,7 +88,7 @@ def test_a_partition_that_is_created_while_a_fetch_is_held_is_copied_at_once() -
     simulate(test, replica_fetch_wait_max_ms="30000")
 
 
-def test_a_killed_follower_leaves_the_isr_and_comes_back_into_it() -> None:
+def test_killed_follower_leaves_isr_and_rejoins_after_restart() -> None:
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
         lab.simulation.machine("b3").kill()
@@ -98,23 +98,23 @@ def test_a_killed_follower_leaves_the_isr_and_comes_back_into_it() -> None:
         await lab.restart(3)
         await asyncio.sleep(1)
         assert lab.isr == (1, 2, 3)
-        assert [member.broker_epoch for member in lab.asked[-1].partitions[0].new_isr] == [1, 2, 3]
+        assert [member.broker_epoch for member in lab.requests[-1].partitions[0].new_isr] == [1, 2, 3]
         assert lab.brokers[3].partition().high_watermark == 2
 
     simulate(test)
 
 
-def test_a_controller_that_is_not_there_is_asked_again() -> None:
+def test_alter_partition_is_retried_after_not_controller() -> None:
     async def test(lab: ShellCluster) -> None:
         lab.failures = 3
         lab.simulation.machine("b3").kill()
         assert await lab.produce(1, "b") is ErrorCode.NONE
-        assert len(lab.asked) == 4
+        assert len(lab.requests) == 4
 
     simulate(test)
 
 
-def test_followers_go_over_to_a_new_leader_and_the_old_one_follows() -> None:
+def test_followers_and_old_leader_fetch_from_new_leader() -> None:
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
         lab.elect(2, (1, 2, 3))
@@ -129,8 +129,8 @@ def test_followers_go_over_to_a_new_leader_and_the_old_one_follows() -> None:
     simulate(test)
 
 
-def test_a_paused_leader_is_given_up_and_found_again() -> None:
-    """Its connection stays open: only the follower's own deadline notices."""
+def test_follower_times_out_on_paused_leader_and_reconnects() -> None:
+    """The connection stays open, so only the follower's request timeout detects the pause."""
 
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
@@ -144,7 +144,7 @@ def test_a_paused_leader_is_given_up_and_found_again() -> None:
     simulate(test)
 
 
-def test_what_a_flushed_topic_acknowledged_survives_the_loss_of_all_power() -> None:
+def test_flushed_topic_keeps_acknowledged_records_after_full_power_loss() -> None:
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
         for name in ("b1", "b2", "b3"):
@@ -158,8 +158,8 @@ def test_what_a_flushed_topic_acknowledged_survives_the_loss_of_all_power() -> N
         simulate(test, seed, log_flush_interval_messages="1")
 
 
-def test_what_its_leader_has_not_synced_is_not_committed() -> None:
-    """Or a consumer would be shown what a loss of power takes from the only replica in sync."""
+def test_records_are_not_committed_until_leader_flushes() -> None:
+    """Otherwise a consumer could read a record that the only in-sync replica then loses in a power loss."""
 
     async def test(lab: ShellCluster) -> None:
         leader = lab.brokers[1]
@@ -176,8 +176,8 @@ def test_what_its_leader_has_not_synced_is_not_committed() -> None:
     simulate(test, log_flush_interval_messages="1")
 
 
-def test_without_a_flush_the_loss_of_all_power_takes_what_was_acknowledged() -> None:
-    """The test above does bite."""
+def test_unflushed_topic_loses_acknowledged_records_after_full_power_loss() -> None:
+    """Shows that the power loss test above can detect a missing flush."""
     kept: list[int] = []
 
     async def test(lab: ShellCluster) -> None:
@@ -194,16 +194,16 @@ def test_without_a_flush_the_loss_of_all_power_takes_what_was_acknowledged() -> 
     assert 0 in kept
 
 
-def test_a_restarted_broker_does_not_live_through_its_history_again() -> None:
-    """It is told the metadata log entry by entry; only the state that includes its own registration counts."""
+def test_restarted_broker_ignores_metadata_older_than_its_registration() -> None:
+    """The broker replays the metadata log entry by entry, but applies only images that include its registration."""
 
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
         led_by_one = lab.image
         lab.simulation.machine("b1").kill()
         lab.elect(2, (2, 3))
-        reborn = replace(lab.image.brokers[1], broker_epoch=77)
-        lab.image = replace(lab.image, offset=lab.image.offset + 1, brokers={**lab.image.brokers, 1: reborn})
+        reregistered = replace(lab.image.brokers[1], broker_epoch=77)
+        lab.image = replace(lab.image, offset=lab.image.offset + 1, brokers={**lab.image.brokers, 1: reregistered})
         broker = lab.brokers[1] = Broker(lab, 1)
         await broker.started.wait()
         empty = MetadataImage.empty("c")
@@ -218,7 +218,7 @@ def test_a_restarted_broker_does_not_live_through_its_history_again() -> None:
     simulate(test)
 
 
-def test_a_broker_whose_disk_is_full_ends_and_does_not_linger_as_a_leader_that_cannot_write() -> None:
+def test_broker_exits_when_disk_is_full() -> None:
     async def test(lab: ShellCluster) -> None:
         await lab.produce(1, "a")
         lab.simulation.machine("b1").disk.capacity_bytes = 0
@@ -230,7 +230,7 @@ def test_a_broker_whose_disk_is_full_ends_and_does_not_linger_as_a_leader_that_c
     assert "no space left" in str(ended.value)
 
 
-def test_one_seed_gives_one_run() -> None:
+def test_same_seed_gives_same_trace() -> None:
     async def test(lab: ShellCluster) -> None:
         for number in range(3):
             await lab.produce(1, f"v{number}")

@@ -1,4 +1,4 @@
-"""Replicas that are being moved are copied no faster than the throttles allow, and nothing else waits (KIP-73)."""
+"""Replication throttles limit reassignment traffic, and do not delay other replicas (KIP-73)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ RATE = 40_000
 
 
 def seconds_to_copy(throttled: str, replicas: str) -> float:
-    """Give a topic with 200 kB another replica, and return how long that takes to get it all."""
+    """Add a replica to a topic with 200 kB of records, and return how long it takes to catch up."""
     seconds: list[float] = []
 
     async def test(lab: ShellCluster) -> None:
@@ -44,23 +44,23 @@ def seconds_to_copy(throttled: str, replicas: str) -> float:
             assert await lab.produce(1, "at once", limit_s=0.2) is ErrorCode.NONE, "other topics do not wait"
             await asyncio.sleep(0.05)
         seconds.append(loop.time() - began_s)
-        assert await lab.produce(1, RECORD, "moved", limit_s=0.2) is ErrorCode.NONE, "nor do members of the ISR"
+        assert await lab.produce(1, RECORD, "moved", limit_s=0.2) is ErrorCode.NONE, "ISR members are not throttled"
 
     simulate(test, replica_fetch_max_bytes="20000")
     return seconds[0]
 
 
 @pytest.mark.parametrize(("throttled", "replicas"), [("leader", "0:1"), ("leader", "*"), ("follower", "0:3")])
-def test_a_copy_takes_as_long_as_its_throttle_says(throttled: str, replicas: str) -> None:
+def test_new_replica_catches_up_at_throttled_rate(throttled: str, replicas: str) -> None:
     assert 3.0 < seconds_to_copy(throttled, replicas) < 6.0
 
 
 @pytest.mark.parametrize(("throttled", "replicas"), [("leader", "0:2"), ("leader", "1:1"), ("follower", "0:1")])
-def test_a_throttle_for_other_replicas_holds_nothing_back(throttled: str, replicas: str) -> None:
+def test_throttle_on_other_replicas_has_no_effect(throttled: str, replicas: str) -> None:
     assert seconds_to_copy(throttled, replicas) < 1.0
 
 
-def test_a_rate_counts_at_least_a_window_and_old_windows_are_forgotten() -> None:
+def test_rate_spans_at_least_one_window_and_old_windows_expire() -> None:
     configs = Configs({"leader.replication.throttled.rate": "100", "replication.quota.window.num": "3"})
     throttle = Throttle("leader.replication.throttled.rate", configs)
     throttle.record(100, 0)

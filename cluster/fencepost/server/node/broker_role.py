@@ -39,7 +39,7 @@ class BrokerRole:
         self.follower = MetadataFollower(config, runtime, configs, self.client)
         self.replicas = Replicas(config.node_id, runtime.disk, configs, runtime.tracer)
         self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower, logs=self.replicas)
-        self.replicas.on_log_news = self.lifecycle.speak_up
+        self.replicas.on_log_report = self.lifecycle.speak_up
         self._replication = ReplicationShell(
             config,
             runtime,

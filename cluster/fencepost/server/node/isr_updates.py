@@ -100,7 +100,7 @@ class IsrUpdates:
         now_ms = self._clock.monotonic_ms()
         for key, (partition, proposal) in sent.items():
             answer = answered.get(key)
-            if answer is not None and partition.isr_change_answered(proposal, answer, now_ms):
+            if answer is not None and partition.on_alter_partition_response(proposal, answer, now_ms):
                 del self._unsent[key]
         return not self._unsent
 

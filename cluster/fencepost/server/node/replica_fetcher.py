@@ -108,7 +108,7 @@ class ReplicaFetcher:
         """Send the next fetch and wait for a response. Raises FetchFailed, whatever way the stream ended."""
         try:
             # After a nudge one fetch is outstanding already; what moved is acknowledged all the same.
-            if self._unanswered == 0 or self.feed.has_news:
+            if self._unanswered == 0 or self.feed.has_pending_changes:
                 unsynced = self.feed.unsynced()
                 if unsynced:
                     watch.pause()
@@ -146,7 +146,7 @@ class ReplicaFetcher:
             await self._nudged.wait()
             self._nudged.clear()
             await self._sync(self.feed.unsynced())
-            if self.feed.has_news and self._unanswered == 1:
+            if self.feed.has_pending_changes and self._unanswered == 1:
                 try:
                     await self._send(call)
                 except (grpc.aio.AioRpcError, asyncio.InvalidStateError):

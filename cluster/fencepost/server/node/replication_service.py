@@ -128,7 +128,7 @@ class _FollowerStream:
         until_ms = held_until_ms[0]
         if session.is_urgent:
             until_ms = min(until_ms, self._gathering.until_ms(session.gathered_bytes, now_ms))
-        elif session.has_news:
+        elif session.has_pending_data:
             if self._news_until_ms is None:
                 self._news_until_ms = now_ms + HIGH_WATERMARK_HOLD_MS
             until_ms = min(until_ms, self._news_until_ms)

@@ -104,7 +104,7 @@ class ReplicationShell:
         """Make ready for a delta that `on_delta` hears next. What takes long is done while clients are served."""
         if self._has_begun:
             self._save_before_new_logs(delta)
-            await in_turns(self._replicas.make_logs(delta, self._runtime.clock.wall_ms()))
+            await in_turns(self._replicas.create_logs(delta, self._runtime.clock.wall_ms()))
 
     def on_delta(self, delta: MetadataDelta) -> None:
         """Take committed metadata into force: roles first, then who is fetched from.
@@ -117,7 +117,7 @@ class ReplicationShell:
             if own is None or own.broker_epoch != self._broker_epoch():
                 return
             self._has_begun = True
-            self._replicas.set_strays_aside(delta.image_after, self._runtime.clock.wall_ms())
+            self._replicas.rename_stray_logs(delta.image_after, self._runtime.clock.wall_ms())
             delta = delta_between(MetadataImage.empty(delta.image_after.cluster_id), delta.image_after)
             self._save_before_new_logs(delta)
         clock = self._runtime.clock

@@ -1,13 +1,16 @@
-"""Replication: partitions led and followed, in-sync replicas, high watermarks, truncation by leader epoch."""
+"""Partition replication: leader and follower roles, the ISR, high watermarks and truncation by leader epoch.
+
+Start with `partition.py`. This package does no network I/O; `server/node/replication_shell.py` drives it.
+"""
 
 from fencepost.server.replication.fetcher_state import FIRST_BACKOFF_MS, FetcherState
 from fencepost.server.replication.follower_session import FollowerSession
-from fencepost.server.replication.leadership import Leadership
+from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.outcomes import (
     AppendOutcome,
     EpochOutcome,
+    FetchValidation,
     FollowerFetch,
-    FollowerVerdict,
     IsrProposal,
     IsrResponse,
     OffsetOutcome,
@@ -26,13 +29,13 @@ __all__ = [
     "READ_COMMITTED",
     "AppendOutcome",
     "EpochOutcome",
+    "FetchValidation",
     "FetcherState",
     "FollowerFetch",
     "FollowerSession",
-    "FollowerVerdict",
     "IsrProposal",
     "IsrResponse",
-    "Leadership",
+    "LeaderState",
     "OffsetOutcome",
     "Partition",
     "PartitionRole",

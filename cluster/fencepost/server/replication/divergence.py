@@ -1,28 +1,42 @@
-"""Finds where two logs diverge, and how far the follower must truncate (KIP-101, KIP-279, KIP-595)."""
+"""Finds where a follower's log diverges from the leader's, and how far to truncate (KIP-101, KIP-279, KIP-595).
+
+An epoch has only one leader, so two logs that have the same epoch at the same offset are identical up to that offset.
+Each fetch carries the epoch of the follower's last record. If that epoch ends earlier in the leader's log, or is
+missing from it, the leader responds with the diverging epoch instead of records. The follower truncates and fetches
+again.
+
+    offset           0  1  2  3
+    leader epochs    0  0  1  1
+    follower epochs  0  0  0  2
+
+Here the follower fetches with (offset 4, epoch 2) and gets (epoch 1, end offset 4). It has no epoch 1, so it truncates
+to the end of its epoch 0, offset 3. It fetches with (offset 3, epoch 0), gets (epoch 0, end offset 2), and truncates to
+offset 2. The logs now match.
+"""
 
 from __future__ import annotations
 
 from fencepost.server.storage import EpochEndOffset
 
 
-def is_diverging(fetch_offset: int, last_fetched_epoch: int, leaders: EpochEndOffset) -> bool:
-    """Whether a follower at `fetch_offset`, whose last record is of `last_fetched_epoch`, has another history.
+def is_diverging(fetch_offset: int, last_fetched_epoch: int, leader_end: EpochEndOffset) -> bool:
+    """Whether the log of a follower at `fetch_offset` and `last_fetched_epoch` diverges from the leader's.
 
-    `leaders` is the leader's largest epoch not above `last_fetched_epoch`, and where it ended.
+    `leader_end` is the leader's largest epoch not above `last_fetched_epoch`, with its end offset.
     """
-    return leaders.epoch < last_fetched_epoch or leaders.end_offset < fetch_offset
+    return leader_end.epoch < last_fetched_epoch or leader_end.end_offset < fetch_offset
 
 
-def truncation_offset(leaders: EpochEndOffset, own: EpochEndOffset, log_end_offset: int) -> int:
-    """Return how far a follower cuts when the leader says that the logs part; its next fetch compares what is left.
+def truncation_offset(leader_end: EpochEndOffset, local_end: EpochEndOffset, log_end_offset: int) -> int:
+    """Return the offset to truncate to after a diverging epoch response. The next fetch validates the remaining log.
 
-    `own` is the follower's largest epoch not above the leader's answer, and where it ended there; epoch -1 when it
-    has none, and then it can only believe the leader (Kafka: `AbstractFetcherThread.getOffsetTruncationState`).
+    `local_end` is the follower's largest epoch up to the leader's, with its end offset. Without one (epoch -1), the
+    leader's end offset is used (Kafka: `AbstractFetcherThread.getOffsetTruncationState`).
     """
-    if own.epoch < 0:
-        return min(leaders.end_offset, log_end_offset)
-    if own.epoch != leaders.epoch:
-        # The leader's epoch is one that this follower never saw. What it has of later epochs is no part of the
-        # leader's history; the epoch before must be compared again (KIP-279).
-        return min(own.end_offset, log_end_offset)
-    return min(own.end_offset, leaders.end_offset, log_end_offset)
+    if local_end.epoch < 0:
+        return min(leader_end.end_offset, log_end_offset)
+    if local_end.epoch != leader_end.epoch:
+        # The follower does not have the leader's epoch. Its later epochs are not in the leader's log, so they are
+        # truncated, and the next fetch validates the preceding epoch (KIP-279).
+        return min(local_end.end_offset, log_end_offset)
+    return min(local_end.end_offset, leader_end.end_offset, log_end_offset)

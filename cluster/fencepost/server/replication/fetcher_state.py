@@ -1,7 +1,7 @@
 """The follower's fetch positions for one leader, and response handling (Kafka: `AbstractFetcherThread`).
 
-A response echoes the position that it is for. It is ignored for a partition whose position, epoch or leader has changed
-since.
+A response echoes the position that was requested. It is ignored for a partition whose position, epoch or leader has
+changed since.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from fencepost.server.replication.throttle import Throttle
 from fencepost.server.storage import EpochEndOffset
 
 FIRST_BACKOFF_MS = 50
-"""The pause after a first refusal: leader and follower often learn of an election within milliseconds."""
+"""The backoff after a first error. It is short because leader and follower learn of an election at similar times."""
 
 THROTTLED_MS = 200
-"""How long a replica that is being moved is left out of the fetches once more was fetched than the throttle allows."""
+"""How long a throttled replica is omitted from fetches after the replication quota is exceeded."""
 
 
-class _Place(Struct, frozen=True):
-    """A replica's position, as a request names it."""
+class _FetchPosition(Struct, frozen=True):
+    """A replica's position, as sent in a fetch request."""
 
     leader_epoch: int
     fetch_offset: int
@@ -38,26 +38,28 @@ class _Place(Struct, frozen=True):
 
 
 class _Delay(NamedTuple):
-    """A partition that was refused: how long the pause is, and when it ends."""
+    """The backoff of a failed or throttled partition: its duration and end time."""
 
-    pause_ms: int
+    backoff_ms: int
     until_ms: int
 
 
-def place_of(partition: Partition) -> _Place:
-    """Return where a replica stands now."""
+def _fetch_position(partition: Partition) -> _FetchPosition:
     log = partition.log
-    return _Place(
+    return _FetchPosition(
         partition.leader_epoch,
         log.log_end_offset,
-        partition.epoch_to_compare,
+        partition.last_fetched_epoch,
         log.log_start_offset,
         partition.high_watermark,
     )
 
 
 class FetcherState:
-    """What is fetched from one leader. One request is outstanding at a time, but for a nudge."""
+    """The fetch session with one leader.
+
+    One request is in flight at a time. A second is sent only to complete a delayed fetch when the partitions change.
+    """
 
     def __init__(self, node_id: NodeId, backoff_max_ms: int, throttle: Throttle | None = None) -> None:
         self._node_id = node_id
@@ -65,8 +67,8 @@ class FetcherState:
         self._throttle = throttle
         self._backoff_max_ms = max(backoff_max_ms, FIRST_BACKOFF_MS)
         self._followed: dict[PartitionKey, Partition] = {}
-        self._named: dict[PartitionKey, _Place] = {}  # what the leader believes about this stream
-        self._moved: dict[PartitionKey, Partition] = {}  # what the next request names
+        self._sent: dict[PartitionKey, _FetchPosition] = {}  # the positions cached in the leader's session
+        self._changed: dict[PartitionKey, Partition] = {}  # partitions to include in the next request
         self._forgotten: dict[PartitionKey, None] = {}
         self._delayed: dict[PartitionKey, _Delay] = {}
 
@@ -74,56 +76,59 @@ class FetcherState:
         return len(self._followed)
 
     @property
-    def has_news(self) -> bool:
-        """Whether the leader should hear of something now, although it still holds a fetch."""
-        return bool(self._moved) or bool(self._forgotten)
+    def has_pending_changes(self) -> bool:
+        """Whether there are changes to send now, even if the leader is still delaying the previous fetch."""
+        return bool(self._changed) or bool(self._forgotten)
 
     def follow(self, partition: Partition) -> None:
-        """Fetch a partition, or fetch it under its new epoch."""
+        """Start fetching a partition, or resume under its new leader epoch."""
         key = _key_of(partition)
         self._followed[key] = partition
         self._delayed.pop(key, None)
-        self._moved[key] = partition
+        self._changed[key] = partition
 
     def unfollow(self, partition: Partition) -> None:
-        """Fetch it no more; nothing happens when it is not followed."""
+        """Stop fetching a partition. Does nothing if it is not being fetched."""
         key = _key_of(partition)
         if self._followed.pop(key, None) is not None:
             self._delayed.pop(key, None)
-            self._moved.pop(key, None)
-            self._forget(key)
+            self._changed.pop(key, None)
+            self._remove_from_session(key)
 
-    def _forget(self, key: PartitionKey) -> None:
-        if self._named.pop(key, None) is not None:
+    def _remove_from_session(self, key: PartitionKey) -> None:
+        if self._sent.pop(key, None) is not None:
             self._forgotten[key] = None
 
     def restart(self) -> None:
-        """Begin a new stream, whose leader knows of nothing yet."""
-        self._named.clear()
+        """Reset the session for a new stream, so that the next request is a full fetch."""
+        self._sent.clear()
         self._forgotten.clear()
-        self._moved = {key: partition for key, partition in self._followed.items() if key not in self._delayed}
+        self._changed = {key: partition for key, partition in self._followed.items() if key not in self._delayed}
 
     def _resend_positions(self) -> None:
-        """The leader learns the broker epoch per named partition, and an old one keeps this broker out of the ISR."""
-        for key, place in self._named.items():
-            self._named[key] = replace(place, fetch_offset=-1)
-            self._moved[key] = self._followed[key]
+        """Send every position again after the broker epoch changed.
+
+        The leader records the broker epoch per listed partition, and a stale one keeps this broker out of the ISR.
+        """
+        for key, position in self._sent.items():
+            self._sent[key] = replace(position, fetch_offset=-1)
+            self._changed[key] = self._followed[key]
 
     def unsynced(self) -> list[Partition]:
-        """Return the partitions that the next request names only when they are synced before."""
-        return [partition for partition in self._moved.values() if _must_sync(partition)]
+        """Return the partitions that must be flushed before the next request can include them."""
+        return [partition for partition in self._changed.values() if _must_sync(partition)]
 
     def request(self, broker_epoch: int, max_wait_ms: int, max_bytes: int, now_ms: int) -> FetchRequest:
-        """Return the next request, which acknowledges everything below the positions that it names.
+        """Build the next request. Each fetch offset acknowledges all records below it.
 
-        The leader holds it no longer than until a pause of some partition ends.
+        `max_wait_ms` is capped so that the response arrives before the earliest backoff expires.
         """
         if broker_epoch != self._broker_epoch:
             self._broker_epoch = broker_epoch
             self._resend_positions()
         for key, delay in tuple(self._delayed.items()) if self._delayed else ():
-            if delay.until_ms <= now_ms and key not in self._named and key not in self._moved:
-                self._moved[key] = self._followed[key]
+            if delay.until_ms <= now_ms and key not in self._sent and key not in self._changed:
+                self._changed[key] = self._followed[key]
             elif delay.until_ms > now_ms:
                 max_wait_ms = min(max_wait_ms, delay.until_ms - now_ms)
         request = FetchRequest(
@@ -133,74 +138,74 @@ class FetcherState:
             for topic_id, number in self._forgotten:
                 request.forgotten.add(topic_id=topic_id, partition=number)
             self._forgotten.clear()
-        moved, self._moved = self._moved, {}
-        for key, partition in moved.items():
+        changed, self._changed = self._changed, {}
+        for key, partition in changed.items():
             if partition.role is not PartitionRole.FOLLOWER:
-                continue  # its role just changed, and this feed will be told
+                continue  # its role just changed, and it is about to be removed from this fetcher
             if _must_sync(partition):
-                self._moved[key] = partition
+                self._changed[key] = partition
                 continue
-            place = place_of(partition)
-            if self._named.get(key) == place:
+            position = _fetch_position(partition)
+            if self._sent.get(key) == position:
                 continue
-            self._named[key] = place
+            self._sent[key] = position
             request.partitions.add(
                 topic_id=key[0],
                 partition=key[1],
-                current_leader_epoch=place.leader_epoch,
-                fetch_offset=place.fetch_offset,
-                last_fetched_epoch=place.last_fetched_epoch,
-                log_start_offset=place.log_start_offset,
-                high_watermark=place.high_watermark,
+                current_leader_epoch=position.leader_epoch,
+                fetch_offset=position.fetch_offset,
+                last_fetched_epoch=position.last_fetched_epoch,
+                log_start_offset=position.log_start_offset,
+                high_watermark=position.high_watermark,
             )
         return request
 
     def receive(self, response: FetchResponse, now_ms: int, wall_ms: int) -> None:
-        """Apply a response."""
+        """Apply a fetch response, skipping partitions for which it is stale."""
         for data in response.partitions:
             key = (data.topic_id, data.partition)
             partition = self._followed.get(key)
-            if partition is None or key not in self._named or not _still_stands(partition, data):
+            if partition is None or key not in self._sent or not _matches_position(partition, data):
                 continue
             error = self._apply(partition, data, wall_ms)
             if error is NO_ERROR:
                 self._delayed.pop(key, None)
                 if self._is_throttled(partition, data, now_ms):
-                    self._rest(key, _Delay(THROTTLED_MS, now_ms + THROTTLED_MS))
+                    self._delay_partition(key, _Delay(THROTTLED_MS, now_ms + THROTTLED_MS))
                 else:
-                    self._moved[key] = partition
+                    self._changed[key] = partition
             elif partition.is_online:
-                self._pause(key, now_ms)
+                self._back_off(key, now_ms)
 
     def _apply(self, partition: Partition, data: PartitionData, wall_ms: int) -> ErrorCode:
-        """Do what the leader says for one partition; return why it must pause, or NONE."""
+        """Append or truncate as the response requires. Return the error that calls for a backoff, or NONE."""
         if data.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-            before = place_of(partition)
-            partition.start_from_leaders_range(data.log_start_offset, data.log_end_offset)
-            moved = partition.is_online and place_of(partition) != before
+            before = _fetch_position(partition)
+            partition.handle_offset_out_of_range(data.log_start_offset, data.log_end_offset)
+            moved = partition.is_online and _fetch_position(partition) != before
             return NO_ERROR if moved else ErrorCode.OFFSET_OUT_OF_RANGE
         if data.error_code != NO_ERROR:
             return ErrorCode(data.error_code)
         if data.diverging:
-            before = place_of(partition)
+            before = _fetch_position(partition)
             partition.truncate_by_divergence(EpochEndOffset(data.diverging_epoch, data.diverging_end_offset))
-            moved = partition.is_online and place_of(partition) != before
+            moved = partition.is_online and _fetch_position(partition) != before
             return NO_ERROR if moved else ErrorCode.UNKNOWN_SERVER_ERROR
         return partition.append_fetched(data.records, data.high_watermark, data.log_start_offset, wall_ms)
 
-    def _pause(self, key: PartitionKey, now_ms: int) -> None:
-        """Leave a refused partition alone for a while, longer each time."""
+    def _back_off(self, key: PartitionKey, now_ms: int) -> None:
+        """Delay a partition after an error, with exponential backoff."""
         last = self._delayed.get(key)
-        pause_ms = FIRST_BACKOFF_MS if last is None else min(2 * last.pause_ms, self._backoff_max_ms)
-        self._rest(key, _Delay(pause_ms, now_ms + pause_ms))
+        backoff_ms = FIRST_BACKOFF_MS if last is None else min(2 * last.backoff_ms, self._backoff_max_ms)
+        self._delay_partition(key, _Delay(backoff_ms, now_ms + backoff_ms))
 
-    def _rest(self, key: PartitionKey, delay: _Delay) -> None:
+    def _delay_partition(self, key: PartitionKey, delay: _Delay) -> None:
         self._delayed[key] = delay
-        self._moved.pop(key, None)
-        self._forget(key)
+        self._changed.pop(key, None)
+        self._remove_from_session(key)
 
     def _is_throttled(self, partition: Partition, data: PartitionData, now_ms: int) -> bool:
-        """Count what came for a replica that is being moved; return whether it must wait for the next (KIP-73)."""
+        """Record a throttled replica's fetched bytes, and return whether its next fetch must be delayed (KIP-73)."""
         if self._throttle is None or not partition.is_throttled_as_follower:
             return False
         self._throttle.record(len(data.records), now_ms)
@@ -212,7 +217,7 @@ def _must_sync(partition: Partition) -> bool:
     return partition.flush_needed()
 
 
-def _still_stands(partition: Partition, data: PartitionData) -> bool:
+def _matches_position(partition: Partition, data: PartitionData) -> bool:
     return (
         partition.role is PartitionRole.FOLLOWER
         and partition.leader_epoch == data.current_leader_epoch

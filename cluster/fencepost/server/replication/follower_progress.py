@@ -6,13 +6,14 @@ from fencepost.base.ids import NodeId
 from fencepost.server.replication.isr_membership import NEVER_MS, caught_up_ms, is_caught_up
 
 UNKNOWN_END = -1
-"""The log end offset of a follower that has not fetched under this epoch."""
+"""The log end offset of a follower that has not fetched in this leader epoch."""
 
 
 class LastFetchTime:
-    """When a follower's stream last asked for anything.
+    """The time of the last request on a follower's fetch stream.
 
-    A fetch session names only partitions that moved, but each of its requests is a sign of life for all of them.
+    An incremental fetch lists only the partitions that changed, but counts as a fetch for all partitions of the
+    session.
     """
 
     __slots__ = ("last_fetch_ms",)
@@ -22,7 +23,7 @@ class LastFetchTime:
 
 
 class FollowerProgress:
-    """One follower of one partition, under one leader epoch."""
+    """The state of one follower of one partition, for one leader epoch."""
 
     __slots__ = (
         "_end_offset_at_last_fetch",
@@ -32,7 +33,7 @@ class FollowerProgress:
         "log_end_offset",
         "log_start_offset",
         "node_id",
-        "pulse",
+        "session_fetch_time",
     )
 
     def __init__(self, node_id: NodeId, in_sync: bool, now_ms: int) -> None:
@@ -40,14 +41,14 @@ class FollowerProgress:
         self.log_end_offset = UNKNOWN_END
         self.log_start_offset = UNKNOWN_END
         self.broker_epoch = -1
-        # A member of the ISR is given the full lag time under a new leader (Kafka: `resetReplicaState`).
+        # A new leader gives each ISR member the full lag time to fetch (Kafka: `resetReplicaState`).
         self.caught_up_ms = now_ms if in_sync else NEVER_MS
-        self.pulse: LastFetchTime | None = None
+        self.session_fetch_time: LastFetchTime | None = None
         self._end_offset_at_last_fetch = UNKNOWN_END
         self._last_fetch_ms = NEVER_MS
 
-    def fetched(self, fetch_offset: int, broker_epoch: int, leader_end_offset: int, now_ms: int) -> bool:
-        """Take note of a fetch: the follower holds everything below its offset. True when that is news."""
+    def update_fetch_state(self, fetch_offset: int, broker_epoch: int, leader_end_offset: int, now_ms: int) -> bool:
+        """Record a fetch, which acknowledges all records below its offset. Return whether the offset changed."""
         self.caught_up_ms = caught_up_ms(
             self.caught_up_ms,
             fetch_offset,
@@ -63,15 +64,15 @@ class FollowerProgress:
         self._last_fetch_ms = now_ms
         return moved
 
-    def leader_appends(self, end_offset_before: int) -> None:
-        """Take note that the leader moves on: up to its last sign of life the follower had everything."""
-        if self.pulse is not None and self.log_end_offset == end_offset_before:
-            self.caught_up_ms = max(self.caught_up_ms, self.pulse.last_fetch_ms)
+    def on_leader_append(self, end_offset_before: int) -> None:
+        """Record a leader append. A follower that was at the log end was caught up as of its session's last fetch."""
+        if self.session_fetch_time is not None and self.log_end_offset == end_offset_before:
+            self.caught_up_ms = max(self.caught_up_ms, self.session_fetch_time.last_fetch_ms)
 
     def is_caught_up(self, leader_end_offset: int, now_ms: int, lag_time_max_ms: int) -> bool:
-        """Whether it may be in the ISR as far as time goes."""
+        """Whether the follower's lag is within `replica.lag.time.max.ms`."""
         return is_caught_up(self.log_end_offset, leader_end_offset, self.caught_up_ms, now_ms, lag_time_max_ms)
 
     def is_fetching(self, now_ms: int, lag_time_max_ms: int) -> bool:
-        """Whether its stream has shown life lately."""
-        return self.pulse is not None and now_ms - self.pulse.last_fetch_ms <= lag_time_max_ms
+        """Whether the follower's session has fetched within the lag time."""
+        return self.session_fetch_time is not None and now_ms - self.session_fetch_time.last_fetch_ms <= lag_time_max_ms

@@ -9,21 +9,21 @@ from collections.abc import Iterable
 
 
 def leader_high_watermark(current: int, log_end_offset: int, follower_end_offsets: Iterable[int]) -> int:
-    """Return a leader's high watermark: the least log end offset of those that hold it back, never less than before.
+    """Return the minimum log end offset of the leader and the given followers, but never less than `current`.
 
-    A follower whose end is not known (-1) holds it where it is (Kafka: `Partition.maybeIncrementLeaderHW`).
+    A follower with an unknown log end offset (-1) blocks any advance (Kafka: `Partition.maybeIncrementLeaderHW`).
     """
     return max(current, min(log_end_offset, *follower_end_offsets, log_end_offset))
 
 
-def follower_high_watermark(current: int, leaders: int, log_end_offset: int) -> int:
-    """Return a follower's high watermark: the leader's, but no more than the follower holds.
+def follower_high_watermark(current: int, leader_value: int, log_end_offset: int) -> int:
+    """Return the leader's high watermark, capped at the follower's log end offset.
 
-    It does not go back under a new leader that has not yet learned as much: what was committed stays committed.
+    It does not decrease when a new leader reports a lower value, because committed records stay committed.
     """
-    return max(current, min(leaders, log_end_offset))
+    return max(current, min(leader_value, log_end_offset))
 
 
 def high_watermark_after_truncation(current: int, log_end_offset: int) -> int:
-    """Return the high watermark of a log that was cut: nothing beyond its end can be claimed."""
+    """Return the high watermark capped at the new log end offset."""
     return min(current, log_end_offset)

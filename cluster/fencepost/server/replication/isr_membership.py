@@ -1,4 +1,12 @@
-"""The rules for leaving and joining the ISR (KIP-16, KIP-903), and the maximal ISR (KIP-497)."""
+"""The rules for leaving and joining the ISR (KIP-16, KIP-903), and the maximal ISR (KIP-497).
+
+A follower leaves the ISR when it has not been caught up for `replica.lag.time.max.ms`. Lag is measured in time, not in
+records, so a burst of writes does not shrink the ISR. For example, a follower fetches at time 100, when the leader's
+log ends at offset 50. At time 200 it fetches from offset 50, but the log now ends at 80. It was caught up as of time
+100.
+
+A follower joins once it has every committed record and has reached the start of the current leader epoch.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +15,7 @@ from collections.abc import Sequence
 from fencepost.base.ids import NodeId
 
 NEVER_MS = -(2**62)
-"""A time so long ago that it is outside any lag; a monotonic clock may start at zero."""
+"""A time that exceeds any lag limit. Zero would not do, because a monotonic clock may start there."""
 
 
 def caught_up_ms(
@@ -19,11 +27,11 @@ def caught_up_ms(
     end_offset_at_last_fetch: int,
     last_fetch_ms: int,
 ) -> int:
-    """Return when a follower that fetches from `fetch_offset` had last caught up.
+    """Return the last caught-up time of a follower that fetches from `fetch_offset`.
 
-    It has caught up now when it is at the leader's end. When it has reached what was the end at its previous fetch,
-    it had caught up then: a leader that is written to all the time is always a little ahead
-    (Kafka: `Replica.updateFetchStateOrThrow`).
+    A follower at the leader's log end offset is caught up now. One that has reached the log end offset as of its
+    previous fetch was caught up at that time. Without the second rule, no follower of a busy leader would ever be
+    caught up (Kafka: `Replica.updateFetchStateOrThrow`).
     """
     if fetch_offset >= leader_end_offset:
         return max(previous_ms, now_ms)
@@ -35,29 +43,29 @@ def caught_up_ms(
 def is_caught_up(
     follower_end_offset: int, leader_end_offset: int, caught_up_at_ms: int, now_ms: int, lag_time_max_ms: int
 ) -> bool:
-    """Whether a follower may stay in the ISR: it is at the end, or was so within `replica.lag.time.max.ms`."""
+    """Whether a follower is at the leader's log end offset, or was caught up within `replica.lag.time.max.ms`."""
     return follower_end_offset == leader_end_offset or now_ms - caught_up_at_ms <= lag_time_max_ms
 
 
 def may_join(follower_end_offset: int, high_watermark: int, epoch_start_offset: int) -> bool:
-    """Whether a follower has what an ISR member must have.
+    """Whether a follower has reached both the high watermark and the start offset of the leader's epoch.
 
-    All that is committed, and all that the leader had when its epoch began: the second matters while a new leader's
-    high watermark is still behind the true one (KIP-207, KAFKA-8933).
+    The second condition matters while a new leader's high watermark is still behind the previous leader's (KIP-207,
+    KAFKA-8933).
     """
     return follower_end_offset >= high_watermark and follower_end_offset >= epoch_start_offset
 
 
 def maximal_isr(committed: Sequence[NodeId], proposed: Sequence[NodeId] | None) -> tuple[NodeId, ...]:
-    """Return the ISR that must not lack anything: the committed one and those who may be in it already.
+    """Return the committed ISR plus any pending additions.
 
-    An addition counts from the moment it is asked for, a removal only when the controller has confirmed it: whatever
-    the controller believes, it elects nobody who lacks a committed record.
+    An addition counts as soon as it is proposed, and a removal only when the controller confirms it. Whether or not the
+    controller has applied the change, it cannot elect a replica that lacks a committed record.
     """
     additions = tuple(node for node in proposed or () if node not in committed)
     return (*committed, *additions)
 
 
 def effective_min_insync_replicas(configured: int, replica_count: int) -> int:
-    """Return how many replicas acks=all asks for: never more than there are (Kafka: `effectiveMinIsr`)."""
+    """Return `min.insync.replicas`, capped at the replication factor (Kafka: `effectiveMinIsr`)."""
     return min(configured, replica_count)

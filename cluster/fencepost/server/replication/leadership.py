@@ -1,7 +1,11 @@
 """Leader state of a partition: follower progress, the ISR with at most one pending change, and waiting requests.
 
-While a change is pending, the leader does not know which ISR the controller has. It uses the maximal ISR (KIP-497):
-additions count at once, and removals only when confirmed.
+Only the controller changes the ISR; the leader proposes changes with AlterPartition. While a change is pending, the
+leader does not know which ISR the controller has. It uses the maximal ISR (KIP-497): additions count at once, and
+removals only when confirmed.
+
+For example, leader 1 proposes expanding the ISR from [1, 3] to [1, 2, 3], and the response is lost. The controller may
+now elect broker 2, so the high watermark must already wait for broker 2.
 """
 
 from __future__ import annotations
@@ -16,12 +20,12 @@ from fencepost.server.replication.isr_membership import effective_min_insync_rep
 from fencepost.server.replication.outcomes import IsrProposal
 from fencepost.server.replication.waiters import CommitWaiters
 
-MayBeInSync = Callable[[NodeId, int], bool]
-"""Whether a broker may enter an ISR: registered under this broker epoch, neither fenced nor shutting down (KIP-903)."""
+IsrEligibility = Callable[[NodeId, int], bool]
+"""Whether a broker may join an ISR: registered with this broker epoch, and not fenced or shutting down (KIP-903)."""
 
 
-class Leadership:
-    """One replica's time as the leader of a partition under one leader epoch."""
+class LeaderState:
+    """The state that a replica keeps while it is the leader, for one leader epoch."""
 
     def __init__(
         self,
@@ -44,60 +48,60 @@ class Leadership:
         self.pending: IsrProposal | None = None
         self.followers: dict[NodeId, FollowerProgress] = {}
         self._lag_time_max_ms = lag_time_max_ms
-        self._waits_for_joiners = waits_for_joiners  # or not, as Kafka before KIP-497
-        self.take_metadata(state, now_ms)
+        self._waits_for_joiners = waits_for_joiners  # false reproduces Kafka before KIP-497
+        self.apply_metadata(state, now_ms)
 
-    def take_metadata(self, state: PartitionState, now_ms: int) -> None:
-        """Adopt what the controller decided under this leader epoch; a change in flight is settled by it."""
-        assert state.leader_epoch == self.leader_epoch, "another epoch is another leadership"
-        assert state.partition_epoch >= self.partition_epoch, "metadata does not go back"
+    def apply_metadata(self, state: PartitionState, now_ms: int) -> None:
+        """Apply the controller's state for this leader epoch, and clear any pending ISR change."""
+        assert state.leader_epoch == self.leader_epoch, "a new leader epoch needs a new LeaderState"
+        assert state.partition_epoch >= self.partition_epoch, "the partition epoch must not decrease"
         self.partition_epoch = state.partition_epoch
-        known = self.followers
+        previous = self.followers
         self.followers = {}
         for raw in state.replicas:
             node = NodeId(raw)
             if node != self.node_id:
-                self.followers[node] = known.get(node) or FollowerProgress(node, node in state.isr, now_ms)
-        self._settle(tuple(NodeId(node) for node in state.isr))
+                self.followers[node] = previous.get(node) or FollowerProgress(node, node in state.isr, now_ms)
+        self._set_committed_isr(tuple(NodeId(node) for node in state.isr))
 
     def is_under_min_isr(self, configured: int) -> bool:
-        """Whether fewer replicas are in sync than acks=all asks for, by the ISR that the controller confirmed."""
-        in_sync = len(self.isr)  # most often as many as are asked for: then it does not matter how many there are
+        """Whether the committed ISR is smaller than the effective `min.insync.replicas`."""
+        in_sync = len(self.isr)  # the first comparison is a fast path for the common case
         return in_sync < configured and in_sync < effective_min_insync_replicas(configured, len(self.followers) + 1)
 
     def high_watermark(
-        self, current: int, log_end_offset: int, now_ms: int, configured_min_isr: int, may_be_in_sync: MayBeInSync
+        self, current: int, log_end_offset: int, now_ms: int, configured_min_isr: int, is_isr_eligible: IsrEligibility
     ) -> int:
         """Return the high watermark that the followers' progress allows. O(replicas), no allocation per record.
 
-        It stands still while the ISR is below `min.insync.replicas`: a record that so few hold must not be
-        committed, or an eligible leader replica would lack it (KIP-966). A follower that is caught up and may join
-        the ISR holds it back as members do, so that it can join at all.
+        It does not advance while the ISR is below `min.insync.replicas`, or an eligible leader replica could lack a
+        committed record (KIP-966). It also waits for a caught-up follower that is eligible for the ISR, which might
+        otherwise never reach the high watermark and join.
         """
         if self.is_under_min_isr(configured_min_isr):
             return current
-        holding = [
+        end_offsets = [
             follower.log_end_offset
             for follower in self.followers.values()
             if follower.log_end_offset < log_end_offset
             and (
                 follower.node_id in self.maximal_isr
-                or self._is_about_to_join(follower, log_end_offset, now_ms, may_be_in_sync)
+                or self._is_about_to_join(follower, log_end_offset, now_ms, is_isr_eligible)
             )
         ]
-        return leader_high_watermark(current, log_end_offset, holding)
+        return leader_high_watermark(current, log_end_offset, end_offsets)
 
     def _is_about_to_join(
-        self, follower: FollowerProgress, log_end_offset: int, now_ms: int, may_be_in_sync: MayBeInSync
+        self, follower: FollowerProgress, log_end_offset: int, now_ms: int, is_isr_eligible: IsrEligibility
     ) -> bool:
         return (
             self._waits_for_joiners
             and follower.is_caught_up(log_end_offset, now_ms, self._lag_time_max_ms)
-            and may_be_in_sync(follower.node_id, follower.broker_epoch)
+            and is_isr_eligible(follower.node_id, follower.broker_epoch)
         )
 
-    def joiner(self, high_watermark: int, now_ms: int, may_be_in_sync: MayBeInSync) -> NodeId | None:
-        """Return a follower that should be added to the ISR; None while a change is in flight."""
+    def replica_to_add(self, high_watermark: int, now_ms: int, is_isr_eligible: IsrEligibility) -> NodeId | None:
+        """Return a follower to add to the ISR. None if there is none or a change is pending."""
         if self.pending is not None:
             return None
         for follower in self.followers.values():
@@ -105,13 +109,13 @@ class Leadership:
                 follower.node_id not in self.isr
                 and may_join(follower.log_end_offset, high_watermark, self.epoch_start_offset)
                 and follower.is_fetching(now_ms, self._lag_time_max_ms)
-                and may_be_in_sync(follower.node_id, follower.broker_epoch)
+                and is_isr_eligible(follower.node_id, follower.broker_epoch)
             ):
                 return follower.node_id
         return None
 
-    def laggards(self, log_end_offset: int, now_ms: int) -> tuple[NodeId, ...]:
-        """Return the members of the ISR that should leave it; nobody while a change is in flight."""
+    def out_of_sync_replicas(self, log_end_offset: int, now_ms: int) -> tuple[NodeId, ...]:
+        """Return the ISR members that lag too much. Empty while a change is pending."""
         if self.pending is not None:
             return ()
         return tuple(
@@ -122,26 +126,26 @@ class Leadership:
         )
 
     def propose(self, isr: tuple[NodeId, ...]) -> IsrProposal:
-        """Put a change in flight. What the leader must wait for grows at once and shrinks with the answer."""
-        assert self.pending is None, "one change at a time"
-        assert self.node_id in isr, "a leader does not remove itself"
-        assert set(isr) != set(self.isr), "a change changes something"
+        """Start an ISR change. The maximal ISR expands immediately, but shrinks only with the controller's response."""
+        assert self.pending is None, "an ISR change is already pending"
+        assert self.node_id in isr, "the ISR must include the leader"
+        assert set(isr) != set(self.isr), "the proposed ISR equals the current one"
         epochs = tuple(-1 if node == self.node_id else self.followers[node].broker_epoch for node in isr)
         self.pending = IsrProposal(isr, epochs, self.leader_epoch, self.partition_epoch)
         self.maximal_isr = maximal_isr(self.isr, isr if self._waits_for_joiners else None)
         return self.pending
 
-    def accepted(self, isr: tuple[NodeId, ...], partition_epoch: int) -> None:
-        """The controller confirmed an ISR."""
-        assert partition_epoch >= self.partition_epoch, "an old answer is dropped by the caller"
+    def confirm(self, isr: tuple[NodeId, ...], partition_epoch: int) -> None:
+        """Apply an ISR that the controller confirmed."""
+        assert partition_epoch >= self.partition_epoch, "the caller must drop stale responses"
         self.partition_epoch = partition_epoch
-        self._settle(isr)
+        self._set_committed_isr(isr)
 
     def withdraw(self) -> None:
-        """The controller surely did not apply the change in flight (INELIGIBLE_REPLICA): forget it."""
-        self._settle(self.isr)
+        """Drop a pending change that the controller definitely did not apply, as after INELIGIBLE_REPLICA."""
+        self._set_committed_isr(self.isr)
 
-    def _settle(self, isr: tuple[NodeId, ...]) -> None:
+    def _set_committed_isr(self, isr: tuple[NodeId, ...]) -> None:
         self.isr = isr
         self.pending = None
         self.maximal_isr = maximal_isr(isr, None)

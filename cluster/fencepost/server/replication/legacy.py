@@ -10,27 +10,26 @@ from fencepost.base.config.configs import Configs
 
 
 class Legacy(Struct, frozen=True):
-    """What a replica does as Kafka did it before some improvement."""
+    """Behavior that Kafka had before certain KIPs."""
 
     truncates_to_high_watermark: bool = False
-    """Before KIP-101: who begins to follow cuts its log down to its own high watermark, and compares no epochs."""
+    """Before KIP-101: a new follower truncates to its own high watermark and does not compare epochs."""
 
     looks_epochs_up_once: bool = False
-    """Before KIP-279: who begins to follow compares the last epoch, cuts where the leader says, and asks no more."""
+    """Before KIP-279: a new follower looks up its last epoch once, truncates to that offset, and checks no further."""
 
-    believes_consumers: bool = False
-    """Before KIP-320: a consumer's fetch is answered whatever epochs it names."""
+    skips_consumer_fencing: bool = False
+    """Before KIP-320: the epochs in a consumer's fetch are not validated."""
 
     waits_for_members_only: bool = False
-    """Before KIP-497: a replica that was proposed for the ISR does not hold the high watermark back until it is in."""
+    """Before KIP-497: the high watermark does not wait for a replica whose addition to the ISR is pending."""
 
     @classmethod
     @lru_cache(maxsize=64)  # shared by the partitions of a topic
     def of(cls, configs: Configs) -> Legacy:
-        """Read the switches."""
         return cls(
             truncates_to_high_watermark=configs.text("legacy.truncation") == "high-watermark",
             looks_epochs_up_once=configs.text("legacy.epoch.lookup") == "once",
-            believes_consumers=configs.text("legacy.consumer.fencing") == "none",
+            skips_consumer_fencing=configs.text("legacy.consumer.fencing") == "none",
             waits_for_members_only=configs.text("legacy.high.watermark") == "isr",
         )

@@ -11,17 +11,16 @@ from fencepost.base.ids import NO_EPOCH, NO_NODE, NO_OFFSET, NodeId
 from fencepost.server.storage import EpochEndOffset
 
 PartitionKey = tuple[bytes, int]
-"""A partition as it travels: the bytes of the topic id, and a number."""
+"""A partition as identified in RPCs: the topic ID's bytes and the partition index."""
 
 NO_TIMESTAMP = -1
-"""Kafka's "no timestamp"."""
 
 
 class AppendOutcome(Struct, frozen=True):
-    """A produce request's answer for one partition, before it waits for anything.
+    """The result of a local append for one partition, before waiting for replication.
 
     `required_offset` is the high watermark that acks=all waits for. `log_append_time_ms` is -1 under CreateTime.
-    `record_errors` says which records are wrong when the batch is refused for some of them (KIP-467).
+    `record_errors` lists the invalid records that caused the batch to be rejected (KIP-467).
     """
 
     error: ErrorCode
@@ -35,9 +34,9 @@ class AppendOutcome(Struct, frozen=True):
 
 
 class ReadOutcome(Struct, frozen=True):
-    """A fetch's answer for one partition. With `diverging`, where the logs still agree, there are no records.
+    """The result of a fetch for one partition. If `diverging` is set, there are no records.
 
-    `aborted`: producer id and first offset of transactions that a reader of committed records must pass over.
+    `aborted` lists the producer ID and first offset of each transaction that a read_committed consumer must skip.
     """
 
     error: ErrorCode
@@ -50,7 +49,7 @@ class ReadOutcome(Struct, frozen=True):
 
 
 class OffsetOutcome(Struct, frozen=True):
-    """A ListOffsets answer for one partition; offset -1 without an error means that no record matches."""
+    """The ListOffsets result for one partition. Offset -1 without an error means that no record matches."""
 
     error: ErrorCode
     offset: int = NO_OFFSET
@@ -59,7 +58,7 @@ class OffsetOutcome(Struct, frozen=True):
 
 
 class EpochOutcome(Struct, frozen=True):
-    """An OffsetForLeaderEpoch answer: the largest epoch not above the one asked for, and where it ended."""
+    """The OffsetForLeaderEpoch result: the largest epoch not above the requested one, and its end offset."""
 
     error: ErrorCode
     epoch: int = NO_EPOCH
@@ -67,9 +66,9 @@ class EpochOutcome(Struct, frozen=True):
 
 
 class FollowerFetch(Struct, frozen=True):
-    """What a follower says of itself for one partition when it fetches.
+    """One partition of a follower's fetch request.
 
-    `last_fetched_epoch` is the epoch of its last record, -1 when its log is empty.
+    `last_fetched_epoch` is the epoch of the follower's last record, or -1 if its log is empty.
     """
 
     follower: NodeId
@@ -80,19 +79,19 @@ class FollowerFetch(Struct, frozen=True):
     log_start_offset: int = 0
 
 
-class FollowerVerdict(Struct, frozen=True):
-    """What a leader thinks of such a fetch: an error, or a divergence, or (neither) that it may have records."""
+class FetchValidation(Struct, frozen=True):
+    """The result of validating a follower's fetch: an error, a diverging epoch, or neither if it is valid."""
 
     error: ErrorCode = ErrorCode.NONE
     diverging: EpochEndOffset | None = None
 
 
-FOLLOWER_IS_FINE = FollowerVerdict()
-"""The verdict on nearly every fetch."""
+VALID_FETCH = FetchValidation()
+"""The common result, shared to avoid an allocation per fetch."""
 
 
 class IsrProposal(Struct, frozen=True):
-    """An ISR that a leader asks the controller for, with the broker epoch of each member (KIP-903; -1 unknown)."""
+    """An ISR proposed to the controller, with the broker epoch of each member (KIP-903; -1 if unknown)."""
 
     isr: tuple[NodeId, ...]
     broker_epochs: tuple[int, ...]
@@ -101,7 +100,7 @@ class IsrProposal(Struct, frozen=True):
 
 
 class IsrResponse(Struct, frozen=True):
-    """The controller's answer to a proposal; the fields after `error` are the partition's new state."""
+    """The controller's response to a proposal. The fields after `error` are the partition's new state."""
 
     error: ErrorCode
     leader: NodeId = NO_NODE

@@ -1,5 +1,16 @@
 """One local replica: its role, appends, high watermark and ISR (Kafka: `Partition`).
 
+The leader appends records and the followers fetch them. A fetch from offset N acknowledges every record below N. The
+high watermark is the lowest log end offset in the ISR. Records below it are committed: consumers can read them, and
+acks=all requests for them succeed. For example, with ISR [1, 2, 3] and leader 1:
+
+    event                             log end offsets known to the leader   high watermark
+    `append` writes offset 0          1, 0, 0                               0
+    `follower_fetched`: 2, offset 1   1, 1, 0                               0
+    `follower_fetched`: 3, offset 1   1, 1, 1                               1   (`when_committed` fires)
+
+The followers learn the new high watermark from their next fetch response, in `append_fetched`.
+
 No method blocks or yields. Clients wait through `when_committed` and watches, and followers through their streams.
 """
 
@@ -30,13 +41,13 @@ from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.divergence import truncation_offset
 from fencepost.server.replication.follower_progress import LastFetchTime
 from fencepost.server.replication.high_watermark import follower_high_watermark, high_watermark_after_truncation
-from fencepost.server.replication.leadership import Leadership
+from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.legacy import Legacy
 from fencepost.server.replication.outcomes import (
-    FOLLOWER_IS_FINE,
+    VALID_FETCH,
     AppendOutcome,
+    FetchValidation,
     FollowerFetch,
-    FollowerVerdict,
     IsrProposal,
     IsrResponse,
 )
@@ -46,18 +57,18 @@ from fencepost.server.replication.roles import PartitionRole, RoleEvent, next_ro
 from fencepost.server.replication.waiters import CommitWaiters, Waiter
 from fencepost.server.storage import Admitted, Appended, EpochEndOffset, Log
 
-StreamNotice = Callable[[bool, int], None]
-"""Tells a follower's stream that something moved; True when it is worth answering at once."""
+StreamListener = Callable[[bool, int], None]
+"""Notifies a follower's stream of a change. Its arguments are whether to respond promptly, and the bytes appended."""
 
 _logger = logging.getLogger(__name__)
 
 ACKS_ALL = -1
-"""`acks=all` as it travels."""
+"""The wire value of `acks=all`."""
 
-WITHDRAWN = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
-"""Refusals that say for certain that the ISR is what it was."""
+_NOT_APPLIED_ERRORS = (ErrorCode.INELIGIBLE_REPLICA, ErrorCode.OPERATION_NOT_ATTEMPTED)
+"""AlterPartition errors that guarantee that the ISR was not changed."""
 
-UNSETTLED = (
+_STALE_STATE_ERRORS = (
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.UNKNOWN_TOPIC_ID,
     ErrorCode.FENCED_LEADER_EPOCH,
@@ -65,11 +76,11 @@ UNSETTLED = (
     ErrorCode.INVALID_REQUEST,
     ErrorCode.NEW_LEADER_ELECTED,
 )
-"""Refusals after which the leader's knowledge is old: the change stays in flight until metadata brings news."""
+"""AlterPartition errors that mean the leader's state is stale. The change stays pending until new metadata arrives."""
 
 
 class Partition:
-    """One replica, in any role. Its `log` is open as long as that is not OFFLINE."""
+    """One replica, in any role. Its `log` is open unless the role is OFFLINE."""
 
     def __init__(
         self,
@@ -85,51 +96,51 @@ class Partition:
         self.topic_partition = topic_partition
         self.topic_id = topic_id
         self.log = log
-        self._become(PartitionRole.NEW)
+        self._set_role(PartitionRole.NEW)
         self.leader = NO_NODE
         self.leader_epoch = NO_EPOCH
         self.partition_epoch = -1
         self.isr: tuple[NodeId, ...] = ()
-        # What a checkpoint says may be more than what a loss of power left of the log.
+        # After a power loss, the checkpointed high watermark can be beyond the log end offset.
         self.high_watermark = max(log.log_start_offset, min(high_watermark, log.log_end_offset))
         self.idle_fetch: Any = None
         """The Fetch handler's result for a consumer at the end of the log. It is cleared when anything changes."""
         self._host = host
-        self._leadership: Leadership | None = None
-        self._streams: dict[NodeId, StreamNotice] = {}
-        self._flush_needed = log.flush_due(wall_ms)  # a process that was killed may have left something
-        self._compares_epochs = True
-        self._obey(configs)
-        # What may be read is a part of its own, which answers for the partition.
+        self._leadership: LeaderState | None = None
+        self._streams: dict[NodeId, StreamListener] = {}
+        self._flush_needed = log.flush_due(wall_ms)  # a killed process may have left unflushed records
+        self._validates_epochs = True
+        self._apply_configs(configs)
+        # The read path is implemented in `Reads`.
         reads = self.reads = Reads(self, host)
         self.check_leader, self.check_position = reads.check_leader, reads.check_position
         self.read, self.read_log, self.readable_bytes = reads.read, reads.read_log, reads.readable_bytes
         self.earliest, self.latest, self.max_timestamp = reads.earliest, reads.latest, reads.max_timestamp
         self.offset_for_timestamp, self.end_offset_for_epoch = reads.offset_for_timestamp, reads.end_offset_for_epoch
 
-    # --- facts ---------------------------------------------------------------------------------------
+    # --- state ---------------------------------------------------------------------------------------
 
     @property
     def is_leader(self) -> bool:
-        """Whether this replica leads, by its own knowledge."""
+        """Whether this replica is the leader according to its own, possibly stale, metadata."""
         return self._leadership is not None
 
     @property
-    def leadership(self) -> Leadership | None:
-        """The leader's books, for reports and tests; None on others."""
+    def leadership(self) -> LeaderState | None:
+        """The leader state, for reports and tests. None if this replica is not the leader."""
         return self._leadership
 
     @property
     def pending_isr_change(self) -> IsrProposal | None:
-        """The ISR that this leader wants and has no answer about."""
+        """The proposed ISR that the controller has not yet confirmed or rejected."""
         return None if self._leadership is None else self._leadership.pending
 
     @property
     def last_stable_offset(self) -> int:
-        """The offset below which everything is committed and the end of every transaction is.
+        """The offset below which all records are committed and all transactions are complete.
 
-        Of an open transaction the first records may be deleted: then it is where the log starts, as in Kafka
-        (`UnifiedLog.maybeIncrementFirstUnstableOffset`).
+        If the first records of an open transaction were deleted, this is the log start offset (Kafka:
+        `UnifiedLog.maybeIncrementFirstUnstableOffset`).
         """
         producers = self.log.producers
         if producers.all_transactions_stable:
@@ -139,39 +150,39 @@ class Partition:
 
     @property
     def log_end_offset(self) -> int:
-        """The offset that the next record will have."""
+        """The offset of the next record to be appended."""
         return self.log.log_end_offset
 
     @property
-    def epoch_to_compare(self) -> int:
-        """The epoch of the last record, which a fetch names so that the leader compares logs; -1 when it shall not."""
-        return self.log.latest_epoch if self._compares_epochs else NO_EPOCH
+    def last_fetched_epoch(self) -> int:
+        """The epoch of the last record, sent in fetches for divergence detection. -1 if that is disabled."""
+        return self.log.latest_epoch if self._validates_epochs else NO_EPOCH
 
     @property
     def is_compacted(self) -> bool:
-        """Whether `cleanup.policy` asks for compaction and the log may be used."""
+        """Whether `cleanup.policy` includes compact and the log is online."""
         return self.log.settings.is_compacted and self.is_online
 
     def flush_needed(self) -> bool:
-        """Whether `flush.messages` or `flush.ms` asks for a sync before anybody may rely on what the log holds.
+        """Whether `flush.messages` or `flush.ms` requires a flush before the latest records count as written.
 
-        A leader commits nothing beyond the last sync then, and a follower acknowledges nothing. Whoever appended, or is
-        about to acknowledge, has the log synced (`LogFlusher`); a log that nobody asks for is synced within a second.
+        Until then, a leader does not commit them and a follower does not acknowledge them. The caller that appended, or
+        is about to acknowledge, requests the flush from `LogFlusher`. Without a request, it happens within a second.
         """
         return self._flush_needed and self.log.recovery_point < self.log.log_end_offset
 
     def flushed(self, now_ms: int, wall_ms: int) -> None:
-        """A sync ended: what waited for it may be committed. More may have been appended meanwhile."""
+        """Advance the high watermark after a flush. Records appended during the flush may need another one."""
         self._flush_needed = self.is_online and self.log.flush_due(wall_ms)
         if self._leadership is not None:
-            self._advance_high_watermark(self._leadership, now_ms)
+            self._maybe_advance_high_watermark(self._leadership, now_ms)
 
     def reconfigure(self, configs: Configs) -> None:
-        """Take the topic's configs into force."""
-        self._obey(configs)
+        """Apply changed topic configs."""
+        self._apply_configs(configs)
         self.log.reconfigure(configs)
 
-    def _obey(self, configs: Configs) -> None:
+    def _apply_configs(self, configs: Configs) -> None:
         self._min_insync_replicas = configs.integer("min.insync.replicas")
         self.legacy = Legacy.of(configs)
         self._cleanup_policy = configs.text("log.cleanup.policy").split(",")
@@ -180,15 +191,15 @@ class Partition:
         self.is_throttled_as_leader = number in throttled_partitions(leaders, node_id)
         self.is_throttled_as_follower = number in throttled_partitions(followers, node_id)
 
-    # --- what the controller says --------------------------------------------------------------------
+    # --- role changes --------------------------------------------------------------------------------
 
     def become_leader(self, state: PartitionState, now_ms: int) -> None:
-        """Lead under `state`, or take its new replicas and ISR when leading already under its epoch."""
-        if not self._is_news(state):
+        """Become the leader, or update the replicas and ISR if already the leader in this epoch."""
+        if not self._is_newer(state):
             return
         if self._leadership is not None and state.leader_epoch == self.leader_epoch:
-            self._leadership.take_metadata(state, now_ms)
-            self._isr_settled(self._leadership, now_ms)
+            self._leadership.apply_metadata(state, now_ms)
+            self._on_isr_committed(self._leadership, now_ms)
         else:
             self._begin_leadership(state, now_ms)
 
@@ -199,11 +210,11 @@ class Partition:
         except DiskError as error:
             self.disk_failed(error)
             return
-        self._go_on_without_loss()
-        # Who waits under an earlier epoch of this leader goes on waiting: its records are still in the log.
+        self._accept_data_loss()
+        # Requests from this leader's previous epoch keep waiting, because their records are still in the log.
         waiters = CommitWaiters() if self._leadership is None else self._leadership.waiters
-        self._take_role(RoleEvent.LEAD, state)
-        self._leadership = Leadership(
+        self._transition(RoleEvent.LEAD, state)
+        self._leadership = LeaderState(
             self._host.node_id,
             state,
             epoch_start_offset=self.log.log_end_offset,
@@ -212,20 +223,20 @@ class Partition:
             lag_time_max_ms=self._host.lag_time_max_ms,
             waits_for_joiners=not self.legacy.waits_for_members_only,
         )
-        self._isr_settled(self._leadership, now_ms)
+        self._on_isr_committed(self._leadership, now_ms)
         self._notify(urgent=True)
 
     def become_follower(self, state: PartitionState) -> None:
-        """Follow the leader that `state` names, which may be nobody."""
-        if not self._is_news(state):
+        """Become a follower of the leader in `state`. The partition may have no leader."""
+        if not self._is_newer(state):
             return
         changed = self.role is not PartitionRole.FOLLOWER or state.leader_epoch != self.leader_epoch
         leadership, self._leadership = self._leadership, None
         if changed:
-            self._take_role(RoleEvent.FOLLOW, state)
+            self._transition(RoleEvent.FOLLOW, state)
             if state.has_leader:
                 self._truncate_to_loss()
-            self._begin_to_compare()
+            self._begin_epoch_validation()
         self.partition_epoch = state.partition_epoch
         self.isr = state.isr
         if leadership is not None:
@@ -234,10 +245,10 @@ class Partition:
             self._notify(urgent=True)
 
     def go_offline(self, error: ErrorCode) -> None:
-        """Serve no more: the disk failed, or the replica is no longer wanted. Whoever waits gets `error`."""
+        """Stop serving after a disk failure or the replica's removal. Waiting requests fail with `error`."""
         if not self.is_online:
             return
-        self._become(next_role(self.role, RoleEvent.FAIL))
+        self._set_role(next_role(self.role, RoleEvent.FAIL))
         leadership, self._leadership = self._leadership, None
         self._flush_needed = False
         self.trace_role()
@@ -245,25 +256,25 @@ class Partition:
             leadership.waiters.fail(error)
         self._notify(urgent=True)
 
-    def _is_news(self, state: PartitionState) -> bool:
-        """An answer to AlterPartition may have come before the metadata that says the same."""
+    def _is_newer(self, state: PartitionState) -> bool:
+        """Whether `state` is newer than the local state, which an AlterPartition response may already have updated."""
         return self.role is PartitionRole.NEW or state.partition_epoch > self.partition_epoch
 
-    def _become(self, role: PartitionRole) -> None:
+    def _set_role(self, role: PartitionRole) -> None:
         self.role = role
         self.role_name = role.value
-        self.is_online = role is not PartitionRole.OFFLINE  # whether the log may be used
+        self.is_online = role is not PartitionRole.OFFLINE  # whether the log is usable
 
-    def _take_role(self, event: RoleEvent, state: PartitionState) -> None:
-        assert state.leader_epoch >= self.leader_epoch, "leader epochs do not go back"
-        self._become(next_role(self.role, event))
+    def _transition(self, event: RoleEvent, state: PartitionState) -> None:
+        assert state.leader_epoch >= self.leader_epoch, "the leader epoch must not decrease"
+        self._set_role(next_role(self.role, event))
         self.leader = NodeId(state.leader)
         self.leader_epoch = state.leader_epoch
         self.partition_epoch = state.partition_epoch
         self.trace_role()
 
     def trace_role(self) -> None:
-        """Trace the role and what the log holds."""
+        """Trace the role, the log's offsets and, on a leader, the open transactions."""
         if self._host.tracer.enabled:
             topic, number = self.topic_partition
             ends = (self.log.log_end_offset, self.high_watermark, self.log.log_start_offset)
@@ -271,7 +282,7 @@ class Partition:
             for transaction in self.log.producers.open_transactions() if self.role is PartitionRole.LEADER else ():
                 self._host.tracer.emit(TransactionFound(topic, number, *transaction))
 
-    # --- what producers ask --------------------------------------------------------------------------
+    # --- produce -------------------------------------------------------------------------------------
 
     def append(
         self,
@@ -281,10 +292,10 @@ class Partition:
         wall_ms: int,
         by_coordinator: bool = False,
     ) -> AppendOutcome:
-        """Append a producer's batches. With acks=all the caller then waits for `required_offset`.
+        """Append a producer's batches. With acks=all, the caller then waits for `required_offset`.
 
-        NOT_ENOUGH_REPLICAS is answered before anything is written. `batches` is stamped in place. `by_coordinator`:
-        on a producer's behalf, such as offsets that are committed in its transaction.
+        NOT_ENOUGH_REPLICAS is returned before anything is written. Offsets and the epoch are assigned in place in
+        `batches`. `by_coordinator` marks a write on a producer's behalf, such as a transactional offset commit.
         """
         epoch = self.leader_epoch
         return self._append(
@@ -292,7 +303,7 @@ class Partition:
         )
 
     def append_marker(self, marker: EndMarker, is_strict: bool, now_ms: int, wall_ms: int) -> AppendOutcome:
-        """End a producer's transaction in this partition, as `append` with acks=all."""
+        """Append a transaction marker, like `append` with acks=all."""
         epoch = self.leader_epoch
         outcome = self._append(
             lambda log: log.append_marker(marker, epoch, wall_ms, is_strict), ACKS_ALL, now_ms, wall_ms
@@ -307,7 +318,7 @@ class Partition:
     def _append(self, write: Callable[[Log], Appended], required_acks: int, now_ms: int, wall_ms: int) -> AppendOutcome:
         leadership = self._leadership
         if leadership is None:
-            return AppendOutcome(self._not_leading())
+            return AppendOutcome(self._not_leader_error())
         if required_acks == ACKS_ALL and leadership.is_under_min_isr(self._min_insync_replicas):
             text = f"{self.topic_partition} has {len(leadership.isr)} replicas in sync"
             return AppendOutcome(
@@ -331,11 +342,11 @@ class Partition:
             self._trace_append(appended)
             self._flush_needed = self.log.flush_due(wall_ms)
             for follower in leadership.followers.values():
-                follower.leader_appends(end_before)
+                follower.on_leader_append(end_before)
             appended_bytes = sum(header.size_bytes for header in appended.batches)
-            for notice in self._streams.values():
-                notice(True, appended_bytes)
-            self._advance_high_watermark(leadership, now_ms)
+            for listener in self._streams.values():
+                listener(True, appended_bytes)
+            self._maybe_advance_high_watermark(leadership, now_ms)
         return AppendOutcome(
             NO_ERROR,
             base_offset=appended.first_offset,
@@ -345,192 +356,200 @@ class Partition:
             duplicate=appended.duplicate,
         )
 
-    def when_committed(self, required_offset: int, called: Callable[[ErrorCode], None]) -> Waiter:
-        """Call `called` once everything below `required_offset` is committed, or cannot be. It may be called at once.
+    def when_committed(self, required_offset: int, callback: Callable[[ErrorCode], None]) -> Waiter:
+        """Invoke `callback`, possibly immediately, once all records below `required_offset` are committed or cannot be.
 
-        NONE when the high watermark has passed; NOT_ENOUGH_REPLICAS_AFTER_APPEND when the ISR is, or falls, below
-        `min.insync.replicas` (the high watermark then stands still, and waiting would only time out);
-        NOT_LEADER_OR_FOLLOWER when this replica leads no more. Whoever appended asks before anything else can run:
-        later the offset might be another record's.
+        The result is one of:
+
+            NONE                              The high watermark reached the offset.
+            NOT_ENOUGH_REPLICAS_AFTER_APPEND  The ISR is, or falls, below `min.insync.replicas`. The high watermark
+                                              then stops advancing, so waiting would only time out.
+            NOT_LEADER_OR_FOLLOWER            This replica is no longer the leader.
+
+        Call this right after the append, without yielding: after a truncation the offset may belong to another record.
         """
         leadership = self._leadership
         if leadership is None:
-            error = self._not_leading()
+            error = self._not_leader_error()
         elif leadership.is_under_min_isr(self._min_insync_replicas):
             error = ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
         elif self.high_watermark < required_offset:
-            return leadership.waiters.add(required_offset, called)
+            return leadership.waiters.add(required_offset, callback)
         else:
             error = NO_ERROR
-        waiter = Waiter(called)
+        waiter = Waiter(callback)
         waiter.call(error)
         return waiter
 
-    # --- what administrators ask ---------------------------------------------------------------------
+    # --- DeleteRecords -------------------------------------------------------------------------------
 
     def delete_records(self, offset: int) -> tuple[ErrorCode, int]:
-        """Delete everything below an offset, -1 for the high watermark; return the offset that it came to.
+        """Delete the records below `offset`, where -1 means the high watermark. Return the resolved offset.
 
-        OFFSET_OUT_OF_RANGE above the high watermark, POLICY_VIOLATION when `cleanup.policy` does not say delete.
+        Fails with OFFSET_OUT_OF_RANGE above the high watermark, and with POLICY_VIOLATION if `cleanup.policy` does not
+        include delete.
         """
         if self._leadership is None:
-            return self._not_leading(), NO_OFFSET
+            return self._not_leader_error(), NO_OFFSET
         if "delete" not in self._cleanup_policy:
             return ErrorCode.POLICY_VIOLATION, NO_OFFSET
-        wanted = self.high_watermark if offset == NO_OFFSET else offset
-        if not 0 <= wanted <= self.high_watermark:
+        target = self.high_watermark if offset == NO_OFFSET else offset
+        if not 0 <= target <= self.high_watermark:
             return ErrorCode.OFFSET_OUT_OF_RANGE, NO_OFFSET
         try:
-            if wanted > self.log.log_start_offset:
-                self._move_log_start(wanted, "delete-records")
+            if target > self.log.log_start_offset:
+                self._move_log_start(target, "delete-records")
         except (KafkaError, DiskError) as error:
             self.disk_failed(error)
             return ErrorCode.KAFKA_STORAGE_ERROR, NO_OFFSET
-        return NO_ERROR, wanted
+        return NO_ERROR, target
 
     @property
     def low_watermark(self) -> int:
-        """The least log start offset of all live replicas: no live replica has a record below (KIP-107)."""
+        """The minimum log start offset of all live replicas (KIP-107)."""
         followers = self._leadership.followers.values() if self._leadership is not None else ()
         starts = [each.log_start_offset for each in followers if self._host.is_live(each.node_id)]
         return min([self.log.log_start_offset, *starts])
 
-    def _not_leading(self) -> ErrorCode:
+    def _not_leader_error(self) -> ErrorCode:
         return ErrorCode.NOT_LEADER_OR_FOLLOWER if self.is_online else ErrorCode.KAFKA_STORAGE_ERROR
 
-    # --- what followers ask --------------------------------------------------------------------------
+    # --- follower fetches ----------------------------------------------------------------------------
 
-    def follower_fetched(self, fetch: FollowerFetch, pulse: LastFetchTime, now_ms: int) -> FollowerVerdict:
-        """Take note that a follower holds everything below its fetch offset, unless it is fenced or diverges.
+    def follower_fetched(self, fetch: FollowerFetch, session_fetch_time: LastFetchTime, now_ms: int) -> FetchValidation:
+        """Validate a follower's fetch, and record that the follower has all records below its fetch offset.
 
-        The fetch is the acknowledgement: the high watermark may move and the follower may join the ISR. A replica
-        that this leader does not know is answered UNKNOWN_LEADER_EPOCH: one of the two has old metadata.
+        The fetch is the acknowledgement, so it may advance the high watermark and expand the ISR. A fenced or diverging
+        fetch is not recorded. An unknown replica gets UNKNOWN_LEADER_EPOCH, because one side has stale metadata.
         """
         error = self.check_leader(fetch.current_leader_epoch)
         leadership = self._leadership
         if error is not NO_ERROR or leadership is None:
-            return FollowerVerdict(error)
+            return FetchValidation(error)
         progress = leadership.followers.get(fetch.follower)
         if progress is None:
             self.reads.trace_fenced(ErrorCode.UNKNOWN_LEADER_EPOCH, fetch.current_leader_epoch)
-            return FollowerVerdict(ErrorCode.UNKNOWN_LEADER_EPOCH)
+            return FetchValidation(ErrorCode.UNKNOWN_LEADER_EPOCH)
         error, diverging = self.check_position(fetch.fetch_offset, fetch.last_fetched_epoch)
         if error is not NO_ERROR or diverging is not None:
-            return FollowerVerdict(error, diverging)
-        progress.pulse = pulse
+            return FetchValidation(error, diverging)
+        progress.session_fetch_time = session_fetch_time
         if progress.log_start_offset != fetch.log_start_offset:
             progress.log_start_offset = fetch.log_start_offset
-            self._host.watches.notify(self.topic_partition)  # somebody may wait for the low watermark
-        moved = progress.fetched(fetch.fetch_offset, fetch.broker_epoch, self.log.log_end_offset, now_ms)
+            self._host.watches.notify(self.topic_partition)  # a DeleteRecords request may await the low watermark
+        moved = progress.update_fetch_state(fetch.fetch_offset, fetch.broker_epoch, self.log.log_end_offset, now_ms)
         if moved and self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(
                 FollowerProgressed(topic, number, fetch.follower, fetch.fetch_offset, self.leader_epoch)
             )
-        self._consider_joiners(leadership, now_ms)
+        self._maybe_expand_isr(leadership, now_ms)
         if moved:
-            self._advance_high_watermark(leadership, now_ms)
-        return FOLLOWER_IS_FINE
+            self._maybe_advance_high_watermark(leadership, now_ms)
+        return VALID_FETCH
 
-    def _advance_high_watermark(self, leadership: Leadership, now_ms: int) -> None:
+    def _maybe_advance_high_watermark(self, leadership: LeaderState, now_ms: int) -> None:
         high_watermark = leadership.high_watermark(
             self.high_watermark,
             self.log.log_end_offset,
             now_ms,
             self._min_insync_replicas,
-            self._host.may_be_in_sync,
+            self._host.is_isr_eligible,
         )
-        if self._flush_needed:  # nobody may act upon what a loss of power would take from its leader
+        if self._flush_needed:  # do not commit records that the leader could lose in a power loss
             high_watermark = min(high_watermark, self.log.recovery_point)
         if high_watermark > self.high_watermark:
             self._set_high_watermark(high_watermark)
             leadership.waiters.committed(high_watermark)
 
-    # --- the in-sync replicas ------------------------------------------------------------------------
+    # --- ISR changes ---------------------------------------------------------------------------------
 
     def check_isr(self, now_ms: int) -> None:
-        """Ask the controller to remove members that lag, or to add one that caught up. Called from time to time."""
+        """Propose removing lagging members from the ISR, or else adding a caught-up follower. Called periodically."""
         leadership = self._leadership
         if leadership is None:
             return
-        laggards = leadership.laggards(self.log.log_end_offset, now_ms)
-        if laggards:
-            self._propose(leadership, tuple(node for node in leadership.isr if node not in laggards))
+        out_of_sync_replicas = leadership.out_of_sync_replicas(self.log.log_end_offset, now_ms)
+        if out_of_sync_replicas:
+            self._propose(leadership, tuple(node for node in leadership.isr if node not in out_of_sync_replicas))
         else:
-            self._consider_joiners(leadership, now_ms)
-        self._advance_high_watermark(leadership, now_ms)  # who was about to join may hold it back no more
+            self._maybe_expand_isr(leadership, now_ms)
+        self._maybe_advance_high_watermark(leadership, now_ms)  # a follower outside the ISR may no longer be caught up
 
     def brokers_changed(self, now_ms: int) -> None:
-        """A broker was fenced, unfenced or registered again: it may join now, or hold nothing back any more."""
+        """Re-evaluate ISR expansion and the high watermark after a broker was fenced, unfenced or re-registered."""
         if self._leadership is not None:
-            self._consider_joiners(self._leadership, now_ms)
-            self._advance_high_watermark(self._leadership, now_ms)
+            self._maybe_expand_isr(self._leadership, now_ms)
+            self._maybe_advance_high_watermark(self._leadership, now_ms)
 
-    def isr_change_answered(self, proposal: IsrProposal, answer: IsrResponse, now_ms: int) -> bool:
-        """Take the controller's answer to a proposal. False when the same proposal should be sent again."""
+    def on_alter_partition_response(self, proposal: IsrProposal, response: IsrResponse, now_ms: int) -> bool:
+        """Handle the AlterPartition response to a proposal. Return False if the proposal should be retried."""
         leadership = self._leadership
         if leadership is None or leadership.pending is not proposal:
-            return True  # metadata has overtaken the answer
+            return True  # a metadata update superseded the proposal
         if self._host.tracer.enabled:
             topic, number = self.topic_partition
-            self._host.tracer.emit(IsrChangeAnswered(topic, number, answer.error.name, answer.partition_epoch))
-        if answer.error is NO_ERROR:
-            if answer.leader_epoch == self.leader_epoch and answer.partition_epoch >= self.partition_epoch:
-                leadership.accepted(answer.isr, answer.partition_epoch)
-                self._isr_settled(leadership, now_ms)
+            self._host.tracer.emit(IsrChangeAnswered(topic, number, response.error.name, response.partition_epoch))
+        if response.error is NO_ERROR:
+            if response.leader_epoch == self.leader_epoch and response.partition_epoch >= self.partition_epoch:
+                leadership.confirm(response.isr, response.partition_epoch)
+                self._on_isr_committed(leadership, now_ms)
             return True
-        if answer.error in WITHDRAWN:
-            # No new proposal yet: whoever was refused is asked for again when it fetches, or at the next check.
+        if response.error in _NOT_APPLIED_ERRORS:
+            # Do not propose again yet. The rejected replica is reconsidered at its next fetch or the next ISR check.
             leadership.withdraw()
-            self._advance_high_watermark(leadership, now_ms)
+            self._maybe_advance_high_watermark(leadership, now_ms)
             return True
-        return answer.error in UNSETTLED
+        return response.error in _STALE_STATE_ERRORS
 
-    def _consider_joiners(self, leadership: Leadership, now_ms: int) -> None:
-        joiner = leadership.joiner(self.high_watermark, now_ms, self._host.may_be_in_sync)
-        if joiner is not None:
-            self._propose(leadership, (*leadership.isr, joiner))
+    def _maybe_expand_isr(self, leadership: LeaderState, now_ms: int) -> None:
+        replica = leadership.replica_to_add(self.high_watermark, now_ms, self._host.is_isr_eligible)
+        if replica is not None:
+            self._propose(leadership, (*leadership.isr, replica))
 
-    def _propose(self, leadership: Leadership, isr: tuple[NodeId, ...]) -> None:
+    def _propose(self, leadership: LeaderState, isr: tuple[NodeId, ...]) -> None:
         proposal = leadership.propose(isr)
         if self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(
                 IsrChangeRequested(topic, number, isr, proposal.leader_epoch, proposal.partition_epoch)
             )
-        self._host.isr_change_wanted(self.topic_partition)
+        self._host.on_isr_change_proposed(self.topic_partition)
 
-    def _isr_settled(self, leadership: Leadership, now_ms: int) -> None:
-        """Another ISR is confirmed: records may be committed by it, or cannot be."""
+    def _on_isr_committed(self, leadership: LeaderState, now_ms: int) -> None:
+        """Complete or fail waiting requests after the committed ISR changed."""
         self.isr = leadership.isr
         self.partition_epoch = leadership.partition_epoch
         if leadership.is_under_min_isr(self._min_insync_replicas):
             leadership.waiters.fail(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
-        self._advance_high_watermark(leadership, now_ms)
-        self._consider_joiners(leadership, now_ms)
+        self._maybe_advance_high_watermark(leadership, now_ms)
+        self._maybe_expand_isr(leadership, now_ms)
 
-    # --- copying from a leader -----------------------------------------------------------------------
+    # --- follower role -------------------------------------------------------------------------------
 
     def append_fetched(
-        self, records: Buffer, leaders_high_watermark: int, leaders_start_offset: int, wall_ms: int
+        self, records: Buffer, leader_high_watermark: int, leader_start_offset: int, wall_ms: int
     ) -> ErrorCode:
-        """Append what the leader sent (it may be nothing) and learn its high watermark.
+        """Append the fetched records, if any, and update the high watermark and log start offset from the leader's.
 
-        CORRUPT_MESSAGE when the bytes are damaged, KAFKA_STORAGE_ERROR when the disk fails (then it is offline).
+        Returns CORRUPT_MESSAGE for corrupt records. A disk failure returns KAFKA_STORAGE_ERROR and takes the replica
+        offline.
         """
-        assert self.role is PartitionRole.FOLLOWER, f"{self.topic_partition} is {self.role.value} and copies nothing"
-        self._compared_epochs()
+        assert self.role is PartitionRole.FOLLOWER, f"{self.topic_partition} is {self.role.value}, not a follower"
+        self._end_epoch_validation()
         try:
             if records:
-                self._begin_with_whole_batch(records)
+                self._maybe_restart_at_batch(records)
                 appended = self.log.append_as_follower(records, wall_ms, self.leader_epoch)
                 self._trace_append(appended)
                 self._flush_needed = self.log.flush_due(wall_ms)
-            known = follower_high_watermark(self.high_watermark, leaders_high_watermark, self.log.log_end_offset)
-            if known > self.high_watermark:
-                self._set_high_watermark(known)
-            if self.log.log_start_offset < leaders_start_offset <= self.high_watermark:
-                self._move_log_start(leaders_start_offset, "leader")
+            high_watermark = follower_high_watermark(
+                self.high_watermark, leader_high_watermark, self.log.log_end_offset
+            )
+            if high_watermark > self.high_watermark:
+                self._set_high_watermark(high_watermark)
+            if self.log.log_start_offset < leader_start_offset <= self.high_watermark:
+                self._move_log_start(leader_start_offset, "leader")
         except KafkaError as error:
             if error.code is ErrorCode.KAFKA_STORAGE_ERROR:
                 self.disk_failed(error)
@@ -542,10 +561,11 @@ class Partition:
             return ErrorCode.KAFKA_STORAGE_ERROR
         return NO_ERROR
 
-    def _begin_with_whole_batch(self, records: Buffer) -> None:
-        """Let an empty log that starts inside a batch begin where the batch does: leaders have only whole ones to give.
+    def _maybe_restart_at_batch(self, records: Buffer) -> None:
+        """If the log is empty and starts inside the first batch, restart it at that batch's base offset.
 
-        The log start offset follows the leader's afterwards (Kafka: `UnexpectedAppendOffsetException`).
+        Leaders send only whole batches. The log start offset then follows the leader's again (Kafka:
+        `UnexpectedAppendOffsetException`).
         """
         log = self.log
         if log.log_start_offset == log.log_end_offset:
@@ -553,43 +573,43 @@ class Partition:
             if first is not None and first.base_offset < log.log_end_offset <= first.last_offset:
                 log.truncate_fully_and_start_at(first.base_offset)
 
-    def truncate_by_divergence(self, leaders: EpochEndOffset) -> None:
-        """Cut what the leader says is no part of its history; the next fetch asks whether the rest is (KIP-279)."""
-        assert self.role is PartitionRole.FOLLOWER, "a leader's log is the history"
+    def truncate_by_divergence(self, leader_end: EpochEndOffset) -> None:
+        """Truncate after a diverging epoch response. The next fetch validates the remaining log (KIP-279)."""
+        assert self.role is PartitionRole.FOLLOWER, "only a follower truncates its log"
         if self.legacy.looks_epochs_up_once:
-            self._compared_epochs()
-            self._truncate(min(leaders.end_offset, self.log.log_end_offset))
+            self._end_epoch_validation()
+            self._truncate(min(leader_end.end_offset, self.log.log_end_offset))
             return
-        own = self.log.end_offset_for_epoch(leaders.epoch)
-        self._truncate(truncation_offset(leaders, own, self.log.log_end_offset))
+        local_end = self.log.end_offset_for_epoch(leader_end.epoch)
+        self._truncate(truncation_offset(leader_end, local_end, self.log.log_end_offset))
 
-    def start_from_leaders_range(self, leaders_start_offset: int, leaders_end_offset: int) -> None:
-        """The leader has nothing at this replica's end: cut down to its end, or begin again at its start.
+    def handle_offset_out_of_range(self, leader_start_offset: int, leader_end_offset: int) -> None:
+        """Handle OFFSET_OUT_OF_RANGE: truncate to the leader's log end offset, or restart at its log start offset.
 
-        The first can follow only from an unclean election, the second from records deleted by retention
-        (Kafka: `AbstractFetcherThread.fetchOffsetAndTruncate`).
+        The first case can only follow an unclean election, and the second follows deletion by retention (Kafka:
+        `AbstractFetcherThread.fetchOffsetAndTruncate`).
         """
-        assert self.role is PartitionRole.FOLLOWER, "a leader's log is the history"
-        if leaders_end_offset < self.log.log_end_offset:
-            self._truncate(leaders_end_offset)
-        elif self.log.log_end_offset < leaders_start_offset:
+        assert self.role is PartitionRole.FOLLOWER, "only a follower truncates its log"
+        if leader_end_offset < self.log.log_end_offset:
+            self._truncate(leader_end_offset)
+        elif self.log.log_end_offset < leader_start_offset:
             try:
-                self.log.truncate_fully_and_start_at(leaders_start_offset)
+                self.log.truncate_fully_and_start_at(leader_start_offset)
             except DiskError as error:
                 self.disk_failed(error)
                 return
-            self._log_start_moved("leader")
-            self._set_high_watermark(leaders_start_offset)
+            self._on_log_start_changed("leader")
+            self._set_high_watermark(leader_start_offset)
 
     def _truncate_to_loss(self) -> None:
-        """Drop what lies behind the first record that this log has lost: the leader has all of it."""
+        """Truncate at the first lost record, so that everything from there is fetched from the leader again."""
         loss = self.log.data_loss
         if loss is not None:
             self._truncate(loss.offset)
-            self._go_on_without_loss()
+            self._accept_data_loss()
 
-    def _go_on_without_loss(self) -> None:
-        """The log counts as it is from now on."""
+    def _accept_data_loss(self) -> None:
+        """Clear the log's data loss marker, and treat its current contents as complete."""
         if not self.is_online:
             return
         try:
@@ -597,25 +617,25 @@ class Partition:
         except DiskError as error:
             self.disk_failed(error)
 
-    def _begin_to_compare(self) -> None:
-        """This replica begins to follow a leader, whose log may be another history."""
-        self._compares_epochs = not self.legacy.truncates_to_high_watermark
+    def _begin_epoch_validation(self) -> None:
+        """Prepare to follow a new leader, whose log may diverge from this one."""
+        self._validates_epochs = not self.legacy.truncates_to_high_watermark
         if self.legacy.truncates_to_high_watermark:
             self._truncate(self.high_watermark)
 
-    def _compared_epochs(self) -> None:
-        """The leader has answered: whatever it said, an old Kafka does not ask again."""
+    def _end_epoch_validation(self) -> None:
+        """Stop sending the last fetched epoch after the first response, if emulating Kafka before KIP-279."""
         if self.legacy.looks_epochs_up_once:
-            self._compares_epochs = False
+            self._validates_epochs = False
 
-    # --- the log and its high watermark --------------------------------------------------------------
+    # --- log and high watermark ----------------------------------------------------------------------
 
     def _truncate(self, offset: int) -> None:
         end_before = self.log.log_end_offset
         if offset < self.high_watermark:
-            self._host.log_will_be_cut(self.topic_partition, offset)
+            self._host.before_truncation(self.topic_partition, offset)
         try:
-            self.log.truncate_to(offset)  # also when no record goes: an epoch without records may have to
+            self.log.truncate_to(offset)  # even at the log end, to remove epochs without records
         except DiskError as error:
             self.disk_failed(error)
             return
@@ -627,10 +647,10 @@ class Partition:
         self._notify(urgent=True)
 
     def enforce_retention(self, wall_ms: int) -> bool:
-        """Delete old segments as `retention.ms` and `retention.bytes` ask for, but nothing uncommitted.
+        """Delete committed segments that exceed `retention.ms` or `retention.bytes`. Return whether any was deleted.
 
-        Returns whether any segment was deleted. Every replica does so by itself, as in Kafka. A follower that finds its
-        leader's log begin later starts there.
+        Each replica does this independently, as in Kafka. A follower also adopts the leader's log start offset if that
+        is higher.
         """
         if not self.is_online or "delete" not in self._cleanup_policy:
             return False
@@ -639,7 +659,7 @@ class Partition:
             if offset > self.log.log_start_offset:
                 _logger.info("%s: retention deletes everything below %d", self.topic_partition, offset)
                 if offset == self.log.log_end_offset:
-                    self.log.roll()  # the segment that is written to has nothing else, and goes as well
+                    self.log.roll()  # the active segment has expired too
                 self._move_log_start(offset, "retention")
                 return True
         except (KafkaError, DiskError) as error:
@@ -648,16 +668,16 @@ class Partition:
 
     def _move_log_start(self, offset: int, reason: str) -> None:
         self.log.advance_log_start_offset(offset)
-        self._log_start_moved(reason)
+        self._on_log_start_changed(reason)
 
-    def _log_start_moved(self, reason: str) -> None:
+    def _on_log_start_changed(self, reason: str) -> None:
         if self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(LogStartMoved(topic, number, self.role.value, self.log.log_start_offset, reason))
         self._notify(urgent=True)
 
     def _set_high_watermark(self, high_watermark: int) -> None:
-        assert high_watermark <= self.log.log_end_offset, "nobody claims more than he holds"
+        assert high_watermark <= self.log.log_end_offset, "the high watermark must not exceed the log end offset"
         self.high_watermark = high_watermark
         self.log.producers.on_high_watermark_updated(high_watermark)
         if self._host.tracer.enabled:
@@ -668,13 +688,13 @@ class Partition:
         self._notify(urgent=False)
 
     def disk_failed(self, error: Exception) -> None:
-        """Take this replica offline and tell the broker."""
-        if self.is_online:  # one that is gone may have a successor of the same name
-            _logger.error("%s goes offline, its disk failed: %s", self.topic_partition, error)
+        """Report a disk failure to the broker, which takes this replica offline."""
+        if self.is_online:  # a removed replica may have been replaced by one with the same name
+            _logger.error("%s is offline after a disk failure: %s", self.topic_partition, error)
             self._host.disk_failed(self.topic_partition, error)
 
     def _trace_append(self, appended: Appended) -> None:
-        """Trace each contiguous run of one epoch: a follower appends many batches at once."""
+        """Trace each contiguous run of batches with the same epoch. A follower appends many batches at once."""
         if not self._host.tracer.enabled:
             return
         runs: list[list[int]] = []
@@ -686,25 +706,25 @@ class Partition:
         for run in runs:
             self._host.tracer.emit(BatchAppended(*self.topic_partition, self.role_name, *run))
 
-    # --- telling streams -----------------------------------------------------------------------------
+    # --- follower streams ----------------------------------------------------------------------------
 
-    def attach_stream(self, follower: NodeId, notice: StreamNotice) -> None:
-        """Let a follower's stream hear of moves; a newer stream of the same follower takes the place of an older."""
-        self._streams[follower] = notice
+    def attach_stream(self, follower: NodeId, listener: StreamListener) -> None:
+        """Register a follower's stream for change notifications, replacing its previous stream."""
+        self._streams[follower] = listener
 
-    def detach_stream(self, follower: NodeId, notice: StreamNotice) -> None:
-        """Let a stream that ended hear no more; from now on its follower shows no life.
+    def detach_stream(self, follower: NodeId, listener: StreamListener) -> None:
+        """Unregister a closed stream. The follower no longer counts as fetching.
 
-        Nothing happens when a newer stream took its place.
+        Does nothing if a newer stream has replaced it.
         """
-        if self._streams.get(follower) is notice:
+        if self._streams.get(follower) is listener:
             del self._streams[follower]
             progress = None if self._leadership is None else self._leadership.followers.get(follower)
             if progress is not None:
-                progress.pulse = None
+                progress.session_fetch_time = None
 
     def _notify(self, urgent: bool) -> None:
         self.idle_fetch = None
-        for notice in self._streams.values():
-            notice(urgent, 0)
+        for listener in self._streams.values():
+            listener(urgent, 0)
         self._host.watches.notify(self.topic_partition)

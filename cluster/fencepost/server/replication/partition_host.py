@@ -10,27 +10,27 @@ from fencepost.server.replication.waiters import Watches
 
 
 class PartitionHost(Protocol):
-    """The broker around a partition. A partition gives its name, not itself: the broker knows it under that."""
+    """The broker that hosts a partition. Callbacks identify the partition by its `TopicPartition`."""
 
     node_id: NodeId
     tracer: Tracer
     watches: Watches
     lag_time_max_ms: int
 
-    def may_be_in_sync(self, node: NodeId, broker_epoch: int) -> bool:
-        """Whether a broker may enter an ISR: known under this epoch, neither fenced nor shutting down (KIP-903)."""
+    def is_isr_eligible(self, node: NodeId, broker_epoch: int) -> bool:
+        """Whether a broker may join an ISR: registered with this epoch, and not fenced or shutting down (KIP-903)."""
 
     def is_live(self, node: NodeId) -> bool:
-        """Whether a broker is known and not fenced."""
+        """Whether a broker is registered and not fenced."""
 
-    def isr_change_wanted(self, topic_partition: TopicPartition) -> None:
-        """The partition has a proposal for the controller in `pending_isr_change`."""
+    def on_isr_change_proposed(self, topic_partition: TopicPartition) -> None:
+        """Queue the partition's `pending_isr_change` for the controller."""
 
-    def damage_found(self, topic_partition: TopicPartition) -> None:
-        """The partition's log has a batch that cannot be read any more: the controller should know."""
+    def on_log_corruption(self, topic_partition: TopicPartition) -> None:
+        """Report to the controller that the partition's log has an unreadable batch."""
 
-    def log_will_be_cut(self, topic_partition: TopicPartition, offset: int) -> None:
-        """Committed records from `offset` on are about to go: a restart must not take them for lost."""
+    def before_truncation(self, topic_partition: TopicPartition, offset: int) -> None:
+        """Record that committed records from `offset` on will be truncated, so that a restart reports no data loss."""
 
     def disk_failed(self, topic_partition: TopicPartition, error: Exception) -> None:
-        """Take the partition offline: its disk does not do what it is asked."""
+        """Take the partition offline after a disk error."""

@@ -10,7 +10,7 @@ from fencepost.base.long_work import LongWork
 from fencepost.base.ports import DiskError
 from fencepost.base.trace.events import ReplicaFenced
 from fencepost.server.replication.divergence import is_diverging
-from fencepost.server.replication.leadership import Leadership
+from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.legacy import Legacy
 from fencepost.server.replication.outcomes import EpochOutcome, OffsetOutcome, ReadOutcome
 from fencepost.server.replication.partition_host import PartitionHost
@@ -18,14 +18,14 @@ from fencepost.server.replication.roles import PartitionRole
 from fencepost.server.storage import EpochEndOffset, Log, TimestampOffset
 
 READ_COMMITTED = 1
-"""Kafka's isolation level that stops at the last stable offset."""
+"""The isolation level that reads up to the last stable offset."""
 
 READ_ALL = -1
-"""What a debugger reads, which is no level of Kafka's: up to the log's end, and of followers too."""
+"""An internal isolation level for debugging clients: reads up to the log end offset, also on followers."""
 
 
 class ReadableReplica(Protocol):
-    """What reads look at of the replica that they are of."""
+    """The part of a replica that the read path uses."""
 
     topic_partition: TopicPartition
     log: Log
@@ -36,19 +36,19 @@ class ReadableReplica(Protocol):
     legacy: Legacy
 
     @property
-    def leadership(self) -> Leadership | None:
-        """The leader's books; None while the replica does not lead."""
+    def leadership(self) -> LeaderState | None:
+        """The leader state, or None if the replica is not the leader."""
 
     @property
     def last_stable_offset(self) -> int:
-        """Where readers of committed records stop."""
+        """The upper bound for read_committed consumers."""
 
     def disk_failed(self, error: Exception) -> None:
         """Take the replica offline."""
 
 
 class Reads:
-    """Reads of one replica: it answers while it leads, and consumers that want it while it follows."""
+    """The read path of one replica. A follower serves only requests that explicitly allow it."""
 
     def __init__(self, replica: ReadableReplica, host: PartitionHost) -> None:
         self._replica = replica
@@ -56,12 +56,12 @@ class Reads:
         self._host = host
 
     def check_leader(self, current_leader_epoch: int, or_follower: bool = False) -> ErrorCode:
-        """Return why a request that believes in `current_leader_epoch` (-1: it does not say) is refused, or NONE."""
+        """Validate the role and a request's `current_leader_epoch` (-1 skips the epoch check). Return NONE if valid."""
         if not self._replica.is_online:
             return ErrorCode.KAFKA_STORAGE_ERROR
         if current_leader_epoch not in (NO_EPOCH, self._replica.leader_epoch):
-            is_old = current_leader_epoch < self._replica.leader_epoch
-            error = ErrorCode.FENCED_LEADER_EPOCH if is_old else ErrorCode.UNKNOWN_LEADER_EPOCH
+            is_stale = current_leader_epoch < self._replica.leader_epoch
+            error = ErrorCode.FENCED_LEADER_EPOCH if is_stale else ErrorCode.UNKNOWN_LEADER_EPOCH
             self.trace_fenced(error, current_leader_epoch)
             return error
         if self._replica.leadership is None and not (or_follower and self._replica.role is PartitionRole.FOLLOWER):
@@ -69,7 +69,7 @@ class Reads:
         return NO_ERROR
 
     def trace_fenced(self, error: ErrorCode, given_epoch: int) -> None:
-        """Tell that a request was refused for the epoch that it believes in."""
+        """Trace a request that was rejected for its leader epoch."""
         if self._host.tracer.enabled:
             topic, number = self._replica.topic_partition
             self._host.tracer.emit(ReplicaFenced(topic, number, error.name, given_epoch, self._replica.leader_epoch))
@@ -85,13 +85,13 @@ class Reads:
         at_least_one: bool = False,
         from_follower: bool = False,
     ) -> ReadOutcome:
-        """Read for a consumer: whole batches below the high watermark (or, read_committed, the last stable offset).
+        """Read whole batches below the high watermark, or below the last stable offset for read_committed.
 
-        Between there and the log end offset a consumer gets nothing and no error; beyond, OFFSET_OUT_OF_RANGE.
-        `from_follower`: a follower may answer as well. Beyond its end it says OFFSET_NOT_AVAILABLE: the leader may be
-        further (KIP-392).
+        An offset between that bound and the log end offset returns no records and no error. A higher one returns
+        OFFSET_OUT_OF_RANGE. With `from_follower`, a follower also serves the read. It returns OFFSET_NOT_AVAILABLE
+        beyond its log end offset, because the leader may have the records (KIP-392).
         """
-        if self._replica.legacy.believes_consumers:
+        if self._replica.legacy.skips_consumer_fencing:
             current_leader_epoch = last_fetched_epoch = NO_EPOCH
         error = self.check_leader(current_leader_epoch, from_follower)
         if error is not NO_ERROR:
@@ -117,9 +117,10 @@ class Reads:
         )
 
     def read_log(self, offset: int, max_bytes: int, end_offset: int, at_least_one: bool) -> tuple[ErrorCode, bytes]:
-        """Read bytes, with failures as values; a disk that fails takes this replica offline.
+        """Read from the log, returning failures as error codes. A disk failure takes this replica offline.
 
-        A damaged batch is CORRUPT_MESSAGE. Other replicas have it: one of them leads soon, and this one copies it.
+        A corrupt batch returns CORRUPT_MESSAGE. Another replica then becomes the leader, and this one fetches the batch
+        from it.
         """
         try:
             return NO_ERROR, self._log.read(offset, max_bytes, end_offset, at_least_one)
@@ -127,14 +128,14 @@ class Reads:
             if error.code is ErrorCode.KAFKA_STORAGE_ERROR:
                 self._replica.disk_failed(error)
             elif self._log.data_loss is not None:
-                self._host.damage_found(self._replica.topic_partition)
+                self._host.on_log_corruption(self._replica.topic_partition)
             return error.code, b""
         except DiskError as error:
             self._replica.disk_failed(error)
             return ErrorCode.KAFKA_STORAGE_ERROR, b""
 
     def readable_bytes(self, offset: int, isolation_level: int) -> int:
-        """Return how much a consumer that reads from `offset` on could get; a disk that fails has nothing to give."""
+        """Return the bytes available to a consumer from `offset` on, or 0 after a disk failure."""
         end_offset = self._readable_end(isolation_level)
         if not self._log.log_start_offset <= offset < end_offset:
             return 0
@@ -145,22 +146,22 @@ class Reads:
             return 0
 
     def check_position(self, offset: int, last_fetched_epoch: int) -> tuple[ErrorCode, EpochEndOffset | None]:
-        """Return OFFSET_OUT_OF_RANGE, or where this log and the reader's part, or neither (Kafka: `readRecords`)."""
+        """Validate a fetch position. Return an error, a diverging epoch, or neither (Kafka: `readRecords`)."""
         log = self._log
         if offset < log.log_start_offset:
             return ErrorCode.OFFSET_OUT_OF_RANGE, None
         if last_fetched_epoch >= 0 and (last_fetched_epoch != log.latest_epoch or offset > log.log_end_offset):
-            leaders = log.end_offset_for_epoch(last_fetched_epoch)
-            if leaders.epoch < 0 or leaders.end_offset < 0:
+            leader_end = log.end_offset_for_epoch(last_fetched_epoch)
+            if leader_end.epoch < 0 or leader_end.end_offset < 0:
                 return ErrorCode.OFFSET_OUT_OF_RANGE, None
-            if is_diverging(offset, last_fetched_epoch, leaders):
-                return NO_ERROR, leaders
+            if is_diverging(offset, last_fetched_epoch, leader_end):
+                return NO_ERROR, leader_end
         return (ErrorCode.OFFSET_OUT_OF_RANGE if offset > log.log_end_offset else NO_ERROR), None
 
     # --- offsets ----------------------------------------------------------------------------------
 
     def earliest(self, isolation_level: int = 0, current_leader_epoch: int = NO_EPOCH) -> OffsetOutcome:
-        """ListOffsets -2: the first offset of the log."""
+        """ListOffsets -2: the log start offset."""
         error = self.check_leader(current_leader_epoch, isolation_level == READ_ALL)
         if error is not NO_ERROR:
             return OffsetOutcome(error)
@@ -168,22 +169,22 @@ class Reads:
         return OffsetOutcome(error, start, leader_epoch=self._log.epoch_for_offset(start))
 
     def latest(self, isolation_level: int = 0, current_leader_epoch: int = NO_EPOCH) -> OffsetOutcome:
-        """ListOffsets -1: the offset that the next committed record may have.
+        """ListOffsets -1: the high watermark, or the last stable offset for read_committed.
 
-        OFFSET_NOT_AVAILABLE while a new leader's high watermark is behind the start of its epoch: the true one may
-        be higher than what it knows, and an offset must not go back (KIP-207).
+        Returns OFFSET_NOT_AVAILABLE until a new leader's high watermark reaches the start of its epoch. The previous
+        leader may have returned a higher offset, and offsets must be monotonic (KIP-207).
         """
         error = self.check_leader(current_leader_epoch, isolation_level == READ_ALL)
         if error is not NO_ERROR:
             return OffsetOutcome(error)
-        if isolation_level != READ_ALL and self._is_behind_its_epoch():
+        if isolation_level != READ_ALL and self._is_high_watermark_below_epoch_start():
             return OffsetOutcome(ErrorCode.OFFSET_NOT_AVAILABLE)
         return OffsetOutcome(error, self._readable_end(isolation_level), leader_epoch=self._replica.leader_epoch)
 
     def offset_for_timestamp(
         self, timestamp: int, isolation_level: int = 0, current_leader_epoch: int = NO_EPOCH
     ) -> LongWork[OffsetOutcome]:
-        """ListOffsets by time: the first readable record that is not older than `timestamp` (ms since 1970)."""
+        """ListOffsets by time: the first readable record at or after `timestamp` (ms since 1970)."""
         return self._look_up(self._log.find_timestamp(timestamp), isolation_level, current_leader_epoch)
 
     def max_timestamp(self, isolation_level: int = 0, current_leader_epoch: int = NO_EPOCH) -> LongWork[OffsetOutcome]:
@@ -198,13 +199,13 @@ class Reads:
             return OffsetOutcome(error)
         try:
             found = yield from search
-        except KafkaError as failed:  # CORRUPT_MESSAGE is about one batch, which some producer may have sent so
-            if failed.code is ErrorCode.KAFKA_STORAGE_ERROR:
-                self._replica.disk_failed(failed)
-            return OffsetOutcome(failed.code)
+        except KafkaError as failure:  # CORRUPT_MESSAGE affects one batch, which a producer may have sent malformed
+            if failure.code is ErrorCode.KAFKA_STORAGE_ERROR:
+                self._replica.disk_failed(failure)
+            return OffsetOutcome(failure.code)
         if found is not None and found.offset < self._readable_end(isolation_level):
             return OffsetOutcome(error, found.offset, found.timestamp, found.leader_epoch)
-        behind = isolation_level != READ_ALL and self._is_behind_its_epoch()
+        behind = isolation_level != READ_ALL and self._is_high_watermark_below_epoch_start()
         return OffsetOutcome(ErrorCode.OFFSET_NOT_AVAILABLE if behind else NO_ERROR)
 
     def _readable_end(self, isolation_level: int) -> int:
@@ -212,14 +213,14 @@ class Reads:
             return self._log.log_end_offset
         return self._replica.last_stable_offset if isolation_level == READ_COMMITTED else self._replica.high_watermark
 
-    def _is_behind_its_epoch(self) -> bool:
+    def _is_high_watermark_below_epoch_start(self) -> bool:
         return (
             self._replica.leadership is not None
             and self._replica.high_watermark < self._replica.leadership.epoch_start_offset
         )
 
     def end_offset_for_epoch(self, epoch: int, current_leader_epoch: int = NO_EPOCH) -> EpochOutcome:
-        """OffsetForLeaderEpoch: the largest epoch not above `epoch` and where it ended; -1 and -1 when unknown."""
+        """OffsetForLeaderEpoch: the largest epoch not above `epoch` and its end offset, or -1 and -1 if unknown."""
         error = self.check_leader(current_leader_epoch)
         if error is not NO_ERROR:
             return EpochOutcome(error)

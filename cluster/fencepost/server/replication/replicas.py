@@ -14,30 +14,34 @@ from fencepost.rpc.controller_pb2 import LostLog, ReplicaLog
 from fencepost.server.metadata import BROKER_RESOURCE, TOPIC_RESOURCE, MetadataDelta, MetadataImage, PartitionState
 from fencepost.server.replication.high_watermark_checkpoint import read_high_watermarks, write_high_watermarks
 from fencepost.server.replication.partition import Partition
-from fencepost.server.replication.stray_logs import partition_of, remove_expired, set_aside
+from fencepost.server.replication.stray_logs import partition_of, remove_expired, rename_to_stray
 from fencepost.server.replication.throttle import Throttle
 from fencepost.server.replication.waiters import Watch, Watches
 from fencepost.server.storage import DELETED_SUFFIX, Log, read_topic_id
 
-_LOST = (
+_DATA_LOSS_MESSAGE = (
     "%s. %s takes no part in elections until it is copied from another replica. If none can lead, restore the file "
     "while this broker is down, or run an unclean election"
 )
 
 _LOGS_PER_TURN = 10
-"""How many new logs are made before clients have their turn: one takes half a millisecond."""
+"""How many logs to create before yielding to clients. Each takes about half a millisecond."""
 
 _logger = logging.getLogger(__name__)
 
 
 class Replicas:
-    """The partitions of one broker. Everything happens in `apply`, or inside a partition; nothing waits.
+    """The partitions of one broker. State changes in `apply` or inside a partition, and no method blocks.
 
-    `on_isr_change` is called when a partition has a proposal for the controller, `on_role_change` when one has
-    another leader, another epoch, or is gone; both may be called many times in a row and should only take note.
-    `on_disk_failure` is called when a log could not be read or written, `on_deleted_logs` when `delete_files` has
-    something to do, `on_log_news` when `leaderless_logs` or `damaged_logs` have more to tell. `configs` are this
-    broker's, with what was set on it at run time.
+    The owner sets these callbacks. They may fire many times in a row, so they should only schedule work.
+
+        on_isr_change    A partition has an ISR proposal for the controller.
+        on_role_change   A partition has a new leader or epoch, or was removed.
+        on_disk_failure  A log could not be read or written.
+        on_deleted_logs  `delete_files` has work to do.
+        on_log_report    `leaderless_logs` or `damaged_logs` has a new entry.
+
+    `configs` holds this broker's configs, including dynamic ones.
     """
 
     def __init__(self, node_id: NodeId, disk: Disk, configs: Configs, tracer: Tracer) -> None:
@@ -46,11 +50,11 @@ class Replicas:
         self.watches = Watches()
         self.lag_time_max_ms = configs.integer("replica.lag.time.max.ms")
         self.image = MetadataImage.empty("")
-        self.on_isr_change: Callable[[], None] = _nothing
-        self.on_role_change: Callable[[], None] = _nothing
-        self.on_log_news: Callable[[], None] = _nothing
-        self.on_deleted_logs: Callable[[], None] = _nothing
-        self.on_disk_failure: Callable[[Exception], None] = _ignored
+        self.on_isr_change: Callable[[], None] = _noop
+        self.on_role_change: Callable[[], None] = _noop
+        self.on_log_report: Callable[[], None] = _noop
+        self.on_deleted_logs: Callable[[], None] = _noop
+        self.on_disk_failure: Callable[[Exception], None] = _ignore_failure
         self._disk = disk
         self._configs = configs
         self.configs = configs
@@ -62,24 +66,22 @@ class Replicas:
         self._last_configs: tuple[Configs, Mapping[str, str], Configs] = (configs, {}, configs)
         self._isr_changes: dict[TopicPartition, Partition] = {}
         self._role_changes: dict[tuple[TopicId, int], Partition] = {}
-        self._failed: dict[TopicPartition, TopicId] = {}  # replicas whose log could not even be opened
-        # Opened at the start, or ahead of `apply`; the metadata will say of which replica each is.
-        self._found: dict[TopicPartition, Log] = {}
+        self._failed: dict[TopicPartition, TopicId] = {}  # replicas whose log could not be opened
+        # Logs opened at startup or ahead of `apply`, and not yet matched to a replica in the metadata.
+        self._unassigned_logs: dict[TopicPartition, Log] = {}
         self._missing: tuple[TopicPartition, ...] = ()
-        self._deleted: list[str] = []  # directories whose files are still there
+        self._deleted: list[str] = []  # directories awaiting deletion
         self._leaderless: dict[TopicPartition, Partition] = {}
         self._damaged: dict[TopicPartition, Partition] = {}
         self._high_watermarks = read_high_watermarks(disk)
         self._checkpointed = dict(self._high_watermarks)
 
-    # --- finding ----------------------------------------------------------------------------------
+    # --- lookup -----------------------------------------------------------------------------------
 
     def get(self, topic_partition: TopicPartition) -> Partition | None:
-        """Return the replica of a partition on this broker."""
         return self._partitions.get(topic_partition)
 
     def by_id(self, topic_id: TopicId, partition: int) -> Partition | None:
-        """Return the replica of a partition on this broker, by the topic's id."""
         return self.of_topic(topic_id).get(partition)
 
     def of_topic(self, topic: str | TopicId) -> Mapping[int, Partition]:
@@ -87,7 +89,7 @@ class Replicas:
         return self._by_topic.get(topic, {})
 
     def __iter__(self) -> Iterator[Partition]:
-        """Go through the replicas by topic name and number."""
+        """Iterate over the replicas in order of topic name and partition."""
         if self._sorted is None:
             self._sorted = [self._partitions[key] for key in sorted(self._partitions)]
         return iter(self._sorted)
@@ -96,23 +98,23 @@ class Replicas:
         return len(self._partitions)
 
     def disk_space(self) -> DiskSpace:
-        """Return where the logs lie and how much room there is. Raises DiskError."""
+        """Return the log directory's path and capacity. Raises DiskError."""
         return self._disk.space()
 
     def watch(self, topic_partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> Watch:
-        """Call `on_change` when the high watermark, the role or the end of any of them moves, until it is cancelled."""
+        """Call `on_change` when the high watermark, role or log end of any partition changes, until cancelled."""
         return self.watches.add(topic_partitions, on_change)
 
-    # --- before the controller hears of this broker -----------------------------------------------
+    # --- startup, before registration -------------------------------------------------------------
 
     def open_logs(self, wall_ms: int) -> None:
-        """Open what is on the disk. Raises KafkaError, naming the file and what to do, for one that cannot be read.
+        """Open all logs on disk. If one is unreadable, raise KafkaError with the file name and a remedy.
 
-        What a log lacks has to be known before this broker registers: from then on it may be elected.
+        Data loss must be detected before this broker registers, because it can be elected from then on.
         """
         for directory in self._disk.list(""):
             key = partition_of(directory)
-            if key is None or key.topic == METADATA_TOPIC or not self._holds_log(directory):
+            if key is None or key.topic == METADATA_TOPIC or not self._contains_log(directory):
                 continue
             try:
                 log = Log.open(self._disk, directory, self.configs, wall_ms, self._high_watermarks.get(key, 0))
@@ -122,19 +124,19 @@ class Replicas:
                     f"{error.filename or directory} cannot be read: {error.strerror}. Fix it, or move {directory} out "
                     "of the data directory: other replicas of the partition have its records",
                 ) from error
-            self._found[key] = log
+            self._unassigned_logs[key] = log
             if log.data_loss is not None:
-                _logger.error(_LOST, log.data_loss, key)
-        there = self._disk.list("")
+                _logger.error(_DATA_LOSS_MESSAGE, log.data_loss, key)
+        directories = self._disk.list("")
         self._missing = tuple(
-            key for key, offset in self._high_watermarks.items() if offset > 0 and str(key) not in there
+            key for key, offset in self._high_watermarks.items() if offset > 0 and str(key) not in directories
         )
         for key in self._missing:
-            _logger.error(_LOST, f"{key} has no directory any more", key)
+            _logger.error(_DATA_LOSS_MESSAGE, f"{key} has no directory any more", key)
 
     def lost_logs(self) -> list[LostLog]:
-        """Return which logs lack something that they had, for the registration."""
-        found = [(key, log.topic_id, log.data_loss) for key, log in self._found.items()]
+        """Return the logs that have lost records, for the registration request."""
+        found = [(key, log.topic_id, log.data_loss) for key, log in self._unassigned_logs.items()]
         return [
             LostLog(
                 topic_id=b"" if topic_id is None else topic_id.bytes,
@@ -148,10 +150,10 @@ class Replicas:
 
     # --- metadata ---------------------------------------------------------------------------------
 
-    def make_logs(self, delta: MetadataDelta, wall_ms: int) -> LongWork[None]:
-        """Make the logs that `apply` will need: thousands of new partitions keep no client waiting then.
+    def create_logs(self, delta: MetadataDelta, wall_ms: int) -> LongWork[None]:
+        """Create the logs that `apply` will need, in steps, so that thousands of new partitions do not block clients.
 
-        Only where nothing is in the way: what an earlier topic of the name has left is for `apply`.
+        Existing directories, such as those of an earlier topic with the same name, are left to `apply`.
         """
         new = [
             (key, state.topic_id)
@@ -163,13 +165,13 @@ class Replicas:
                 yield
             configs = self._topic_configs(key.topic, delta.image_after)
             try:
-                log = self._found[key] = Log.open(self._disk, str(key), configs, wall_ms)
+                log = self._unassigned_logs[key] = Log.open(self._disk, str(key), configs, wall_ms)
                 log.assign_topic_id(topic_id)
             except DiskError:
-                return  # `apply` fails in the same way, and says so
+                return  # `apply` hits the same error and reports it
 
     def apply(self, delta: MetadataDelta, now_ms: int, wall_ms: int) -> None:
-        """Do what committed metadata says: delete, create, lead, follow, reconfigure. `now_ms` is monotonic."""
+        """Apply committed metadata: delete, create and reconfigure replicas, and set roles. `now_ms` is monotonic."""
         self.image = delta.image_after
         deleted = {
             TopicPartition(topic.name, number): topic.topic_id
@@ -181,77 +183,79 @@ class Replicas:
         for key, topic_id in deleted.items():
             self._remove(key, topic_id, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         for key, topic_id in moved.items():
-            self._remove(key, topic_id, ErrorCode.NOT_LEADER_OR_FOLLOWER)  # clients should look for it elsewhere
+            self._remove(key, topic_id, ErrorCode.NOT_LEADER_OR_FOLLOWER)  # so that clients refresh their metadata
         for resource, name in delta.changed_configs:
             self._reconfigure(resource, name)
         for key, state in delta.changed_partitions:
             if self.node_id in state.replicas:
-                self._take(key, state, now_ms, wall_ms)
+                self._apply_partition_state(key, state, now_ms, wall_ms)
         if delta.changed_brokers:
             for partition in self:
                 partition.brokers_changed(now_ms)
 
-    def set_strays_aside(self, image: MetadataImage, wall_ms: int) -> None:
-        """Take logs out of the way that are of no replica: of deleted topics, of replicas that moved elsewhere.
+    def rename_stray_logs(self, image: MetadataImage, wall_ms: int) -> None:
+        """Rename the logs that belong to no local replica, such as those of deleted topics or reassigned replicas.
 
-        They went while this broker was down, or the metadata have forgotten them: who knows. Only for an image that has
-        this broker's own registration: an older one may lack a topic that exists (KAFKA-14616).
+        They are not deleted, because a removal while this broker was down looks the same as lost metadata. `image` must
+        include this broker's current registration, since an older image may lack an existing topic (KAFKA-14616).
         """
         for key in self._missing:
-            if not self._is_here(key, image):
-                del self._high_watermarks[key]  # of a topic that was deleted just before the last process ended
+            if not self._is_assigned(key, image):
+                del self._high_watermarks[key]  # its topic was deleted just before the previous process exited
         for directory in self._disk.list(""):
             try:
                 if directory.endswith(DELETED_SUFFIX):
                     _logger.info("removing %s, left over from a deleted log", directory)
                     self._disk.delete(directory)
                     continue
-                named = partition_of(directory)
-                if named is None or named.topic == METADATA_TOPIC:
-                    continue  # whatever it is, no log that this broker has made
-                if reason := self._why_stray(directory, named, image):
-                    self._lower_checkpoint({named: 0})
-                    set_aside(self._disk, directory, reason, wall_ms, read_topic_id(self._disk, directory))
-                    self._high_watermarks.pop(named, None)
-                    self._found.pop(named, None)
+                topic_partition = partition_of(directory)
+                if topic_partition is None or topic_partition.topic == METADATA_TOPIC:
+                    continue  # not a partition log created by this broker
+                if reason := self._stray_reason(directory, topic_partition, image):
+                    self._lower_checkpoint({topic_partition: 0})
+                    rename_to_stray(self._disk, directory, reason, wall_ms, read_topic_id(self._disk, directory))
+                    self._high_watermarks.pop(topic_partition, None)
+                    self._unassigned_logs.pop(topic_partition, None)
             except DiskError as error:
                 _logger.error("%s could not be renamed: %s", directory, error)
 
-    def _why_stray(self, directory: str, named: TopicPartition, image: MetadataImage) -> str:
-        """Return why a log directory is of no replica that this broker should have; empty for one that is."""
+    def _stray_reason(self, directory: str, topic_partition: TopicPartition, image: MetadataImage) -> str:
+        """Return why a log directory is a stray, or an empty string if it is not."""
         topic_id = read_topic_id(self._disk, directory)
         if topic_id is None:
-            is_in_place = self._is_here(named, image) or not self._holds_log(directory)
-            return "" if is_in_place else "has no topic ID"
+            is_expected = self._is_assigned(topic_partition, image) or not self._contains_log(directory)
+            return "" if is_expected else "has no topic ID"
         topic = image.topic_by_id(topic_id)
         if topic is None:
             return f"has the unknown topic ID {id_text(topic_id)}"
-        state = image.partition(named) if named.topic == topic.name else None
+        state = image.partition(topic_partition) if topic_partition.topic == topic.name else None
         if state is None:
             return f"belongs to topic {topic.name}, which has no such partition"
         return "" if self.node_id in state.replicas else "belongs to a replica that has moved to another broker"
 
-    def _holds_log(self, directory: str) -> bool:
+    def _contains_log(self, directory: str) -> bool:
         names = self._disk.list(directory)
         return any(name.endswith(".log") for name in names) or read_topic_id(self._disk, directory) is not None
 
-    def _is_here(self, topic_partition: TopicPartition, image: MetadataImage) -> bool:
+    def _is_assigned(self, topic_partition: TopicPartition, image: MetadataImage) -> bool:
         state = image.partition(topic_partition)
         return state is not None and self.node_id in state.replicas
 
-    def _take(self, topic_partition: TopicPartition, state: PartitionState, now_ms: int, wall_ms: int) -> None:
+    def _apply_partition_state(
+        self, topic_partition: TopicPartition, state: PartitionState, now_ms: int, wall_ms: int
+    ) -> None:
         partition = self._partitions.get(topic_partition)
         if partition is None and topic_partition not in self._failed:
             partition = self._open(topic_partition, state.topic_id, wall_ms)
         if partition is None or not partition.is_online:
             return
-        assert partition.topic_id == state.topic_id, "a topic that is created again was deleted before"
+        assert partition.topic_id == state.topic_id, "a topic must be deleted before it is recreated"
         before = (partition.role, partition.leader_epoch)
         if state.has_leader or state.isr or state.eligible_leader_replicas:
             self._leaderless.pop(topic_partition, None)
         else:
             self._leaderless[topic_partition] = partition
-            self.on_log_news()
+            self.on_log_report()
         if state.leader == self.node_id:
             partition.become_leader(state, now_ms)
         else:
@@ -263,12 +267,12 @@ class Replicas:
         directory = str(topic_partition)
         configs = self._topic_configs(topic_partition.topic, self.image)
         high_watermark = self._high_watermarks.get(topic_partition, 0)
-        log = self._found.pop(topic_partition, None)
+        log = self._unassigned_logs.pop(topic_partition, None)
         try:
             owner = read_topic_id(self._disk, directory) if log is None else log.topic_id
             if owner is not None and owner != topic_id:
                 self._lower_checkpoint({topic_partition: 0})
-                set_aside(self._disk, directory, "belongs to an earlier topic of that name", wall_ms, owner)
+                rename_to_stray(self._disk, directory, "belongs to an earlier topic of that name", wall_ms, owner)
                 log, high_watermark = None, 0
             if log is None:
                 log = Log.open(self._disk, directory, configs, wall_ms, high_watermark)
@@ -288,8 +292,8 @@ class Replicas:
             self._by_topic.setdefault(topic, {})[topic_partition.partition] = partition
         return partition
 
-    def _remove(self, topic_partition: TopicPartition, topic_id: TopicId, answer: ErrorCode) -> None:
-        """Delete a replica; whoever waits for it gets `answer`."""
+    def _remove(self, topic_partition: TopicPartition, topic_id: TopicId, error_code: ErrorCode) -> None:
+        """Delete a replica, and fail its waiting requests with `error_code`."""
         if self._failed.get(topic_partition) == topic_id:
             del self._failed[topic_partition]
         partition = self._partitions.get(topic_partition)
@@ -305,18 +309,18 @@ class Replicas:
         self._damaged.pop(topic_partition, None)
         self._leaderless.pop(topic_partition, None)
         self._high_watermarks.pop(topic_partition, None)
-        partition.go_offline(answer)
+        partition.go_offline(error_code)
         self._role_changed(partition)
         try:
             self._deleted.append(partition.log.mark_deleted())
             self.on_deleted_logs()
         except DiskError as error:
-            _logger.error("%s is gone but its files could not be deleted: %s", topic_partition, error)
+            _logger.error("%s was removed but its files could not be deleted: %s", topic_partition, error)
 
     def _reconfigure(self, resource: int, name: str) -> None:
         if resource == BROKER_RESOURCE:
-            run_time = {**self.image.broker_configs(None), **self.image.broker_configs(self.node_id)}
-            self.configs = Configs({**self._configs.values, **run_time}) if run_time else self._configs
+            dynamic = {**self.image.broker_configs(None), **self.image.broker_configs(self.node_id)}
+            self.configs = Configs({**self._configs.values, **dynamic}) if dynamic else self._configs
             self.leader_throttle.reconfigure(self.configs)
             self.follower_throttle.reconfigure(self.configs)
             affected = list(self)
@@ -335,10 +339,10 @@ class Replicas:
             self._last_configs = (self.configs, overrides, self.configs.for_topic(overrides))
         return self._last_configs[2]
 
-    # --- for partitions (PartitionHost) -----------------------------------------------------------
+    # --- PartitionHost ----------------------------------------------------------------------------
 
-    def may_be_in_sync(self, node: NodeId, broker_epoch: int) -> bool:
-        """Whether a broker may enter an ISR: registered under this epoch, not fenced, not shutting down (KIP-903)."""
+    def is_isr_eligible(self, node: NodeId, broker_epoch: int) -> bool:
+        """Whether a broker may join an ISR: registered with this epoch, and not fenced or shutting down (KIP-903)."""
         broker = self.image.brokers.get(node)
         return broker is not None and broker.is_active and broker.broker_epoch == broker_epoch
 
@@ -347,45 +351,45 @@ class Replicas:
         broker = self.image.brokers.get(node)
         return broker is not None and not broker.fenced
 
-    def isr_change_wanted(self, topic_partition: TopicPartition) -> None:
-        """Take note of a partition's proposal."""
+    def on_isr_change_proposed(self, topic_partition: TopicPartition) -> None:
+        """Queue a partition's ISR proposal for the controller."""
         self._isr_changes[topic_partition] = self._partitions[topic_partition]
         self.on_isr_change()
 
-    def damage_found(self, topic_partition: TopicPartition) -> None:
-        """Take note of a log with a batch that cannot be read any more."""
+    def on_log_corruption(self, topic_partition: TopicPartition) -> None:
+        """Queue a log with an unreadable batch to be reported to the controller."""
         if topic_partition not in self._damaged:
             partition = self._damaged[topic_partition] = self._partitions[topic_partition]
             _logger.error("%s. Where other replicas are in sync, it is copied from them", partition.log.data_loss)
-            self.on_log_news()
+            self.on_log_report()
 
-    def log_will_be_cut(self, topic_partition: TopicPartition, offset: int) -> None:
-        """Take note that committed records are about to go from a log."""
+    def before_truncation(self, topic_partition: TopicPartition, offset: int) -> None:
+        """Lower the checkpointed high watermark before committed records are truncated."""
         self._lower_checkpoint({topic_partition: offset})
 
     def disk_failed(self, topic_partition: TopicPartition, error: Exception) -> None:
-        """Take one partition offline, and say so: others lie on the same disk."""
+        """Take the partition offline and report the failure, since other partitions share the disk."""
         failed = self._partitions[topic_partition]
         failed.go_offline(ErrorCode.KAFKA_STORAGE_ERROR)
         self._role_changed(failed)
         self.on_disk_failure(error)
 
-    # --- for the shell ----------------------------------------------------------------------------
+    # --- called by ReplicationShell ---------------------------------------------------------------
 
     def check_isr(self, now_ms: int) -> None:
-        """Look for followers that lag or caught up; called every half `replica.lag.time.max.ms`, as in Kafka."""
+        """Shrink or expand the ISRs. Called every half `replica.lag.time.max.ms`, as in Kafka."""
         for partition in self:
             partition.check_isr(now_ms)
 
     def enforce_retention(self, wall_ms: int) -> LongWork[None]:
-        """Delete old segments, and logs that were set aside; called every `log.retention.check.interval.ms`."""
+        """Delete expired segments and stray logs. Called every `log.retention.check.interval.ms`."""
         remove_expired(self._disk, wall_ms)
         for partition in self:
             if partition.enforce_retention(wall_ms):
-                yield  # a log whose segments were deleted has cost a sync or two
+                yield  # deleting segments costs a sync or two
 
     def delete_files(self) -> LongWork[None]:
-        """Delete the files of the replicas that are gone. It may take long: thousands go with one topic."""
+        """Delete the files of removed replicas, in steps, because one topic can have thousands."""
         while self._deleted:
             directory = self._deleted.pop()
             try:
@@ -395,7 +399,7 @@ class Replicas:
             yield
 
     def take_isr_changes(self) -> tuple[Partition, ...]:
-        """Return the partitions that have a proposal for the controller which was not handed out yet."""
+        """Return the partitions with a new ISR proposal since the last call."""
         changes, self._isr_changes = self._isr_changes, {}
         return tuple(changes.values())
 
@@ -405,7 +409,7 @@ class Replicas:
         return tuple(changes.values())
 
     def damaged_logs(self) -> list[LostLog]:
-        """Return the logs in which damage was found and which still count as in sync."""
+        """Return the corrupt logs whose replica is still in the ISR."""
         self._damaged = {
             key: partition
             for key, partition in self._damaged.items()
@@ -417,7 +421,7 @@ class Replicas:
         ]
 
     def leaderless_logs(self) -> list[ReplicaLog]:
-        """Return what there is of partitions for which the controller looks for the most complete log."""
+        """Describe the local logs of the partitions that await unclean recovery, which elects the most complete log."""
         logs = []
         for (_, number), partition in self._leaderless.items():
             log = partition.log
@@ -442,25 +446,25 @@ class Replicas:
         self.on_role_change()
 
     def leader_of(self, partition: Partition) -> NodeId:
-        """Return whom this replica should fetch from; NO_NODE when it leads, is offline or has no leader."""
+        """Return the broker to fetch from, or NO_NODE if the replica is the leader, is offline or has no leader."""
         follows = partition.is_online and not partition.is_leader and partition.leader != self.node_id
         return partition.leader if follows else NO_NODE
 
     def is_stale_broker(self, node: NodeId, broker_epoch: int) -> bool:
-        """Whether a request comes from an earlier incarnation of a broker than the one that is registered."""
+        """Whether `broker_epoch` is older than the broker's current registration."""
         broker = self.image.brokers.get(node)
         return broker is not None and broker_epoch < broker.broker_epoch
 
     def checkpoint_high_watermarks(self) -> None:
-        """Write the checkpoint file when something moved. A disk that refuses costs only knowledge."""
+        """Write the checkpoint file if a high watermark changed. A failed write only leaves the file stale."""
         for key, partition in self._partitions.items():
             self._high_watermarks[key] = partition.high_watermark
         self._write_checkpoint(dict(self._high_watermarks))
 
     def _lower_checkpoint(self, offsets: Mapping[TopicPartition, int]) -> None:
-        """Claim no more than this of logs, before they are cut or deleted.
+        """Lower the checkpointed high watermarks to `offsets`, before the logs are truncated or deleted.
 
-        If this broker stopped right afterwards, it would take records for lost that went on purpose.
+        Otherwise a crash right afterwards would make the removal look like data loss.
         """
         lower = {key: offset for key, offset in offsets.items() if offset < self._checkpointed.get(key, 0)}
         if lower:
@@ -492,9 +496,9 @@ class Replicas:
         return is_clean
 
 
-def _nothing() -> None:
-    """Nobody has asked to be told yet."""
+def _noop() -> None:
+    """The default callback."""
 
 
-def _ignored(error: Exception) -> None:
-    """Nobody has asked to be told of failures either: the partition is offline, the others go on."""
+def _ignore_failure(error: Exception) -> None:
+    """The default disk failure callback. The partition stays offline, and the others keep running."""

@@ -7,7 +7,7 @@ from enum import Enum
 
 
 class PartitionRole(Enum):
-    """What a replica is on this broker; the value is its name in the trace."""
+    """A replica's role on this broker. The value is the name used in traces."""
 
     NEW = "new"
     LEADER = "leader"
@@ -16,7 +16,7 @@ class PartitionRole(Enum):
 
 
 class RoleEvent(Enum):
-    """What changes a role: two words of the controller, a broken disk, a deleted topic."""
+    """The causes of a role change: a controller decision (LEAD, FOLLOW), or a disk failure or removal (FAIL)."""
 
     LEAD = "lead"
     FOLLOW = "follow"
@@ -42,7 +42,7 @@ TRANSITIONS: Mapping[PartitionRole, Mapping[RoleEvent, PartitionRole]] = {
     # As in Kafka, a replica whose disk failed comes back only with a restart of its broker.
     PartitionRole.OFFLINE: {},
 }
-"""The next role by present role and event; a pair that is missing is a bug of the caller."""
+"""The next role for each current role and event. A missing pair is an illegal transition."""
 
 
 def next_role(role: PartitionRole, event: RoleEvent) -> PartitionRole:

@@ -16,7 +16,7 @@ from fencepost.base.ports import Disk, DiskError
 STRAY_SUFFIX = "-stray"
 
 STRAY_RETENTION_MS = 7 * 24 * 3600 * 1000
-"""How long a stray log stays: as long as records do, unless a topic says otherwise."""
+"""How long a stray log is kept. This equals the default record retention."""
 
 _NAME_LENGTH_MAX = 255
 _VERSION_7 = re.compile(rf"\.([0-9a-f]{{12}})7[0-9a-f]{{19}}{STRAY_SUFFIX}$")
@@ -24,8 +24,8 @@ _VERSION_7 = re.compile(rf"\.([0-9a-f]{{12}})7[0-9a-f]{{19}}{STRAY_SUFFIX}$")
 _logger = logging.getLogger(__name__)
 
 
-def set_aside(disk: Disk, directory: str, reason: str, wall_ms: int, topic_id: TopicId | None = None) -> None:
-    """Give a log directory a stray's name, and say so in the log. Raises DiskError."""
+def rename_to_stray(disk: Disk, directory: str, reason: str, wall_ms: int, topic_id: TopicId | None = None) -> None:
+    """Rename a log directory to a stray name, and log a warning. Raises DiskError."""
     name = _stray_name(directory, wall_ms, topic_id)
     disk.rename(directory, name)
     days = STRAY_RETENTION_MS // (24 * 3600 * 1000)
@@ -33,7 +33,7 @@ def set_aside(disk: Disk, directory: str, reason: str, wall_ms: int, topic_id: T
 
 
 def remove_expired(disk: Disk, wall_ms: int) -> None:
-    """Remove the directories that were set aside long ago. One that this broker has not named itself stays."""
+    """Delete expired stray directories. Those that this broker did not rename are kept."""
     for directory in disk.list(""):
         found = _VERSION_7.search(directory)
         if found is not None and int(found[1], 16) + STRAY_RETENTION_MS <= wall_ms:
@@ -45,13 +45,13 @@ def remove_expired(disk: Disk, wall_ms: int) -> None:
 
 
 def partition_of(directory: str) -> TopicPartition | None:
-    """Return the partition whose log a directory is by its name; None for another name."""
+    """Parse a `topic-partition` directory name. Return None for any other name."""
     topic, _, number = directory.rpartition("-")
     return TopicPartition(topic, int(number)) if topic and number.isdecimal() else None
 
 
 def _stray_name(directory: str, wall_ms: int, topic_id: TopicId | None) -> str:
-    """Return a name that no other stray has: one partition is not set aside twice in a millisecond."""
+    """Return a unique stray name. A partition is never renamed twice in one millisecond."""
     rest = (topic_id or UUID(int=0)).int & ((1 << 62) - 1)
     unique_id = f"{(wall_ms << 80) | (7 << 76) | (2 << 62) | rest:032x}"
     topic, _, number = directory.rpartition("-")

@@ -10,28 +10,27 @@ UNLIMITED = 2**63 - 1
 
 
 class Throttle:
-    """A limit in bytes a second, over the last windows. `name` is the config that says how much."""
+    """A limit in bytes per second, measured over the recent sample windows. `name` is the config that sets it."""
 
     def __init__(self, name: str, configs: Configs) -> None:
         self._name = name
         self._windows = configs.integer("replication.quota.window.num")
         self._window_ms = 1000 * configs.integer("replication.quota.window.size.seconds")
-        self._samples: deque[list[int]] = deque()  # [when it began, bytes], the oldest first
+        self._samples: deque[list[int]] = deque()  # [window start, bytes], oldest first
         self._limit = UNLIMITED
         self.reconfigure(configs)
 
     def reconfigure(self, configs: Configs) -> None:
-        """Take another limit into force."""
         self._limit = configs.integer(self._name)
 
     def record(self, size_bytes: int, now_ms: int) -> None:
-        """Count what was sent or fetched of throttled replicas."""
+        """Record bytes sent or fetched for throttled replicas."""
         if not self._samples or now_ms - self._samples[-1][0] >= self._window_ms:
             self._samples.append([now_ms, 0])
         self._samples[-1][1] += size_bytes
 
     def is_exceeded(self, now_ms: int) -> bool:
-        """Whether more was counted than the limit allows, by a rate over a window at least."""
+        """Whether the measured rate exceeds the limit. The rate is averaged over at least one window."""
         if self._limit == UNLIMITED:
             return False
         while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:

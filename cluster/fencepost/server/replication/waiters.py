@@ -10,35 +10,35 @@ from fencepost.base.ids import TopicPartition
 
 _WIDE_FROM = 16
 _WIDE_WATCHES_MAX = 8
-"""So many watches of many partitions are searched on each change, which is cheaper than indexing them per fetch."""
+"""Up to this many watches of many partitions are scanned on each change, which is cheaper than indexing per fetch."""
 
 
 class Waiter:
-    """One who waits for an offset. It is called once, unless it is cancelled before."""
+    """A callback that waits for an offset. It is invoked once, unless it is cancelled first."""
 
-    __slots__ = ("_called",)
+    __slots__ = ("_callback",)
 
-    def __init__(self, called: Callable[[ErrorCode], None] | None) -> None:
-        self._called = called
+    def __init__(self, callback: Callable[[ErrorCode], None] | None) -> None:
+        self._callback = callback
 
     @property
     def is_waiting(self) -> bool:
-        """Whether it was neither called nor cancelled."""
-        return self._called is not None
+        """Whether the waiter is neither completed nor cancelled."""
+        return self._callback is not None
 
     def cancel(self) -> None:
-        """Wait no longer; nothing happens when it was called already."""
-        self._called = None
+        """Drop the callback. Does nothing after completion."""
+        self._callback = None
 
     def call(self, error: ErrorCode) -> None:
-        """Tell it; nothing happens the second time."""
-        called, self._called = self._called, None
-        if called is not None:
-            called(error)
+        """Invoke the callback, at most once."""
+        callback, self._callback = self._callback, None
+        if callback is not None:
+            callback(error)
 
 
 class CommitWaiters:
-    """Those who wait for a high watermark, served in the order of their offsets."""
+    """Waiters for the high watermark, completed in offset order."""
 
     def __init__(self) -> None:
         self._heap: list[tuple[int, int, Waiter]] = []
@@ -47,28 +47,28 @@ class CommitWaiters:
     def __len__(self) -> int:
         return sum(1 for _, _, waiter in self._heap if waiter.is_waiting)
 
-    def add(self, required_offset: int, called: Callable[[ErrorCode], None]) -> Waiter:
-        """Call `called` with NONE once the high watermark reaches `required_offset`."""
-        waiter = Waiter(called)
-        heappush(self._heap, (required_offset, self._count, waiter))  # the count keeps equals in their order
+    def add(self, required_offset: int, callback: Callable[[ErrorCode], None]) -> Waiter:
+        """Invoke `callback` with NONE once the high watermark reaches `required_offset`."""
+        waiter = Waiter(callback)
+        heappush(self._heap, (required_offset, self._count, waiter))  # the count breaks ties in arrival order
         self._count += 1
         return waiter
 
     def committed(self, high_watermark: int) -> None:
-        """Tell everyone who waited for no more than `high_watermark`."""
+        """Complete the waiters whose offset is at most `high_watermark`."""
         heap = self._heap
         while heap and heap[0][0] <= high_watermark:
             heappop(heap)[2].call(NO_ERROR)
 
     def fail(self, error: ErrorCode) -> None:
-        """Tell everyone that the wait is in vain."""
+        """Fail all waiters with `error`."""
         waiting, self._heap = self._heap, []
         for _, _, waiter in sorted(waiting, key=lambda entry: entry[:2]):
             waiter.call(error)
 
 
 class Watch:
-    """One who wants to hear of every move on some partitions, until it is cancelled."""
+    """A subscription to changes of some partitions, active until cancelled."""
 
     __slots__ = ("_number", "_partitions", "_watches")
 
@@ -78,8 +78,8 @@ class Watch:
         self._partitions = partitions
 
     def cancel(self) -> None:
-        """Hear no more; nothing happens the second time."""
-        self._watches.forget(self._number, self._partitions)
+        """Unsubscribe. Safe to call more than once."""
+        self._watches.remove(self._number, self._partitions)
         self._partitions = ()
 
 
@@ -92,7 +92,7 @@ class Watches:
         self._next_number = 0
 
     def add(self, partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> Watch:
-        """Call `on_change` whenever something moves on any of the partitions."""
+        """Call `on_change` whenever any of the partitions changes."""
         number, self._next_number = self._next_number, self._next_number + 1
         if len(partitions) >= _WIDE_FROM and len(self._wide) < _WIDE_WATCHES_MAX:
             self._wide[number] = frozenset(partitions), on_change
@@ -101,8 +101,8 @@ class Watches:
             self._by_partition.setdefault(partition, {})[number] = on_change
         return Watch(self, number, tuple(partitions))
 
-    def forget(self, number: int, partitions: Sequence[TopicPartition]) -> None:
-        """Remove one watch; for `Watch.cancel`."""
+    def remove(self, number: int, partitions: Sequence[TopicPartition]) -> None:
+        """Remove one watch. Used by `Watch.cancel`."""
         self._wide.pop(number, None)
         for partition in partitions:
             watching = self._by_partition.get(partition)
@@ -110,7 +110,7 @@ class Watches:
                 del self._by_partition[partition]
 
     def notify(self, partition: TopicPartition) -> None:
-        """Call all who watch the partition, in the order in which they came."""
+        """Invoke the partition's watches in registration order."""
         watching = self._by_partition.get(partition)
         if self._wide:
             wide = [(number, call) for number, (partitions, call) in self._wide.items() if partition in partitions]
