@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ssl
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 from fencepost.base.security.listeners import PLAINTEXT, SASL_PLAINTEXT, SASL_SSL, SSL
 from fencepost.base.security.scram import SCRAM_BY_NAME
+from fencepost.client.security import Security
 from fencepost.lab.errors import USAGE, LabError
 
 _PROTOCOLS = (PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL)
@@ -17,13 +18,8 @@ _UNSUPPORTED = ("ssl.keystore.location", "ssl.certificate.pem", "ssl.key.pem")
 
 
 @dataclass(frozen=True, slots=True)
-class ClientSecurity:
-    """How a client connects: over TLS if `tls` is set, and with a SASL login if `mechanism` is."""
-
-    tls: ssl.SSLContext | None = None
-    mechanism: str = ""
-    user: str = ""
-    password: str = field(default="", repr=False)
+class ClientSecurity(Security):
+    """Security settings that convert from and to those of other libraries."""
 
     @classmethod
     def from_properties(cls, properties: Mapping[str, str]) -> ClientSecurity:

@@ -11,8 +11,7 @@ from typing import Any, TypeVar
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
-from fencepost.lab.client.kafka_client import KafkaClient, NoResponse, UnsupportedApi
-from fencepost.lab.client.sasl import AuthenticationFailed
+from fencepost.lab.client.kafka_client import AuthenticationFailed, KafkaClient, NoResponse, UnsupportedApi
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.protocol.wire import ApiKey, Fields
 from fencepost.tools.errors import FAILED, failure, remedy_for, usage

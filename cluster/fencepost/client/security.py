@@ -1,4 +1,4 @@
-"""The client side of a SASL exchange: PLAIN and SCRAM."""
+"""TLS settings, and the client side of a SASL exchange: PLAIN and SCRAM."""
 
 from __future__ import annotations
 
@@ -6,12 +6,16 @@ import base64
 import hmac
 import secrets
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.security.scram import SCRAM_BY_NAME, client_proof, credential_of, salted_password, server_signature
-from fencepost.lab.client.security import ClientSecurity
-from fencepost.lab.errors import LabError
+from fencepost.client.errors import Authentication
 from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage, Message
+
+if TYPE_CHECKING:
+    import ssl
 
 Exchange = Callable[[ApiKey, int, Fields], Awaitable[Message]]
 """Sends a request of an API and version, and returns the response."""
@@ -20,25 +24,34 @@ _VERSION = 1
 _ITERATIONS = range(4096, 16384 + 1)  # what Kafka allows
 
 
-class AuthenticationFailed(LabError):
-    """The broker rejected the client's credentials, or the client rejected the broker's."""
+@dataclass(frozen=True, slots=True)
+class Security:
+    """How a client connects: over TLS if `tls` is set, and with a SASL login if `mechanism` is."""
+
+    tls: ssl.SSLContext | None = None
+    mechanism: str = ""
+    user: str = ""
+    password: str = field(default="", repr=False)
 
 
-async def log_in(exchange: Exchange, security: ClientSecurity) -> None:
-    """Authenticate a new connection. Raises AuthenticationFailed or MalformedMessage."""
+UNSECURED = Security()
+
+
+async def log_in(exchange: Exchange, security: Security) -> None:
+    """Authenticate a new connection. Raises Authentication or MalformedMessage."""
     handshake = await exchange(ApiKey.SASL_HANDSHAKE, _VERSION, {"mechanism": security.mechanism})
     if handshake.error_code == ErrorCode.ILLEGAL_SASL_STATE:
-        raise AuthenticationFailed("The listener does not use SASL.", "Set security.protocol to PLAINTEXT or SSL.")
+        raise Authentication("The listener does not use SASL.", "Set security.protocol to PLAINTEXT or SSL.")
     if handshake.error_code != ErrorCode.NONE:
         remedy = f"Set sasl.mechanism to one of {', '.join(handshake.mechanisms)}."
-        raise AuthenticationFailed(f"The broker has not enabled {security.mechanism}.", remedy)
+        raise Authentication(f"The broker has not enabled {security.mechanism}.", remedy)
     if security.mechanism == "PLAIN":
         await _authenticate(exchange, f"\0{security.user}\0{security.password}")
     else:
         await _scram(exchange, security)
 
 
-async def _scram(exchange: Exchange, security: ClientSecurity) -> None:
+async def _scram(exchange: Exchange, security: Security) -> None:
     """Prove that both sides know the password, without sending it (RFC 5802)."""
     mechanism = SCRAM_BY_NAME[security.mechanism]
     name, nonce = security.user.replace("=", "=3D").replace(",", "=2C"), secrets.token_hex(16)
@@ -58,12 +71,12 @@ async def _scram(exchange: Exchange, security: ClientSecurity) -> None:
     signature = server_signature(mechanism, credential_of(mechanism, salted, salt, iterations), auth_message)
     server_final = await _authenticate(exchange, f"{client_final},p={proof}")
     if not hmac.compare_digest(server_final.encode(), b"v=" + base64.b64encode(signature)):
-        raise AuthenticationFailed("The broker's SCRAM signature is invalid.", "Check the broker's address.")
+        raise Authentication("The broker's SCRAM signature is invalid.", "Check the broker's address.")
 
 
 async def _authenticate(exchange: Exchange, message: str) -> str:
     response = await exchange(ApiKey.SASL_AUTHENTICATE, _VERSION, {"auth_bytes": message.encode()})
     if response.error_code != ErrorCode.NONE:
         cause = f"The broker rejected the login: {response.error_message or response.error_code.name}."
-        raise AuthenticationFailed(cause, "Check the user name and the password.")
+        raise Authentication(cause, "Check the user name and the password.")
     return bytes(response.auth_bytes).decode(errors="replace")

@@ -1,0 +1,209 @@
+"""One connection to a broker. Requests are pipelined, and the broker responds to them in order."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from collections.abc import Callable
+from typing import NamedTuple
+
+from fencepost.base.errors import ErrorCode
+from fencepost.client.errors import Authentication, Disconnect, UnsupportedVersion
+from fencepost.client.security import Security, log_in
+from fencepost.client.timing import NEVER, Alarm, now_ms
+from fencepost.protocol.wire import (
+    INT16,
+    INT32,
+    ApiKey,
+    Fields,
+    MalformedMessage,
+    Message,
+    api_name,
+    decode_response,
+    encode_request,
+    version_range,
+)
+
+NEWEST = 1 << 15
+"""An upper bound that allows every version of an API."""
+
+_RESPONSE_BYTES_MAX = 1 << 28  # less than the first bytes of a TLS alert or an HTTP response, read as a size
+_SOFTWARE = {"client_software_name": "fencepost", "client_software_version": "4.2"}
+
+
+class _InFlight(NamedTuple):
+    correlation_id: int
+    api: ApiKey
+    version: int
+    deadline_ms: int
+    response: asyncio.Future[Message]
+
+
+class Connection(asyncio.Protocol):
+    """Closes itself when a request times out or it has been idle for too long. It is never reopened."""
+
+    def __init__(self, client_id: str, timeout_ms: int = NEVER, max_idle_ms: int = NEVER) -> None:
+        self.on_change: Callable[[], None] = lambda: None
+        """Called when a response has arrived, the socket accepts data again, or the connection has closed."""
+        self.features: dict[str, int] = {}
+        """The cluster's finalized features, such as `transaction.version`, as of `features_epoch`."""
+        self.features_epoch = -1
+        self.throttled_until_ms = 0
+        self.is_writable = True
+        self._client_id = client_id
+        self._timeout_ms = timeout_ms
+        self._max_idle_ms = max_idle_ms
+        self._transport: asyncio.Transport | None = None
+        self._closed_by: BaseException = EOFError()
+        self._versions: dict[int, tuple[int, int]] = {}
+        self._in_flight: deque[_InFlight] = deque()
+        self._correlation_id = 0
+        self._received = bytearray()
+        self._last_used_ms = 0
+        self._alarm = Alarm(self._check_deadlines)
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the socket is connected."""
+        return self._transport is not None
+
+    @property
+    def in_flight(self) -> int:
+        """The number of requests without a response."""
+        return len(self._in_flight)
+
+    async def open(self, host: str, port: int, security: Security) -> None:
+        """Connect the socket. Raises Disconnect or Authentication."""
+        try:
+            await asyncio.get_running_loop().create_connection(lambda: self, host, port, ssl=security.tls)
+        except OSError as error:
+            if problem := getattr(error, "verify_message", None):
+                cause = f"Cannot verify the certificate of {host}:{port}: {problem}."
+                remedy = "Set ssl.ca.location to the certificate of the CA that signed it."
+                raise Authentication(cause, remedy) from error
+            raise Disconnect(error) from error
+        except UnicodeError as error:  # not a host name
+            raise Disconnect(error) from error
+
+    async def set_up(self, security: Security, api_versions_version: int = NEWEST) -> None:
+        """Negotiate versions and log in. Raises Disconnect or Authentication."""
+        version = min(api_versions_version, version_range(ApiKey.API_VERSIONS)[1])
+        response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE)
+        if response.error_code == ErrorCode.UNSUPPORTED_VERSION and version > 0:
+            version = next((api.max_version for api in response.api_keys if api.api_key == ApiKey.API_VERSIONS), 0)
+            response = await self.send(ApiKey.API_VERSIONS, version, _SOFTWARE)
+        if response.error_code != ErrorCode.NONE:
+            raise Disconnect(ConnectionError(f"ApiVersions failed with {response.error_code.name}"))
+        self._versions = {api.api_key: (api.min_version, api.max_version) for api in response.api_keys}
+        self.features = {each.name: each.max_version_level for each in getattr(response, "finalized_features", ())}
+        self.features_epoch = getattr(response, "finalized_features_epoch", -1)
+        if security.mechanism:
+            try:
+                await log_in(self.send, security)
+            except MalformedMessage as error:
+                raise Disconnect(error) from error
+
+    def version(self, api: ApiKey, oldest: int = 0, newest: int = NEWEST) -> int:
+        """Return the newest version within the bounds that both sides support. Raises UnsupportedVersion."""
+        ours, theirs = version_range(api), self._versions.get(api, (0, -1))
+        version = min(newest, ours[1], theirs[1])
+        if version < max(oldest, ours[0], theirs[0]):
+            wanted = f" version {oldest}" if oldest == newest else ""
+            raise UnsupportedVersion(f"The broker does not support {api_name(api)}{wanted}.")
+        return version
+
+    def send(
+        self, api: ApiKey, version: int, fields: Fields, timeout_ms: int | None = None, *, has_response: bool = True
+    ) -> asyncio.Future[Message]:
+        """Write a request. The future gets the response, or None if there is none, or fails with Disconnect."""
+        response: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
+        if self._transport is None:
+            response.set_exception(Disconnect(self._closed_by))
+            return response
+        self._correlation_id += 1
+        request = encode_request(api, version, self._correlation_id, self._client_id, fields)
+        self._last_used_ms = now_ms()
+        if has_response:
+            deadline_ms = self._last_used_ms + (self._timeout_ms if timeout_ms is None else timeout_ms)
+            self._in_flight.append(_InFlight(self._correlation_id, api, version, deadline_ms, response))
+            self._alarm.set(min(deadline_ms, self._last_used_ms + self._max_idle_ms))
+        else:
+            response.set_result(None)
+        self._transport.write(INT32.pack(len(request)) + request)
+        return response
+
+    def close(self, reason: BaseException | None = None) -> None:
+        """Close the socket, and fail the requests in flight."""
+        transport, self._transport = self._transport, None
+        if transport is None:
+            return
+        if transport.get_extra_info("sslcontext") is None:
+            transport.close()
+        else:
+            transport.abort()  # a TLS shutdown waits for the peer, which may be unreachable
+        self._alarm.close()
+        self._closed_by = reason or ConnectionAbortedError("the client closed the connection")
+        while self._in_flight:
+            if not (response := self._in_flight.popleft().response).done():
+                response.set_exception(Disconnect(self._closed_by))
+        self.on_change()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """Keep the transport."""
+        self._transport = transport  # type: ignore[assignment]  # uvloop's transports do not inherit from asyncio's
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """Fail the requests in flight."""
+        self.close(exc or EOFError())
+
+    def pause_writing(self) -> None:
+        """Note that the socket's buffer is full."""
+        self.is_writable = False
+
+    def resume_writing(self) -> None:
+        """Note that the socket accepts data again."""
+        self.is_writable = True
+        self.on_change()
+
+    def data_received(self, data: bytes) -> None:
+        """Complete the requests whose responses have arrived in full."""
+        received = self._received
+        received += data
+        try:
+            while len(received) >= INT32.size and self._transport is not None:
+                (size,) = INT32.unpack_from(received)
+                if not INT32.size <= size <= _RESPONSE_BYTES_MAX:
+                    raise MalformedMessage("the server uses another protocol")
+                if len(received) < INT32.size + size:
+                    return
+                frame = bytes(memoryview(received)[INT32.size : INT32.size + size])
+                del received[: INT32.size + size]
+                self._complete(frame)
+        except MalformedMessage as error:
+            self.close(error)
+
+    def _complete(self, frame: bytes) -> None:
+        (correlation_id,) = INT32.unpack_from(frame)
+        if not self._in_flight or self._in_flight[0].correlation_id != correlation_id:
+            raise MalformedMessage("the response belongs to another request")
+        request = self._in_flight[0]
+        # A broker that does not know a version of ApiVersions responds in version 0.
+        is_fallback = request.api == ApiKey.API_VERSIONS and frame[4:6] == INT16.pack(ErrorCode.UNSUPPORTED_VERSION)
+        response = decode_response(request.api, 0 if is_fallback else request.version, frame)
+        self._in_flight.popleft()
+        self._last_used_ms = now_ms()
+        if throttle := getattr(response, "throttle_time", None):  # the broker reads nothing for that long (KIP-219)
+            throttle_ms = round(throttle.total_seconds() * 1000)
+            self.throttled_until_ms = max(self.throttled_until_ms, self._last_used_ms + throttle_ms)
+            later = [each._replace(deadline_ms=each.deadline_ms + throttle_ms) for each in self._in_flight]
+            self._in_flight = deque(later)
+        if not request.response.done():
+            request.response.set_result(response)
+        self.on_change()
+
+    def _check_deadlines(self) -> None:
+        deadline_ms = min([self._last_used_ms + self._max_idle_ms, *(each.deadline_ms for each in self._in_flight)])
+        if now_ms() >= deadline_ms:
+            self.close(TimeoutError("timed out"))
+        else:
+            self._alarm.set(deadline_ms)

@@ -1,0 +1,320 @@
+"""A client's connections to the brokers, and the refresh of its metadata (Java: `NetworkClient`).
+
+Event-driven callers test `ready`, call `send`, and try again when `changed` fires. Coroutines call `request`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import IntEnum
+
+from fencepost.base.errors import ErrorCode
+from fencepost.client.config import ClientConfig, exponential_backoff
+from fencepost.client.connection import NEWEST, Connection
+from fencepost.client.errors import Authentication, BrokerError, ClientError, Disconnect, UnsupportedVersion
+from fencepost.client.metadata import Metadata, Node
+from fencepost.client.security import UNSECURED, Security
+from fencepost.client.timing import NEVER, Alarm, Signal, now_ms
+from fencepost.protocol.wire import ApiKey, Fields, Message
+
+Request = Fields | Callable[[int], Fields]
+"""The fields of a request, or a function that builds them for the negotiated version."""
+
+_NODE_ID_MAX = 2**31 - 1
+
+
+class CoordinatorType(IntEnum):
+    """The `key_type` of FindCoordinator."""
+
+    GROUP = 0
+    TRANSACTION = 1
+
+
+@dataclass(slots=True)
+class _Link:
+    """The state of one node: connecting if it has `attempt`, connected if it has `connection`, else disconnected."""
+
+    attempt: asyncio.Task[None] | None = None
+    connection: Connection | None = None
+    error: ClientError | None = None
+    disconnects: int = 0
+    failures: int = 0
+    setup_failures: int = 0
+    last_attempt_ms: int = -1
+    backoff_until_ms: int = 0
+
+
+class Network:
+    """Connects on demand, with backoff. Create it in a running event loop, and close it."""
+
+    def __init__(
+        self,
+        config: ClientConfig,
+        bootstrap: Sequence[tuple[str, int]],
+        security: Security = UNSECURED,
+        max_in_flight: int = 100,
+    ) -> None:
+        self.rng = random.Random(random.getrandbits(64))  # a simulation seeds the `random` module
+        self.changed = Signal()
+        """Fires when the metadata changes, or when a node fails or may accept a request that it did not before."""
+        self.features: dict[str, int] = {}
+        """The newest finalized features that any broker has reported."""
+        self._features_epoch = -1
+        self._config = config
+        self._security = security
+        self._max_in_flight = max_in_flight
+        self._links: dict[int, _Link] = {}
+        self._blocked: set[int] = set()
+        self._is_closed = False
+        self._retry = Alarm(self._on_change)
+        self._updater = Alarm(self._update_metadata)
+        self._is_updating = False
+        self._rebootstrap_at_ms = NEVER
+        nodes = [Node(-1 - index, host, port) for index, (host, port) in enumerate(bootstrap)]
+        self.metadata = Metadata(config, nodes, self.rng, self._updater.set_now)
+
+    def ready(self, node: Node) -> bool:
+        """Return whether a node accepts a request now. If not, connect to it; `changed` fires when to try again."""
+        now = now_ms()
+        if self.metadata.is_update_requested and not self._is_updating and self.metadata.next_update_ms() <= now:
+            self._update_metadata()  # it goes first, so that other requests cannot starve it
+        if self._can_send(node, now):
+            return True
+        self._prepare(node, now)
+        return False
+
+    def is_unavailable(self, node: Node) -> bool:
+        """Return whether a node's connection has failed and is in its backoff. `changed` fires when that ends."""
+        link = self._link(node)
+        if link.backoff_until_ms <= now_ms():
+            return False
+        self._retry.set(link.backoff_until_ms)
+        return True
+
+    def in_flight(self, node: Node) -> int:
+        """Return the number of requests that a node has not responded to."""
+        connection = self._link(node).connection
+        return 0 if connection is None else connection.in_flight
+
+    def send(
+        self,
+        node: Node,
+        api: ApiKey,
+        request: Request,
+        *,
+        max_version: int = NEWEST,
+        timeout_ms: int | None = None,
+        has_response: bool = True,
+    ) -> asyncio.Future[Message]:
+        """Send a request to a node that is `ready`. Raises UnsupportedVersion; the future fails with Disconnect."""
+        connection = self._link(node).connection
+        assert connection is not None, f"{node} is not ready"
+        version = connection.version(api, newest=max_version)
+        fields = request(version) if callable(request) else request
+        return connection.send(api, version, fields, timeout_ms, has_response=has_response)
+
+    async def connect(self, node: Node) -> None:
+        """Wait until a node is `ready`, for at most one connection attempt. Raises Disconnect or Authentication."""
+        link = self._link(node)
+        disconnects = link.disconnects
+        while not self.ready(node):
+            if self._is_closed:
+                raise Disconnect(ConnectionAbortedError("the client is closed"))
+            await self.changed.wait()
+            if link.error is not None and link.disconnects != disconnects:
+                raise link.error.with_traceback(None)
+
+    async def request(
+        self, node: Node, api: ApiKey, request: Request, *, max_version: int = NEWEST, timeout_ms: int | None = None
+    ) -> Message:
+        """Connect if needed, and send a request once. Raises Disconnect, Authentication or UnsupportedVersion."""
+        await self.connect(node)
+        return await self.send(node, api, request, max_version=max_version, timeout_ms=timeout_ms)
+
+    async def any_node(self) -> Node:
+        """Return the least loaded node, as soon as one is not in its backoff."""
+        while (node := self._least_loaded(now_ms())) is None:
+            for each in self.metadata.nodes.values():
+                self._prepare(each, now_ms())
+            await self.changed.wait()
+        return node
+
+    async def find_coordinator(self, kind: CoordinatorType, key: str, *, own_connection: bool = False) -> Node:
+        """Send one FindCoordinator request. Raises ClientError.
+
+        With `own_connection`, the node gets another ID, so that heartbeats do not queue behind fetches.
+        """
+
+        def build(version: int) -> Fields:
+            return {"key_type": kind, **({"coordinator_keys": [key]} if version >= 4 else {"key": key})}
+
+        response = await self.request(await self.any_node(), ApiKey.FIND_COORDINATOR, build)
+        found = response.coordinators[0] if hasattr(response, "coordinators") else response
+        if found.error_code:
+            raise BrokerError(found.error_code, key)
+        return Node(_NODE_ID_MAX - found.node_id if own_connection else found.node_id, found.host, found.port)
+
+    def disconnect(self, node: Node) -> None:
+        """Close the connection to a node, and fail its requests."""
+        self._disconnect(self._link(node))
+
+    def close(self) -> None:
+        """Close all connections. Requests in flight fail with Disconnect."""
+        self._is_closed = True
+        self._updater.close()
+        self._retry.close()
+        for link in list(self._links.values()):
+            self._disconnect(link)
+        self.changed.notify()
+
+    def _link(self, node: Node) -> _Link:
+        return self._links.get(node.id) or self._links.setdefault(node.id, _Link())
+
+    def _can_send(self, node: Node, now: int) -> bool:
+        connection = self._link(node).connection
+        if connection is None or connection.throttled_until_ms > now:
+            return False
+        return connection.is_writable and connection.in_flight < self._max_in_flight
+
+    def _prepare(self, node: Node, now: int) -> None:
+        """Arrange for `changed` to fire when a node that cannot take a request may be able to."""
+        link = self._link(node)
+        if link.connection is not None:
+            self._blocked.add(node.id)
+            if link.connection.throttled_until_ms > now:
+                self._retry.set(link.connection.throttled_until_ms)
+        elif link.backoff_until_ms > now:
+            self._retry.set(link.backoff_until_ms)
+        elif link.attempt is None and not self._is_closed:
+            link.last_attempt_ms = now
+            link.attempt = asyncio.create_task(self._connect(node, link))
+
+    def _least_loaded(self, now: int) -> Node | None:
+        """Prefer the connection with the fewest requests, then one being set up, then the node tried longest ago."""
+        nodes = list(self.metadata.nodes.values())
+        start = self.rng.randrange(len(nodes))
+        candidates = []
+        for node in nodes[start:] + nodes[:start]:
+            link = self._link(node)
+            if self._can_send(node, now):
+                candidates.append(((0, self.in_flight(node)), node))
+            elif link.attempt is not None:
+                candidates.append(((1, 0), node))
+            elif link.connection is None and link.backoff_until_ms <= now:
+                candidates.append(((2, link.last_attempt_ms), node))
+        return min(candidates, key=lambda each: each[0])[1] if candidates else None
+
+    async def _connect(self, node: Node, link: _Link) -> None:
+        config = self._config
+        max_idle_ms = config.connections_max_idle_ms if config.connections_max_idle_ms >= 0 else NEVER
+        connection = Connection(config.client_id, config.request_timeout_ms, max_idle_ms)
+        limits_ms = (config.socket_connection_setup_timeout_ms, config.socket_connection_setup_timeout_max_ms)
+        try:
+            async with asyncio.timeout(exponential_backoff(*limits_ms, link.setup_failures, self.rng) / 1000):
+                link.setup_failures += 1
+                await connection.open(node.host, node.port, self._security)
+            link.setup_failures = 0
+            await connection.set_up(self._security)
+        except (TimeoutError, ClientError) as error:
+            connection.close()
+            self._on_disconnect(link, error if isinstance(error, ClientError) else Disconnect(error))
+        except asyncio.CancelledError:
+            connection.close()
+            raise
+        else:
+            link.attempt, link.connection, link.failures = None, connection, 0
+            if connection.features_epoch > self._features_epoch:
+                self.features, self._features_epoch = connection.features, connection.features_epoch
+            connection.on_change = lambda: self._on_activity(node, link, connection)
+            self._blocked.add(node.id)
+            connection.on_change()
+
+    def _disconnect(self, link: _Link) -> None:
+        if link.connection is not None:
+            link.connection.close()
+        elif link.attempt is not None:
+            link.attempt.cancel()
+            self._on_disconnect(link, Disconnect(ConnectionAbortedError("the client closed the connection")))
+
+    def _on_activity(self, node: Node, link: _Link, connection: Connection) -> None:
+        if not connection.is_open:
+            self._on_disconnect(link, Disconnect(EOFError("the connection closed")))
+        elif node.id in self._blocked:
+            self._blocked.remove(node.id)
+            self._retry.set_now()
+
+    def _on_disconnect(self, link: _Link, error: ClientError) -> None:
+        limits_ms = (self._config.reconnect_backoff_ms, self._config.reconnect_backoff_max_ms)
+        link.attempt, link.connection, link.error = None, None, error
+        link.last_attempt_ms = now_ms()
+        link.backoff_until_ms = link.last_attempt_ms + exponential_backoff(*limits_ms, link.failures, self.rng)
+        link.failures += 1
+        link.disconnects += 1
+        if isinstance(error, Authentication):
+            self.metadata.fatal_error = error
+        if not self._is_updating and self.metadata.next_update_ms() <= link.last_attempt_ms:
+            self.metadata.on_failure(link.last_attempt_ms)
+        self.metadata.request_update()
+        self._retry.set_now()
+
+    def _on_change(self) -> None:
+        self._update_metadata()
+        self.changed.notify()
+
+    def _update_metadata(self) -> None:
+        now = now_ms()
+        if self._is_closed:
+            return
+        if now >= self._rebootstrap_at_ms:  # there has been no usable response for too long (KIP-1102)
+            for node_id in self.metadata.nodes.keys() & self._links.keys():
+                self._disconnect(self._links[node_id])
+            self._rebootstrap(now)
+        if not self._is_updating:
+            if (due_ms := self.metadata.next_update_ms()) > now:
+                self._updater.set(due_ms)
+            else:
+                self._request_metadata(now)
+        self._updater.set(self._rebootstrap_at_ms)
+
+    def _request_metadata(self, now: int) -> None:
+        node = self._least_loaded(now)
+        if self._config.metadata_recovery_strategy.lower() == "rebootstrap":
+            trigger_ms = self._config.metadata_recovery_rebootstrap_trigger_ms
+            self._rebootstrap_at_ms = min(self._rebootstrap_at_ms, now + trigger_ms + 1)
+            if node is None and not any(self._link(each).connection for each in self.metadata.nodes.values()):
+                self._rebootstrap(now)
+                node = self._least_loaded(now)
+        if node is None or not self._can_send(node, now):
+            for each in self.metadata.nodes.values() if node is None else [node]:
+                self._prepare(each, now)
+            return
+        try:
+            self.send(node, ApiKey.METADATA, self.metadata.build_request()).add_done_callback(self._on_metadata)
+            self._is_updating = True
+        except UnsupportedVersion as error:
+            self.metadata.fatal_error = error
+            self.metadata.on_failure(now)
+            self._retry.set_now()
+
+    def _on_metadata(self, result: asyncio.Future[Message]) -> None:
+        self._is_updating = False
+        response = None if result.exception() else result.result()
+        must_rebootstrap = getattr(response, "error_code", None) == ErrorCode.REBOOTSTRAP_REQUIRED
+        if must_rebootstrap and self._rebootstrap_at_ms < NEVER:
+            self._rebootstrap_at_ms = 0
+        elif response is None or not response.brokers:
+            self.metadata.on_failure(now_ms())
+        else:
+            self.metadata.on_response(response, now_ms())
+            self._rebootstrap_at_ms = NEVER
+        self._on_change()
+
+    def _rebootstrap(self, now: int) -> None:
+        had_brokers = min(self.metadata.nodes) >= 0
+        self.metadata.rebootstrap()
+        self._rebootstrap_at_ms = now + self._config.metadata_recovery_rebootstrap_trigger_ms + 1
+        if had_brokers:
+            self._retry.set_now()
