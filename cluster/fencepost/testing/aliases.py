@@ -21,7 +21,7 @@ _Place = tuple[Callable[[], Any], Callable[[Any], None]]
 
 
 class Aliases:
-    """The references to some built-in functions and classes in all imported modules."""
+    """The references to some functions and classes in all imported modules."""
 
     def __init__(self, stand_ins: Mapping[Any, Any]) -> None:
         self._stand_ins = stand_ins
@@ -40,7 +40,7 @@ class Aliases:
 
     def _matches(self, value: object) -> bool:
         # type() rather than isinstance(), which would wake lazy proxies
-        return (type(value) is BuiltinFunctionType or type(value) is type) and value in self._stand_ins
+        return type(value) in (BuiltinFunctionType, FunctionType, type) and value in self._stand_ins
 
     def _places(self) -> Iterator[_Place]:
         for name, module in list(sys.modules.items()):

@@ -6,14 +6,15 @@ asyncio only logs such an exception when the task is destroyed, and not at all o
 from __future__ import annotations
 
 import sys
-from asyncio import Future
+from asyncio import Future, Task
 from collections.abc import Callable
 from contextvars import Context
 from types import FrameType
 from typing import Any
 
 from fencepost.runtime.sim import Process
-from fencepost.runtime.sim.loop import SimLoop, SimTask
+from fencepost.runtime.sim.loop import SimLoop
+from fencepost.runtime.sim.tasks import Origin, SimTask, label_of
 
 _PLUMBING = ("asyncio.", "fencepost.runtime.sim.")
 _LIBRARIES = ("aiokafka.", "fencepost.")
@@ -36,16 +37,16 @@ class _ApplicationTask(SimTask[Any]):
             self._was_discarded = True
         return super().exception()
 
-    @property
-    def is_unnoticed(self) -> bool:
-        return self._log_traceback or self._was_discarded
+
+def _is_unnoticed(task: Task[Any]) -> bool:
+    return task._log_traceback or (isinstance(task, _ApplicationTask) and task._was_discarded)
 
 
 class BackgroundTasks:
     """Watches the tasks and callbacks that application code starts on a loop."""
 
     def __init__(self) -> None:
-        self._failed: list[_ApplicationTask] = []
+        self._failed: list[Task[Any]] = []
         self._failed_jobs: list[Future[Any]] = []
         self._callbacks: list[tuple[str, BaseException]] = []
 
@@ -54,15 +55,22 @@ class BackgroundTasks:
         report = loop.on_error
         assert report is not None
 
-        def make_task(coro: Any, **options: Any) -> SimTask[Any]:
+        def make_task(coro: Any, origin: Origin, **options: Any) -> SimTask[Any]:
             if not _is_application(sys._getframe(1)):
-                return SimTask(coro, **options)
-            task = _ApplicationTask(coro, **options)
-            task.add_done_callback(on_done, context=Context())  # runs even if the task's process ends first
+                return SimTask(coro, origin, **options)
+            task = _ApplicationTask(coro, origin, **options)
+            watch_task(task)
             return task
 
-        def on_done(task: _ApplicationTask) -> None:
-            if task.is_unnoticed and not loop.is_dissolving:
+        def on_factory_task(task: Task[Any]) -> None:
+            if _is_application(sys._getframe(1)):
+                watch_task(task)
+
+        def watch_task(task: Task[Any]) -> None:
+            task.add_done_callback(on_done, context=Context())  # runs even if the task's process ends first
+
+        def on_done(task: Task[Any]) -> None:
+            if _is_unnoticed(task) and not loop.is_dissolving:
                 self._failed.append(task)
 
         def on_error(process: Process | None, context: dict[str, Any]) -> None:
@@ -81,12 +89,12 @@ class BackgroundTasks:
                 self._failed_jobs.append(job)
 
         submit = loop.run_in_executor
-        loop.make_task, loop.on_error = make_task, on_error
+        loop.make_task, loop.on_factory_task, loop.on_error = make_task, on_factory_task, on_error
         loop.run_in_executor = run_in_executor  # type: ignore[method-assign, assignment]
 
     def crashes(self) -> list[tuple[str, BaseException]]:
         """Return what has crashed unnoticed so far, with its exception."""
-        errors = [(task.get_name(), task._exception) for task in self._failed if task.is_unnoticed]
+        errors = [(label_of(task), task._exception) for task in self._failed if _is_unnoticed(task)]
         errors += [("in an executor", job._exception) for job in self._failed_jobs if job._log_traceback]
         return [(f"background task {name}", error) for name, error in errors if error is not None] + self._callbacks
 

@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from functools import cache
 from typing import Any
 
+import aiokafka  # noqa: F401  # a run patches it only if it is loaded, and a test may import it late
 import anyio.from_thread
 import confluent_kafka
 import confluent_kafka.admin
@@ -22,6 +23,7 @@ from anyio._backends import _asyncio as anyio_backend
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.patches import STAND_INS, Patch, escape, patched, stand_in
 from fencepost.testing.aliases import Aliases
+from fencepost.testing.simulated_process import PROCESS_PATCHES, PROCESS_STAND_INS
 from fencepost.testing.virtual_datetime import DATETIME_STAND_INS, virtual_datetime
 
 _OWN_THREADS = "It runs threads of its own. Use aiokafka in the simulation, or fencepost.Cluster with any client."
@@ -30,7 +32,7 @@ _OWN_THREADS = "It runs threads of its own. Use aiokafka in the simulation, or f
 @contextmanager
 def application_guards() -> Iterator[None]:
     """Apply the patches for the length of a run."""
-    with patched([*_rejections(), *_anyio_patches()]), _aliases().replaced(), virtual_datetime():
+    with patched([*_rejections(), *_anyio_patches(), *PROCESS_PATCHES]), _aliases().replaced(), virtual_datetime():
         yield
 
 
@@ -60,7 +62,7 @@ def _aliases() -> Aliases:
         return type(client.__name__, (client,), {"__init__": initialize})
 
     clients = {client: guarded(client) for client in (confluent_kafka.cimpl.Producer, confluent_kafka.cimpl.Consumer)}
-    return Aliases({**STAND_INS, **DATETIME_STAND_INS, **clients})
+    return Aliases({**STAND_INS, **DATETIME_STAND_INS, **PROCESS_STAND_INS, **clients})
 
 
 def _anyio_patches() -> Iterator[Patch]:

@@ -6,6 +6,7 @@ A machine's host name is the name of its node. Brokers listen on 9092 for client
 from __future__ import annotations
 
 import asyncio
+import signal
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Protocol
@@ -107,8 +108,8 @@ class SimClient:
         self._raise_error()
 
     def interrupt(self) -> None:
-        """Cancel its main coroutine."""
-        self._main.cancel()
+        """Send it SIGTERM, which cancels its main coroutine unless it has a handler."""
+        self._process.send_signal(signal.SIGTERM)
 
     def kill(self) -> None:
         """End its process."""

@@ -2,35 +2,24 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
-from typing import Any, Protocol
+from typing import Any
+
+from fencepost.runtime.sim.tasks import label_of, origin_of
 
 CHAIN_LENGTH_MAX = 40
 """Awaits of one task that are printed."""
 
 
-class PlacedTask(Protocol):
-    """A task that says where it runs and how many things were numbered before it."""
-
-    number: int
-
-    @property
-    def place(self) -> str:
-        """The machine and whether it lives."""
-
-    def get_name(self) -> str:
-        """As asyncio's tasks."""
-
-    def get_coro(self) -> Any:
-        """As asyncio's tasks."""
-
-
-def describe_tasks(tasks: Iterable[PlacedTask]) -> str:
-    """Return a line for each unfinished task, grouped by machine, in the order of their creation."""
+def describe_tasks(tasks: Iterable[asyncio.Task[Any]]) -> str:
+    """Return a line for each task, grouped by machine."""
     by_machine: dict[str, list[str]] = {}
-    for task in sorted(tasks, key=lambda task: task.number):
-        by_machine.setdefault(task.place, []).append(f"  {task.get_name()}: {describe_chain(task.get_coro())}")
-    return "\n".join(line for place in sorted(by_machine) for line in [f"{place}:", *by_machine[place]])
+    for task in tasks:
+        process = origin_of(task).process
+        machine = f"{process.name} ({process.state.value})" if process is not None else "(no machine)"
+        by_machine.setdefault(machine, []).append(f"  {label_of(task)}: {describe_chain(task.get_coro())}")
+    return "\n".join(line for machine in sorted(by_machine) for line in [f"{machine}:", *by_machine[machine]])
 
 
 def describe_chain(awaited: Any) -> str:

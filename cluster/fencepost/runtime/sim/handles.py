@@ -25,6 +25,10 @@ class SimHandle(Struct, eq=False):
         """Whether it was cancelled."""
         return self.callback is None
 
+    def get_context(self) -> Context:
+        """Return the context in which the callback runs."""
+        return self.context
+
 
 class SimTimer(SimHandle):
     """A callback to be run at a virtual time. A cancelled one keeps its place in the heap until then."""

@@ -8,6 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import asyncio.base_events
+import gc
+import inspect
+import signal
 import socket
 import sys
 import threading
@@ -15,17 +18,19 @@ from collections import deque
 from collections.abc import Callable, Coroutine, Generator
 from contextlib import suppress
 from contextvars import Context, copy_context
+from functools import partial
 from heapq import heapify, heappop, heappush
 from itertools import count
-from math import ceil
+from math import ceil, inf
 from random import Random
-from typing import Any, TypeVar
+from typing import Any, NoReturn, TypeVar
 
 from fencepost.runtime.sim.await_chains import describe_tasks
 from fencepost.runtime.sim.errors import SimDeadlock, SimEscape, SimLivelock, SimTimeExhausted
 from fencepost.runtime.sim.handles import SimHandle, SimTimer
 from fencepost.runtime.sim.machines import PROCESS, Process
 from fencepost.runtime.sim.recording import NOTES_PER_UPDATE, StepRecorder
+from fencepost.runtime.sim.tasks import Origin, SimFuture, SimTask, abandon, origin_of, set_origin
 
 TICKS_PER_S = 2.0**20
 TICK_S = 1 / TICKS_PER_S
@@ -40,59 +45,26 @@ DISSOLVE_ROUNDS = 3
 HEAP_SIZE_MIN = 64
 """Timers, cancelled ones included, below which looking for cancelled ones is not worth it."""
 
+INSTANTS_PER_COLLECTION = 20_000
+COLLECTIONS_PER_FULL_COLLECTION = 32
+"""Garbage is collected at fixed points of the run, so that destructors run at the same time for the same seed."""
+
 _T = TypeVar("_T")
 
 
-class SimFuture(asyncio.Future[_T]):
-    """A future whose hash is a number given at the first need, not an address: sets of futures repeat their order."""
-
-    _number = 0
-
-    def __hash__(self) -> int:
-        number = self._number
-        if not number:
-            loop: Any = self.get_loop()
-            number = self._number = loop.next_number()
-        return number
+def current_process() -> Process:
+    """Return the process whose code is running. Raises RuntimeError outside of any."""
+    process = PROCESS.get(None)
+    if process is None:
+        raise RuntimeError("This call must come from a task or callback of a simulated process.")
+    return process
 
 
-class SimTask(asyncio.Task[_T]):
-    """A task that knows its process, is named after it, and has a hash that repeats."""
+def _unsupported(what: str) -> Any:
+    def reject(loop: SimLoop, *_: object, **__: object) -> NoReturn:
+        raise loop.escape(f"{what} cannot be simulated. Use a test double, or test with fencepost.Cluster.")
 
-    def __init__(
-        self,
-        coro: Generator[Any, None, _T] | Coroutine[Any, Any, _T],
-        *,
-        loop: SimLoop,
-        name: str | None,
-        context: Context | None,
-    ) -> None:
-        self.number = loop.next_number()
-        self.process = PROCESS.get(None) if context is None else context.get(PROCESS)
-        place = self.process.name if self.process is not None else "-"
-        what = name or getattr(coro, "__qualname__", type(coro).__name__)
-        self.step_label = f"{place}/{what}#{self.number}"
-        super().__init__(coro, loop=loop, name=self.step_label, context=context)
-
-    def __hash__(self) -> int:
-        return self.number
-
-    @property
-    def place(self) -> str:
-        """Where it runs, for whoever asks why it does not go on."""
-        return f"{self.process.name} ({self.process.state.value})" if self.process is not None else "(no machine)"
-
-    def set_name(self, value: object) -> None:
-        """Rename it; it keeps its process and number."""
-        place = self.process.name if self.process is not None else "-"
-        self.step_label = f"{place}/{value}#{self.number}"
-        super().set_name(self.step_label)
-
-    def forsake(self) -> None:
-        """Close its coroutine, whatever that says, and say nothing when the task is destroyed unfinished."""
-        self._log_destroy_pending = False
-        with suppress(Exception):
-            self.get_coro().close()
+    return reject
 
 
 async def _no_network(*_: object) -> None:
@@ -121,9 +93,11 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._thread_number = threading.get_ident()
         self.is_dissolving = False  # the run is over: the dead may run their last steps
         self.steps = 0
+        self._instants = 0
         self.on_error: Callable[[Process | None, dict[str, Any]], None] | None = None
         self.fails_on_escape = False
         self.make_task: Callable[..., SimTask[Any]] = SimTask
+        self.on_factory_task: Callable[[asyncio.Task[Any]], None] | None = None
         self.on_undelivered: Callable[[SimHandle], None] | None = None
         self.open_stream: Callable[..., Coroutine[Any, Any, Any]] = _no_network
         self.open_server: Callable[..., Coroutine[Any, Any, Any]] = _no_network
@@ -144,6 +118,8 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self, when: float, callback: Callable[..., object], arguments: tuple[Any, ...], context: Context | None
     ) -> SimTimer:
         """Do as `call_at`, for callers that have the arguments in a tuple already."""
+        if when == inf:  # never due, so a deadlock is still detected
+            return SimTimer(callback, arguments, copy_context() if context is None else context, when)
         when = ceil(when * TICKS_PER_S) * TICK_S
         if when <= self.now:
             when = self.now + TICK_S
@@ -189,9 +165,32 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         *,
         name: object = None,
         context: Context | None = None,
+        **options: Any,
     ) -> asyncio.Task[_T]:
         """Start a task of the current process, or of the process of the given context."""
-        return self.make_task(coro, loop=self, name=None if name is None else str(name), context=context)
+        process = PROCESS.get(None) if context is None else context.get(PROCESS)
+        origin = Origin(self.next_number(), process)
+        if process is None or process.task_factory is None:
+            return self.make_task(coro, origin, loop=self, name=name, context=context, **options)
+        if context is not None:  # older factories take only the loop and the coroutine
+            options["context"] = context
+        task: asyncio.Task[_T] = process.task_factory(self, coro, **options)
+        set_origin(task, origin)
+        if name is not None:
+            task.set_name(name)
+        if self.on_factory_task is not None:
+            self.on_factory_task(task)
+        return task
+
+    def set_task_factory(self, factory: Callable[..., Any] | None) -> None:
+        """Set the task factory of the current process."""
+        if factory is not None and not callable(factory):
+            raise TypeError("task factory must be a callable or None")
+        current_process().task_factory = factory
+
+    def get_task_factory(self) -> Any:
+        """Return the task factory of the current process."""
+        return current_process().task_factory
 
     def run_in_executor(  # type: ignore[override]  # as above
         self, executor: object, func: Callable[..., Any], *args: Any
@@ -236,13 +235,29 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     create_connection: Any = _create_connection
     create_server: Any = _create_server
     getaddrinfo: Any = _getaddrinfo
+    add_reader = add_writer = connect_read_pipe = connect_write_pipe = _unsupported("A file descriptor")
+    sock_connect = sock_accept = sock_recv = sock_recv_into = sock_sendall = _unsupported("A raw socket")
+    create_unix_connection = create_unix_server = _unsupported("A Unix socket")
+    create_datagram_endpoint = _unsupported("UDP")
+    subprocess_exec = subprocess_shell = _unsupported("Another process")
+    start_tls = _unsupported("TLS")
 
     # --- running ---
+
+    def stop(self) -> None:
+        """Stop the loop. Called by a simulated process, it ends only that process."""
+        process = PROCESS.get(None)
+        if process is None:
+            super().stop()
+        elif process.main is not None:
+            process.main.cancel()
+
+    async def shutdown_asyncgens(self) -> None:
+        """Do nothing: asyncio would also close the generators of all other processes."""
 
     def _run_once(self) -> None:
         """Run steps until somebody stops the loop; when nothing is ready, let time jump to the next timer."""
         ready = self._ready
-        notes = self._recorder.notes if self._recorder.is_hashing else None
         steps = self.steps
         limit = steps + STEPS_AT_ONE_INSTANT_MAX
         while not self._stopping:
@@ -265,9 +280,6 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             steps += 1
             if steps > limit:
                 raise SimLivelock(self._report(f"{STEPS_AT_ONE_INSTANT_MAX} steps without time passing"))
-            if notes is not None:
-                label = getattr(getattr(callback, "__self__", None), "step_label", "")
-                notes.append(label or getattr(callback, "__name__", "partial"))
             try:
                 if len(arguments) == 1:  # most have one, and a starred call builds a list and a tuple for it
                     context.run(callback, arguments[0])
@@ -285,13 +297,18 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             failure, self._failure = self._failure, None
             raise failure
 
-    def _advance(self) -> SimTimer:
+    def _advance(self) -> SimHandle:
         """Move time to the first timer and return it; make all others that are due then ready, in their order."""
         if self.steps > self._steps_limit:
             raise SimTimeExhausted(self._report(f"the budget of {self._steps_limit} steps is used up"))
+        self._instants += 1
+        if self._instants % INSTANTS_PER_COLLECTION == 0:
+            self._collect_garbage()
         heap = self._heap
         if len(heap) > self._heap_size_limit:
             self._drop_cancelled()
+        if self._ready:  # a destructor scheduled a callback, which runs before time advances
+            return self._ready.popleft()
         while heap:
             when, _, timer = heappop(heap)
             if timer.callback is not None:
@@ -310,6 +327,12 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         while heap and heap[0][0] <= when:
             self._ready.append(heappop(heap)[2])
         return timer
+
+    def _collect_garbage(self) -> None:
+        is_full = self._instants % (INSTANTS_PER_COLLECTION * COLLECTIONS_PER_FULL_COLLECTION) == 0
+        waiting = self.unfinished_tasks()  # a task that waits forever is kept for the report of a deadlock
+        gc.collect(2 if is_full else 0)
+        waiting.clear()
 
     def _drop_cancelled(self) -> None:
         """Rebuild the heap without cancelled timers: most are timeouts, which would stay for their whole time."""
@@ -333,18 +356,49 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     def _report(self, what: str) -> str:
         return f"{what} at {self.now - START_S:.6f} virtual s\n{describe_tasks(self.unfinished_tasks())}"
 
-    def unfinished_tasks(self) -> list[SimTask[Any]]:
-        """Return all tasks of this loop that are not done, oldest first."""
-        tasks = [task for task in asyncio.all_tasks(self) if isinstance(task, SimTask)]
-        return sorted(tasks, key=lambda task: task.number)
+    def unfinished_tasks(self, process: Process | None = None) -> list[asyncio.Task[Any]]:
+        """Return the tasks that are not done, oldest first: those of one process, or all."""
+        tasks = [task for task in asyncio.tasks.all_tasks(self) if process in (None, origin_of(task).process)]
+        return sorted(tasks, key=lambda task: origin_of(task).number)
+
+    # --- signals ---
+
+    def add_signal_handler(self, sig: int, callback: Callable[..., object], *args: Any) -> None:  # type: ignore[override]
+        """Handle a signal of the current process. The `stop` and `restart` faults send SIGTERM."""
+        if asyncio.iscoroutine(callback) or inspect.iscoroutinefunction(callback):
+            raise TypeError("coroutines cannot be used with add_signal_handler()")
+        if sig not in signal.valid_signals():
+            raise ValueError(f"invalid signal number {sig}")
+        if signal.Signals(sig).name in ("SIGKILL", "SIGSTOP"):
+            raise RuntimeError(f"sig {sig:d} cannot be caught")
+        current_process().signal_handlers[sig] = partial(callback, *args)
+
+    def remove_signal_handler(self, sig: int) -> bool:
+        """Remove a signal handler of the current process, and return whether there was one."""
+        return current_process().signal_handlers.pop(sig, None) is not None
 
     # --- errors ---
 
+    def set_exception_handler(self, handler: Callable[..., object] | None) -> None:
+        """Set the exception handler of the current process. The run still records every exception."""
+        if handler is not None and not callable(handler):
+            raise TypeError(f"A callable object or None is expected, got {handler!r}")
+        current_process().exception_handler = handler
+
+    def get_exception_handler(self) -> Any:
+        """Return the exception handler of the current process."""
+        return current_process().exception_handler
+
     def call_exception_handler(self, context: dict[str, Any]) -> None:
-        """Keep what asyncio would log, for the end of the run."""
+        """Record what asyncio would log, for the end of the run."""
         self._on_error(PROCESS.get(None), context)
 
     def _on_error(self, process: Process | None, context: dict[str, Any]) -> None:
+        if process is not None and process.exception_handler is not None and not self.is_dissolving:
+            try:
+                process.context.copy().run(process.exception_handler, self, context)
+            except Exception as error:  # noqa: BLE001  # as in asyncio, it is reported instead of raised
+                context = {"message": "exception in the exception handler", "exception": error, "callback": "handler"}
         if self.on_error is not None:
             self.on_error(process, context)
         else:
@@ -365,7 +419,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             with suppress(SimLivelock, SimTimeExhausted):
                 self.run_forever()
         for task in self.unfinished_tasks():
-            task.forsake()
+            abandon(task)
         self._ready.clear()
         self._heap.clear()
         self._graveyard.clear()
@@ -380,7 +434,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
 
     def bury_tasks_of(self, process: Process) -> None:
         """Keep a dead process's tasks where no destructor runs their `finally` blocks."""
-        self._graveyard.extend(task for task in self.unfinished_tasks() if task.process is process)
+        self._graveyard.extend(self.unfinished_tasks(process))
 
     def run_held(self, handles: list[SimHandle]) -> None:
         """Run what a paused process could not, in the order in which it came."""

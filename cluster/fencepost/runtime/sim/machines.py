@@ -33,6 +33,9 @@ class Scheduler(Protocol):
     def create_task(self, coro: Coroutine[Any, Any, Any], *, name: str | None, context: Context) -> asyncio.Task[Any]:
         """Start a task that finds its process through the context."""
 
+    def call_soon(self, callback: Callable[..., object], *args: Any, context: Context) -> SimHandle:
+        """Schedule a callback that finds its process through the context."""
+
     def run_held(self, handles: list[SimHandle]) -> None:
         """Run what a paused process could not, in the order in which it came."""
 
@@ -54,6 +57,10 @@ class Process:
         self.state = ProcessState.RUNNING
         self.runs = True  # state is RUNNING: the one bit that the loop looks at before each step
         self.main: asyncio.Task[Any] | None = None
+        # All processes share one loop, so what a program installs on "its" loop is kept here.
+        self.task_factory: Callable[..., Any] | None = None
+        self.exception_handler: Callable[..., object] | None = None
+        self.signal_handlers: dict[int, Callable[[], object]] = {}
         self._held: list[SimHandle] = []
         self._scheduler = scheduler
         self.context: Context = copy_context()
@@ -63,6 +70,23 @@ class Process:
         """Run a coroutine as this process."""
         assert self.state is not ProcessState.DEAD
         return self._scheduler.create_task(main, name=name, context=self.context.copy())
+
+    def send_signal(self, number: int) -> None:
+        """Run the signal's handler. Without one, cancel the main task, as `asyncio.run` does for SIGINT."""
+        if (handler := self.signal_handlers.get(number)) is None:
+            self._cancel_main()
+        else:
+            self._scheduler.call_soon(self._handle_signal, handler, context=self.context.copy())
+
+    def _handle_signal(self, handler: Callable[[], object]) -> None:
+        try:
+            handler()
+        except SystemExit:  # ends this process, not the simulation
+            self._cancel_main()
+
+    def _cancel_main(self) -> None:
+        if self.main is not None:
+            self.main.cancel()
 
     def hold(self, handle: SimHandle) -> None:
         """Take a callback that came due while the process does not run."""

@@ -13,7 +13,6 @@ import os
 import random
 import signal
 import socket
-import sys
 import threading
 import time
 import uuid
@@ -24,12 +23,7 @@ from random import Random
 from types import MethodType
 from typing import Any, NoReturn
 
-import aiokafka.admin
-import aiokafka.producer.message_accumulator as accumulator
-from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
-
 from fencepost.runtime.sim.loop import SimLoop
-from fencepost.runtime.sim.sorted_sets import SortedFrozenSet, SortedSet
 
 EPOCH_S = 1_767_225_600.0
 """The wall-clock time at which the monotonic clock is zero: the first second of 2026, UTC."""
@@ -92,7 +86,7 @@ def escape(message: str) -> Callable[..., NoReturn]:
 def simulated_environment(loop: SimLoop, seed: str) -> Iterator[None]:
     """Give this thread the loop's time and the seed's randomness, and restore everything afterwards.
 
-    The garbage collector is off meanwhile: it runs destructors, at times that depend on the machine.
+    Automatic garbage collection is off, because it would run destructors at varying times. The loop collects instead.
     """
     with patched(_PATCHES), ExitStack() as undo:
         if gc.isenabled():
@@ -188,24 +182,6 @@ STAND_INS = {getattr(owner, name): value for owner, name, value in _TIME_AND_ENT
 """The stand-in for each real function that an application may have imported by name."""
 
 
-def _aiokafka_patches() -> Iterator[Patch]:
-    append = accumulator.BatchBuilder.append
-
-    def append_stamped(builder: Any, *, timestamp: int | None, key: Any, value: Any, headers: Any = ()) -> Any:
-        stamp = int(time.time() * 1000) if timestamp is None else timestamp  # its C code would read the real clock
-        return append(builder, timestamp=stamp, key=key, value=value, headers=headers or [])
-
-    yield accumulator.BatchBuilder, "append", append_stamped
-    yield accumulator.MessageBatch, "__hash__", stand_in(object.__hash__, lambda _, batch: hash(batch.future))
-    yield aiokafka.AIOKafkaProducer, "_PRODUCER_CLIENT_ID_SEQUENCE", 0  # part of the default client.id
-    yield StickyPartitionAssignor, "member_assignment", None  # class-level state would carry over to the next seed
-    yield StickyPartitionAssignor, "generation", StickyPartitionAssignor.DEFAULT_GENERATION_ID
-    for name, module in list(sys.modules.items()):
-        if name.startswith("aiokafka."):
-            yield module, "set", SortedSet
-            yield module, "frozenset", SortedFrozenSet
-
-
 _PATCHES: tuple[Patch, ...] = (
     *_TIME_AND_ENTROPY,
     _fast_function(asyncio, "get_running_loop", _running_loop),
@@ -220,5 +196,4 @@ _PATCHES: tuple[Patch, ...] = (
     _function(socket, "getfqdn", lambda *_: "simulation"),
     _function(socket, "create_connection", escape("socket.create_connection would leave the simulation")),
     _function(socket, "getaddrinfo", escape("socket.getaddrinfo would leave the simulation")),
-    *_aiokafka_patches(),
 )

@@ -1,6 +1,7 @@
-"""Records a run's trace events, and a hash of every step and message.
+"""Records a run's trace events, and a hash of every message and every instant at which something ran.
 
-The hash includes no memory address or `repr`, so runs with the same seed have the same hash.
+The hash includes no memory address and no individual callback, because asyncio schedules different callbacks in each
+Python version. Runs with the same seed therefore have the same hash everywhere.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ NOTES_PER_UPDATE = 4096
 
 
 class StepRecorder:
-    """A rolling blake2b. The loop appends each instant and the label of each step to `notes`, and calls `update`."""
+    """A rolling blake2b. The loop appends each instant to `notes`, and calls `update`."""
 
     def __init__(self, *, is_hashing: bool) -> None:
         self.is_hashing = is_hashing

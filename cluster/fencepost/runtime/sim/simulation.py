@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Coroutine
+import sys
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from random import Random
@@ -14,11 +16,11 @@ from fencepost.base.ports import DiskError
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.runtime.node_rules import NodeFaults
 from fencepost.runtime.sim.disk import SimDisk
-from fencepost.runtime.sim.errors import SimProcessFailed
+from fencepost.runtime.sim.errors import SimEscape, SimProcessFailed
 from fencepost.runtime.sim.loop import START_S, SimLoop
 from fencepost.runtime.sim.machines import Machine, Process
 from fencepost.runtime.sim.network import Latency, Network
-from fencepost.runtime.sim.patches import simulated_environment
+from fencepost.runtime.sim.patches import patched, simulated_environment
 from fencepost.runtime.sim.recording import SimTracer, StepRecorder, TraceRecorder
 from fencepost.runtime.sim.runtime import SimRuntime
 from fencepost.runtime.sim.tcp import connect, listen
@@ -180,7 +182,7 @@ def run_simulation(
     loop = SimLoop(Random(f"{seed}/loop"), steps, time_limit_s=virtual_time_limit_s, steps_limit=steps_limit)
     simulation = Simulation(seed, loop, steps, latency or Latency(), is_tracing=is_tracing)
     simulation.writeback_ms = writeback_ms
-    with simulated_environment(loop, str(seed)):
+    with _deterministic_aiokafka(), simulated_environment(loop, str(seed)):
         try:
             lab = simulation.machine(LAB).start()
             value = loop.run_until_complete(lab.spawn(_main(main, simulation), name="main"))
@@ -194,6 +196,20 @@ def run_simulation(
             )
         finally:
             _clear_up(simulation, steps)
+
+
+@contextmanager
+def _deterministic_aiokafka() -> Iterator[None]:
+    """Patch aiokafka if the program has imported it. Most runs do not use it, and importing it is slow."""
+    if "aiokafka" in sys.modules:
+        from fencepost.runtime.sim.aiokafka_patches import aiokafka_patches  # noqa: PLC0415
+
+        with patched(aiokafka_patches()):
+            yield
+    else:
+        yield
+        if "aiokafka" in sys.modules:
+            raise SimEscape("aiokafka was imported during the run, so the seed may not replay. Import it beforehand.")
 
 
 async def _main(main: Callable[[Simulation], Awaitable[_T]], simulation: Simulation) -> _T:
