@@ -54,6 +54,7 @@ class ScriptedTarget:
         self.spec = spec
         self.node_names: tuple[str, ...] = spec.node_names
         self.node_ids: Mapping[str, NodeId] = spec.node_ids
+        self.broker_addresses: Mapping[str, str] = {}
         self.now_us = now_us
         self.done: list[tuple[int, str, str]] = []
         self.rules: dict[str, tuple[LinkRule, ...]] = {}

@@ -8,9 +8,6 @@ from dataclasses import dataclass, field
 ANY_CLIENT = "*"
 """In a rule: every client ID that the rule does not exempt."""
 
-OPERATOR = "fencepost-operator"
-"""The client ID of operator steps. Link and request faults do not apply to it."""
-
 _PEERS_MAX = 100  # some clients use a new client ID for every connection
 
 

@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from math import log
 
-from fencepost.base.fault_hits import ANY_CLIENT, OPERATOR, HitCounter
+from fencepost.base.fault_hits import ANY_CLIENT, HitCounter
+from fencepost.base.own_clients import OPERATOR
 from fencepost.base.ports import Rng
 
 

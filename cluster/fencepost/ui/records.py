@@ -9,7 +9,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from fencepost.analysis.model.folds.frame import UI_CLIENT
+from fencepost.base.own_clients import UI_CLIENT
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.supervisor.client import ask
 from fencepost.tools.schemas.serialization import Serialization, make_decoder

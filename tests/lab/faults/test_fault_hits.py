@@ -11,7 +11,8 @@ from aiokafka import AIOKafkaProducer
 
 from fault_stories import events, tell
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
-from fencepost.base.fault_hits import ANY_CLIENT, OPERATOR, HitCounter
+from fencepost.base.fault_hits import ANY_CLIENT, HitCounter
+from fencepost.base.own_clients import OPERATOR
 from fencepost.base.request_faults import RequestFaults, RequestRule
 from fencepost.base.trace.faults import FaultHits
 from fencepost.lab import USAGE, LabError, numbered_cluster

@@ -74,7 +74,7 @@ def test_a_step_waits_for_the_name_that_a_later_one_binds() -> None:
 
 
 def test_a_run_that_was_not_read_back_does_not_say_that_nothing_was_lost() -> None:
-    document = read_document(SCENARIO.replace("steps:", "steps:\n  - {id: gone, at: 2s, remove-broker: b3}"))
+    document = read_document(SCENARIO.replace("steps:", "steps:\n  - {id: gone, at: 2s, remove-broker: 'b1,b2,b3'}"))
     run = run_in("sim", make_plan(document), 1, "replay")
     assert not run.result.is_read_back
     assert "lost acked ? (not read)" in terminal_text(run.result)

@@ -10,6 +10,7 @@ from typing import Any
 
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog, Timeline
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import INPUT_WRITER, PROBE
 from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordAcknowledged, RecordSent, Traced
 from fencepost.base.trace.groups import (
@@ -23,12 +24,6 @@ from fencepost.base.trace.groups import (
     TxnOffsetResolved,
 )
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
-
-PROBE = "probe"
-"""The client ID with which a run tests that the healed cluster accepts writes."""
-
-INPUT_WRITER = "fencepost-input"
-"""The client ID that feeds a program under test. Its records are no evidence about that program."""
 
 
 @dataclass(slots=True, eq=False)

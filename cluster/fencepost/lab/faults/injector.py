@@ -8,7 +8,8 @@ from dataclasses import dataclass, field, replace
 from random import Random
 
 from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
-from fencepost.base.fault_hits import OPERATOR, Hits
+from fencepost.base.fault_hits import Hits
+from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.tls import CertificateRule
 from fencepost.base.trace.events import StepEnded
 from fencepost.base.trace.faults import ClientFaulted, FaultHits
@@ -129,6 +130,11 @@ class FaultInjector:
     def everyone(self) -> tuple[str, ...]:
         """All nodes and clients."""
         return (*self._target.node_names, *self._clients)
+
+    @property
+    def removed_brokers(self) -> tuple[str, ...]:
+        """The brokers that were removed for good, which healing does not start."""
+        return tuple(name for name, state in self._states.items() if state == "remove-broker")
 
     def meet(self, clients: Sequence[str]) -> None:
         """Learn of clients that orders may name."""

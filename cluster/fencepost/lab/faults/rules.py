@@ -6,7 +6,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from fencepost.base.fault_hits import ANY_CLIENT, OPERATOR
+from fencepost.base.fault_hits import ANY_CLIENT
+from fencepost.base.own_clients import OPERATOR
 from fencepost.base.request_faults import RequestRule
 from fencepost.lab.faults import links
 from fencepost.lab.faults.resolved_fault import ResolvedFault, named

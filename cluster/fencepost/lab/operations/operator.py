@@ -8,8 +8,8 @@ from contextlib import contextmanager
 from datetime import timedelta
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.fault_hits import OPERATOR
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import OPERATOR
 from fencepost.base.security.scram import ScramMechanism
 from fencepost.base.trace.events import StepEnded
 from fencepost.base.trace.faults import OffsetsReset, RecordsDeleted

@@ -68,10 +68,9 @@ class Router:
         self._faults = faults
         self._client = client
         self._timeouts: Counter[str] = Counter()
-        self._addresses = target.bootstrap.split(",")
-        names = [broker.name for broker in target.spec.brokers if not broker.joins_later]
-        is_listed = len(names) == len(self._addresses) and not isinstance(target, ExternalCluster)
-        self._names = dict(zip(self._addresses, names, strict=True)) if is_listed else {}
+        names = {address: name for name, address in target.broker_addresses.items()}
+        self._addresses = list(names)
+        self._names = {} if isinstance(target, ExternalCluster) else names
 
     async def request(
         self,

@@ -7,15 +7,13 @@ from typing import Any, Protocol, runtime_checkable
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.own_clients import LAB as LAB  # noqa: PLC0414
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.lab.spec import ClusterSpec
 from fencepost.lab.targets.damage import NodeFiles
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.node_rules import NodeRule
-
-LAB = "lab"
-"""The name under which the lab itself writes trace events."""
 
 
 class ClientHandle(Protocol):
@@ -64,6 +62,10 @@ class Target(Protocol):
     node_names: tuple[str, ...]
     node_ids: Mapping[str, NodeId]
     bootstrap: str
+    """`bootstrap.servers`: the brokers with which the cluster starts."""
+
+    broker_addresses: Mapping[str, str]
+    """The address for clients of every broker, including those that join later."""
 
     async def start(self) -> None:
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that fails."""

@@ -147,7 +147,8 @@ class SimTarget:
         self.node_names: tuple[str, ...] = spec.node_names
         self.node_ids: Mapping[str, NodeId] = spec.node_ids
         brokers = [broker.name for broker in spec.brokers]
-        self.bootstrap = ",".join(f"{name}:{KAFKA_PORT}" for name in brokers if name in spec.first_names)
+        self.broker_addresses: Mapping[str, str] = {name: f"{name}:{KAFKA_PORT}" for name in brokers}
+        self.bootstrap = ",".join(self.broker_addresses[name] for name in brokers if name in spec.first_names)
         addresses = {
             name: NodeAddress(name, RPC_PORT, KAFKA_PORT if name in brokers else 0) for name in spec.node_names
         }
@@ -214,6 +215,7 @@ class SimTarget:
         self.spec = spec = self.spec.with_broker(name)
         self.node_names, self.node_ids = spec.node_names, spec.node_ids
         address = NodeAddress(name, RPC_PORT, KAFKA_PORT)
+        self.broker_addresses = {**self.broker_addresses, name: f"{name}:{KAFKA_PORT}"}
         self._configs[name] = new_broker_config(self._configs[spec.brokers[0].name], spec, address)
 
     def is_running(self, name: str) -> bool:

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 from fencepost.base.config.configs import DEFINITIONS, TOPIC_DEFINITIONS, check_config
 from fencepost.base.config.types import ConfigDefinition
 from fencepost.base.errors import KafkaError
+from fencepost.base.own_clients import RESERVED_NAMES
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.lab.errors import LabError
 from fencepost.lab.operations.validation import topics_after
@@ -300,6 +301,10 @@ class _Planner:
             if made is not None and made.topic in compacted:
                 self.problems.append(f"steps/{step.id}: {made.topic} is compacted, and a step's records have no keys")
 
+    def _producing_steps(self) -> list[str]:
+        """Return the IDs of `produce` steps, which are also their client IDs."""
+        return [step.id for step in self.scenario.steps if "produce" in step.actions]
+
     def _check_identities(self) -> None:
         """Ids are used once, and the verdicts of a variant are about checks that exist."""
         check_ids = [check.id for check in self.scenario.expect]
@@ -307,6 +312,14 @@ class _Planner:
             self.problems += [
                 f"the {what} id {one!r} appears twice" for one in dict.fromkeys(ids) if ids.count(one) > 1
             ]
+        named = {
+            "cluster": self.spec.node_names,
+            "clients": self.scenario.client_names,
+            "steps": self._producing_steps(),
+        }
+        for section, names in named.items():
+            reserved = (name for name in names if name in RESERVED_NAMES)
+            self.problems += [f"{section}/{name}: Fencepost uses this name itself: choose another" for name in reserved]
         for name in self.scenario.client_names:
             if name in self.spec.node_names:
                 nodes = ", ".join(self.spec.node_names)

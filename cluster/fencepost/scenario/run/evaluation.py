@@ -12,6 +12,7 @@ from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import READER
 from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, StepFired, Traced
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
@@ -24,7 +25,6 @@ from fencepost.scenario.language.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.guarantees import cluster_setting
 from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.run.read_back import READER
 from fencepost.scenario.run.verdicts import (
     NO_RECORDS,
     CheckEvaluator,

@@ -13,13 +13,13 @@ from dataclasses import replace
 from fencepost.analysis.checks import ClientSetting, Setting, TopicSetting
 from fencepost.analysis.model.setting import topic_setting
 from fencepost.base.config.configs import Configs
+from fencepost.base.own_clients import READER
 from fencepost.lab import ClusterSpec
 from fencepost.lab.operations.models import ConfigChange, Elect, Produce
 from fencepost.scenario.language.cluster_schema import PREFILL
 from fencepost.scenario.language.legacy import SWITCHES
 from fencepost.scenario.language.plan import OperationAction, Plan
 from fencepost.scenario.language.schema import Client
-from fencepost.scenario.run.read_back import READER
 
 
 def cluster_setting(spec: ClusterSpec) -> Setting:

@@ -26,6 +26,7 @@ from pydantic import ValidationError
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import Hits
+from fencepost.base.own_clients import RESERVED_NAMES
 from fencepost.base.trace.events import (
     ControllerActivated,
     NodeFaulted,
@@ -254,7 +255,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         Faults can name it from now on, and each restart calls `main` again. The call also returns when the client is
         killed or stopped without `for_`.
         """
-        if name in (*self._target.node_names, LAB) or (name in self._clients and self._clients[name].state != "down"):
+        if name in RESERVED_NAMES:
+            raise ScenarioError([f"client {name}: Fencepost uses this name itself: choose another"])
+        if name in self._target.node_names or (name in self._clients and self._clients[name].state != "down"):
             raise ScenarioError([f"client {name}: a node or a running client already has this name"])
         client = self._clients[name] = CoroutineClient(self._target, name, main)
         self._planner.allows_any_client_id = True

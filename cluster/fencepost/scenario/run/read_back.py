@@ -6,16 +6,16 @@ Only the scenario's own topics are written and read through a client, because an
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from typing import Any
 
 from aiokafka import AIOKafkaConsumer
 from aiokafka import TopicPartition as ClientPartition
 from aiokafka import errors as kafka_errors
 
-from fencepost.analysis.checks.ledger import PROBE
 from fencepost.analysis.model import ClusterState
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import PROBE, READER
 from fencepost.base.trace.events import (
     BatchAppended,
     ControllerActivated,
@@ -43,7 +43,6 @@ READ_BACK_US_MAX = 180 * US_PER_SECOND
 RETRY_S = 0.5
 POLL_MS = 500
 _POLL_RECORDS_MAX = 5000
-READER = "reader"
 
 _RECOVERY_KINDS = (
     ControllerActivated.kind,
@@ -66,7 +65,25 @@ class ReadBack:
         self._target = target
         self._observer = observer
         self.stable_offsets: Mapping[TopicPartition, int] = {}
-        """Where readers of committed records found the end of each partition."""
+        """The partitions that were read back, each with its last stable offset."""
+        self._removed: Collection[str] = ()
+
+    def exclude(self, removed: Collection[str]) -> None:
+        """Expect nothing more of the brokers that were removed, and let new clients bootstrap from all others."""
+        self._removed = removed
+        if removed:
+            current = [one for name, one in self._target.broker_addresses.items() if self._target.is_running(name)]
+            self._target.bootstrap = ",".join(current) or self._target.bootstrap
+
+    def stranded_replicas(self) -> str:
+        """Describe the replicas that are still assigned to a removed broker, if any."""
+        view = self._observer.view
+        return "; ".join(
+            f"{key} is under-replicated, because {name} was removed before its replica was reassigned"
+            for key in self._checked()
+            for name in view.replicas(key)
+            if name in self._removed
+        )
 
     def _existing(self) -> list[TopicPartition]:
         """Return the partitions that exist now, without internal ones. Steps may have added or deleted some."""
@@ -97,19 +114,38 @@ class ReadBack:
 
         def problems() -> list[str]:
             partitions = [key for key in self._existing() if key.topic in topics]
-            found = {key: problem for key in partitions if (problem := _partition_problem(view, key))}
+            found = {key: problem for key in partitions if (problem := self._partition_problem(key))}
             lagging[:] = found
-            return [*_node_problems(view, partitions), *found.values()]
+            return [*_node_problems(view, partitions, self._removed), *found.values()]
 
         def has_recovered() -> bool:
             while lagging:  # saves a scan of all partitions for each event
-                if lagging[-1] in view.partitions and _partition_problem(view, lagging[-1]):
+                if lagging[-1] in view.partitions and self._partition_problem(lagging[-1]):
                     return False
                 lagging.pop()
             return not problems()
 
         is_whole = await self._observer.until_true(has_recovered, _RECOVERY_KINDS, timeout_us)
         return "" if is_whole else "; ".join(problems())
+
+    def _partition_problem(self, partition: TopicPartition) -> str:
+        view = self._observer.view
+        leader = view.acting_leader(partition)
+        if leader is None:
+            return f"{partition} has no leader"
+        isr, replicas = view.isr(partition), view.replicas(partition)
+        if set(isr) != set(replicas).difference(self._removed):
+            return f"{partition} has ISR {','.join(isr)} of {','.join(replicas)}"
+        if leader.high_watermark < leader.log_end_offset:
+            return f"{partition} has committed {leader.high_watermark} of {leader.log_end_offset}"
+        return ""
+
+    def _is_led(self, partition: TopicPartition) -> bool:
+        return self._observer.view.acting_leader(partition) is not None
+
+    def _is_readable_to_end(self, partition: TopicPartition) -> bool:
+        leader = self._observer.view.acting_leader(partition)
+        return leader is not None and leader.high_watermark >= leader.log_end_offset
 
     async def progress(self) -> str:
         """Write one more record to each partition with acks=all; return what went wrong, or nothing."""
@@ -137,10 +173,12 @@ class ReadBack:
             failures.append("no record was acknowledged in time")
         return "; ".join(failures)
 
-    async def read_everything(self) -> bool:
-        """Read every partition from offset 0 to its end with a fresh consumer; False when that took too long."""
-        if not self._own():
-            return True
+    async def read_everything(self, *, has_recovered: bool) -> bool:
+        """Read every partition that has a leader with a new consumer. Return whether that covered all records."""
+        is_readable = has_recovered or all(map(self._is_readable_to_end, self._checked()))
+        partitions = [partition for partition in self._own() if self._is_led(partition)]
+        if not partitions:
+            return is_readable
         complete = False
 
         async def read() -> None:
@@ -148,16 +186,16 @@ class ReadBack:
             consumer = make_consumer(self._target, READER, isolation_level="read_committed")
             try:
                 await connect(consumer)
-                await self._read_to_end(consumer)
+                await self._read_to_end(consumer, partitions)
                 complete = True
             finally:
                 await consumer.stop()
 
         finished = await self._run_client(READER, read, READ_BACK_US_MAX)
-        return finished and complete
+        return finished and complete and is_readable
 
-    async def _read_to_end(self, consumer: AIOKafkaConsumer) -> None:
-        wanted = [ClientPartition(partition.topic, partition.partition) for partition in self._own()]
+    async def _read_to_end(self, consumer: AIOKafkaConsumer, partitions: Sequence[TopicPartition]) -> None:
+        wanted = [ClientPartition(partition.topic, partition.partition) for partition in partitions]
         consumer.assign(wanted)
         while True:
             try:
@@ -166,7 +204,6 @@ class ReadBack:
                 break
             except kafka_errors.KafkaError:
                 await asyncio.sleep(RETRY_S)
-        self.stable_offsets = {TopicPartition(*partition): ends[partition] for partition in wanted}
         positions = dict.fromkeys(wanted, 0)
         for partition in wanted:
             positions[partition] = await consumer.position(partition)
@@ -180,13 +217,14 @@ class ReadBack:
                             self._target.emit(READER, consumed(record, final=True))
             for partition in wanted:  # retention or a transaction marker moves a position without returning a record
                 positions[partition] = await consumer.position(partition)
+        self.stable_offsets = {TopicPartition(*partition): ends[partition] for partition in wanted}
 
     async def replicas(self) -> Mapping[TopicPartition, Mapping[str, StoredReplica]]:
-        """Read every replica of every partition straight from its node's disk."""
+        """Read the in-sync replicas of every partition that has a leader from their nodes' disks."""
         found: dict[TopicPartition, dict[str, StoredReplica]] = {}
-        for partition in self._checked():
+        for partition in filter(self._is_led, self._checked()):
             found[partition] = {}
-            for name in self._observer.view.replicas(partition):
+            for name in self._observer.view.isr(partition):
                 replica = await self._target.read_replica(name, partition)
                 # Replicas are usually identical to the byte, and one copy in memory is enough.
                 found[partition][name] = next((one for one in found[partition].values() if one == replica), replica)
@@ -207,25 +245,14 @@ class ReadBack:
         return True
 
 
-def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition]) -> list[str]:
+def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition], removed: Collection[str]) -> list[str]:
     found = [f"{name} does not know the newest metadata" for name in view.behind()]
     if view.active_controller() is None:
         found.append("there is no active controller")
     # Until the session of its last process is over, the metadata calls a broker in sync that has yet to register.
     serving = dict.fromkeys(name for partition in partitions for name in view.replicas(partition))
-    found += [f"{name} is not ready" for name in serving if not view.nodes[name].ready]
+    found += [f"{name} is not ready" for name in serving if name not in removed and not view.nodes[name].ready]
     return found
-
-
-def _partition_problem(view: ClusterState, partition: TopicPartition) -> str:
-    leader = view.acting_leader(partition)
-    if leader is None:
-        return f"{partition} has no leader"
-    if len(view.isr(partition)) < len(view.replicas(partition)):
-        return f"{partition} has ISR {','.join(view.isr(partition))} of {','.join(view.replicas(partition))}"
-    if leader.high_watermark < leader.log_end_offset:
-        return f"{partition} has committed {leader.high_watermark} of {leader.log_end_offset}"
-    return ""
 
 
 def _watermark(view: ClusterState, partition: TopicPartition) -> int:

@@ -24,9 +24,7 @@ from fencepost.scenario.language.planner import step_planner
 from fencepost.scenario.language.step_planner import StepPlanner
 from fencepost.scenario.run.built_in_checks import check_recovery
 from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
-from fencepost.scenario.run.guarantees import (
-    setting_of,
-)
+from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.read_back import ReadBack
@@ -108,22 +106,22 @@ class _Runner:
         self._workloads.stop_sending()
         await self._faults.heal_all()
         self._phase("recover")
+        self._read_back.exclude(self._faults.removed_brokers)
         failure = await self._read_back.recover()
         await self._programs.finish(failure)
         await self._workloads.finish(FINISH_S)
-        if not failure:
-            # What clients had in flight came in since: wait until that is committed too.
-            failure = await self._read_back.recover() or await self._read_back.progress()
-            failure = failure or await self._read_back.recover()  # the ISR may have shrunk for the last record's sake
+        failure = failure or await self._read_back.recover()  # waits for the records that clients had in flight
+        if not failure and self._plan.script is None:  # a script's own consumers may still run, and get the probe
+            failure = await self._read_back.progress() or await self._read_back.recover()
         self._phase("read-back")
-        is_read = not failure and await self._read_back.read_everything()
-        if is_read:  # what an administrator asked of a quorum that was away may have come through meanwhile
+        is_read = await self._read_back.read_everything(has_recovered=not failure)
+        if is_read and not failure:  # an operator's request may have reached the recovered quorum meanwhile
             failure = await self._read_back.recover()
         await self._target.settle()
-        evidence = await self._gather(is_read)
+        evidence = await self._gather(is_read=is_read, has_recovered=not failure)
         self._phase("end")
         await self._target.settle()
-        result = self._result(evidence, failure)
+        result = self._result(evidence, failure or self._read_back.stranded_replicas())
         return Run(result, self._observer.trace, self._programs.results, self._evaluation.history)
 
     def _phase(self, name: str) -> None:
@@ -167,17 +165,15 @@ class _Runner:
             duration_us=plan.scenario.duration,
         )
 
-    async def _gather(self, is_read: bool) -> Evidence:
-        if not is_read:
-            return Evidence(self._target.now_us())
+    async def _gather(self, *, is_read: bool, has_recovered: bool) -> Evidence:
         return Evidence(
             time_us=self._target.now_us(),
-            read_back=True,
+            read_back=is_read,
             replicas=await self._read_back.replicas(),
             high_watermarks=self._read_back.high_watermarks(),
             stable_offsets=self._read_back.stable_offsets,
             workloads=tuple(self._plan.clients),
-            stalled=self._workloads.stalled(),
+            stalled=self._workloads.stalled() if has_recovered else {},
         )
 
     def _result(self, evidence: Evidence, failure: str) -> RunResult:

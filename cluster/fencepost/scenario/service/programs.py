@@ -13,6 +13,7 @@ from pathlib import Path
 
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.result import Outcome
+from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ClientConnected, ClientIdentified, RecordsFetched
 from fencepost.base.trace.events import Traced
@@ -27,7 +28,6 @@ from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Control, Deployment
 from fencepost.scenario.service.result import ServiceResult, Status
 from fencepost.scenario.service.steps import StepProgress
-from fencepost.scenario.service.topics import READER, WRITER
 from fencepost.scenario.service.traffic import Traffic
 from fencepost.scenario.service.verifier import TICK_S, Verifier
 
@@ -62,8 +62,8 @@ class Programs:
         self._seed = seed
         self._steps = StepProgress(plan.steps)
         self._own_clients = {
-            WRITER,
-            READER,
+            INPUT_WRITER,
+            OUTPUT_READER,
             *plan.clients,
             *(step.id for step in plan.steps if isinstance(step.action, OperationAction)),
         }
@@ -143,7 +143,7 @@ class Programs:
         logs = self._plan.execution.directory or scratch
         logs.mkdir(parents=True, exist_ok=True)
         self._target.subscribe(self._on_event)
-        self._faults.meet([WRITER, READER])
+        self._faults.meet([INPUT_WRITER, OUTPUT_READER])
         has_registry = any(program.verify and program.verify.registry for program in self._plan.programs.values())
         registry_url = self._start_registry() if has_registry else ""
         for name, program in self._plan.programs.items():

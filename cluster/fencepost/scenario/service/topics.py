@@ -10,13 +10,11 @@ from typing import Any
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka.errors import KafkaError, MessageSizeTooLargeError
 
+from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import client_security
 from fencepost.scenario.service.records import Record
-
-WRITER = "fencepost-input"
-READER = "fencepost-output"
 
 _RETRY_S = 0.3
 _BATCHING_S = 0.1
@@ -68,7 +66,7 @@ async def write(
     batch = await anext(batches, None)
     while batch is not None:
         try:
-            async with _connected(AIOKafkaProducer, target, WRITER, acks="all") as producer:
+            async with _connected(AIOKafkaProducer, target, INPUT_WRITER, acks="all") as producer:
                 while batch is not None:
                     for record, written in zip(batch, await _send(producer, topic, batch), strict=True):
                         on_written(record, written.partition, written.offset)
@@ -81,7 +79,7 @@ async def write_aborted(target: Target, topic: str, records: Sequence[Record]) -
     """Write records in a transaction and abort it."""
     while True:
         try:
-            async with _connected(AIOKafkaProducer, target, WRITER, transactional_id=WRITER) as producer:
+            async with _connected(AIOKafkaProducer, target, INPUT_WRITER, transactional_id=INPUT_WRITER) as producer:
                 await producer.begin_transaction()
                 await _send(producer, topic, records)
                 await producer.abort_transaction()
@@ -102,7 +100,7 @@ async def read(
     configs = {"isolation_level": "read_committed", "auto_offset_reset": "earliest", "enable_auto_commit": False}
     while positions:
         try:
-            async with _connected(AIOKafkaConsumer, target, READER, **configs) as consumer:
+            async with _connected(AIOKafkaConsumer, target, OUTPUT_READER, **configs) as consumer:
                 consumer.assign(list(positions))
                 for partition, position in positions.items():
                     consumer.seek(partition, position)

@@ -8,13 +8,11 @@ from typing import Any
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.messages import Message
+from fencepost.base.own_clients import UI_CLIENT
 from fencepost.base.trace.event import Traced, TraceEvent
 
 Handler = Callable[[Traced, Any], None]
 Handlers = Mapping[type[TraceEvent], Handler]
-
-UI_CLIENT = "fencepost-ui"
-"""The client ID with which the web UI browses and sends records."""
 
 
 @dataclass(frozen=True, slots=True)

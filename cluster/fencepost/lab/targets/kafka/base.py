@@ -9,6 +9,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.own_clients import POLLER
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.client.security import NO_SECURITY, ClientSecurity
@@ -21,8 +22,6 @@ from fencepost.protocol.wire import ApiKey, Fields
 
 START_S = 180.0
 """How long a cluster may take until all replicas are in sync; several processes of Java share this machine."""
-
-CLIENT_ID = "fencepost-lab"
 
 _POLL_S = 0.05
 
@@ -48,7 +47,7 @@ class KafkaBackend:
         self.node_ids = ids
         self._addresses = addresses
         self._trace = TraceMerge([])
-        self._admin = KafkaClient(CLIENT_ID, security)
+        self._admin = KafkaClient(POLLER, security)
         self._watch = KafkaPoller(
             self._admin,
             addresses,

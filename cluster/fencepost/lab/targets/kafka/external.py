@@ -10,12 +10,13 @@ from uuid import uuid4
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
+from fencepost.base.own_clients import POLLER
 from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.lab.targets.damage import NodeFiles
-from fencepost.lab.targets.kafka.base import CLIENT_ID, START_S, KafkaBackend
+from fencepost.lab.targets.kafka.base import START_S, KafkaBackend
 from fencepost.lab.targets.kafka.ownership import Ownership
 from fencepost.lab.targets.kafka.poller import QUORUM_REQUEST, PollScope
 from fencepost.lab.targets.stored_replica import StoredReplica
@@ -38,12 +39,13 @@ class ExternalTarget(KafkaBackend):
         by_name = {name: addresses[int(number)] for name, number in ids.items()}
         scope = PollScope([topic.name for topic in spec.topics], groups)
         super().__init__(spec, by_name, {}, ids, security=security, scope=scope)
+        self.broker_addresses: Mapping[str, str] = by_name
         self.bootstrap = ",".join(by_name.values())
         self.client_security = security
         self.run_id = uuid4().hex[:12]
         self._by_id = addresses
         self._groups = groups
-        self._client = KafkaClient(CLIENT_ID, security)  # its own connections, so that writes do not wait for polls
+        self._client = KafkaClient(POLLER, security)  # its own connections, so that writes do not wait for polls
         self._ownership = Ownership(self._client, list(by_name.values()))
         self._is_running = False
         self._is_closed = False
@@ -171,7 +173,7 @@ async def _within_start_time(step: Awaitable[None], problem: str) -> None:
 
 async def find_brokers(bootstrap: str, security: ClientSecurity) -> Mapping[int, str]:
     """Return the addresses of a cluster's brokers by ID. Raises LabError."""
-    with KafkaClient(CLIENT_ID, security) as client:
+    with KafkaClient(POLLER, security) as client:
         _, response = await client.request_any(bootstrap.split(","), ApiKey.METADATA, {"topics": ()})
     return {int(broker.node_id): f"{broker.host}:{broker.port}" for broker in response.brokers}
 

@@ -11,7 +11,7 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -90,7 +90,8 @@ class KafkaTarget(KafkaBackend):
         controllers = {name: f"{_HOST}:{self._nodes[name].controller_port}" for name in spec.controllers}
         super().__init__(spec, {name: node.address for name, node in brokers.items()}, controllers, spec.node_ids)
         fronts = {name: node.front_login_port or node.front_port for name, node in brokers.items()}
-        self.bootstrap = ",".join(f"{_HOST}:{fronts[name]}" for name in fronts if name in spec.first_names)
+        self.broker_addresses: Mapping[str, str] = {name: f"{_HOST}:{port}" for name, port in fronts.items()}
+        self.bootstrap = ",".join(self.broker_addresses[name] for name in fronts if name in spec.first_names)
         self._links = LinkTable(LAB, Random(0))
         self.hits = self._links.hits
         self._requests = {name: RequestFaults(Random(0), self.hits) for name in self.node_names}

@@ -121,6 +121,9 @@ class LocalTarget:
         self._first_kafka_port = kafka_port
         self._ports = HeldPorts(addresses)
         self.bootstrap = bootstrap_servers(spec, addresses)
+        self.broker_addresses: Mapping[str, str] = {
+            name: one.kafka for name, one in addresses.items() if one.kafka_port
+        }
         protocols = [listener.protocol for listener in listeners] or [spec.protocol]
         reached = [name for each in listeners for name in (each.reached_at(host), each.told(host)[0])]
         hosts = [host, *(broker.name for broker in spec.brokers), *reached]
@@ -270,6 +273,7 @@ class LocalTarget:
         self._data.record_shape(spec)
         self.spec, self.node_names, self.node_ids = spec, spec.node_names, spec.node_ids
         self.addresses = {**self.addresses, **added}
+        self.broker_addresses = {**self.broker_addresses, name: added[name].kafka}
         self._ports.hold(added)
         self._configs[name] = new_broker_config(self._configs[first], spec, added[name])
         self._calls.add(name, spec.node_ids[name], added[name])

@@ -1,0 +1,32 @@
+"""The names under which Fencepost itself appears in a trace. Scenarios and simulated tests cannot use them."""
+
+from __future__ import annotations
+
+LAB = "lab"
+"""The machine that runs the steps and emits their trace events. It is not a client ID."""
+
+OPERATOR = "fencepost-operator"
+"""Sends the requests of operator steps. Link and request faults do not apply to it."""
+
+PROBE = "fencepost-probe"
+"""Writes one record to each partition, to test that the healed cluster accepts writes."""
+
+READER = "fencepost-reader"
+"""Reads every partition at the end of a run. Runs saved by earlier releases call it `reader`."""
+
+INPUT_WRITER = "fencepost-input"
+"""Feeds a program under test."""
+
+OUTPUT_READER = "fencepost-output"
+"""Reads the output of a program under test."""
+
+POLLER = "fencepost-lab"
+"""Polls the state of Apache Kafka, whose brokers write no trace."""
+
+UI_CLIENT = "fencepost-ui"
+"""Browses and sends records for the web UI."""
+
+OWN_CLIENTS = frozenset({OPERATOR, PROBE, READER, INPUT_WRITER, OUTPUT_READER, POLLER, UI_CLIENT})
+"""Client IDs whose activity is never evidence about a user's application."""
+
+RESERVED_NAMES = OWN_CLIENTS | {LAB}
