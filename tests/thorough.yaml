@@ -46,7 +46,7 @@
 - {tests: tests/server/groups/test_offsets_topic_compaction.py, instead: tests/server/storage/test_compaction.py}
 - {tests: tests/server/storage/test_damaged_files.py, keeps: 'killed-missing|stopped-empty', instead: two kinds of damage}
 - {tests: tests/server/storage/test_compaction_crashes.py, named: [crash_at_any_step], instead: the other tests of that file}
-- {tests: tests/server/storage/test_compaction_of_transactions.py, named: [whatever_happens], instead: the other tests of that file}
+- {tests: tests/server/storage/test_compaction_of_transactions.py, named: [random_compactions], instead: the other tests of that file}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [the_next_transaction_may, a_transaction_ends_once], instead: tests/server/broker/test_transaction_apis.py}
 - {tests: tests/server/share/test_shares_in_simulation.py, keeps: '1-kill', instead: one fault and one seed}
 - {tests: tests/server/broker/test_group_apis.py, named: [may_have_been_replaced], keeps: '\[10\]', instead: the newest version}

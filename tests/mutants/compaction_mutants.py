@@ -17,14 +17,14 @@ from fencepost.server.storage.swap_files import swap_segments
 
 def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
     """Compaction keeps the first record of each key instead of the last."""
-    key_offsets = compaction._KeyOffsets
+    key_offsets = compaction._OffsetMap
     original = key_offsets.__init__
 
     class Firsts(dict[bytes, int]):
         def __setitem__(self, key: bytes, offset: int) -> None:
             self.setdefault(key, offset)
 
-    def start(keys: compaction._KeyOffsets, memory_bytes: int) -> None:
+    def start(keys: compaction._OffsetMap, memory_bytes: int) -> None:
         original(keys, memory_bytes)
         keys._offsets = Firsts()
 
@@ -34,13 +34,13 @@ def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
 
 def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
     """`delete.retention.ms` is ignored: the first compaction removes a tombstone."""
-    original = compaction._Retention._stays
+    original = compaction._SegmentCleaner._should_retain
 
-    def stays(retention: compaction._Retention, record: Record, header: BatchHeader) -> bool:
-        is_known = record.offset < retention._keys.end_offset
+    def stays(retention: compaction._SegmentCleaner, record: Record, header: BatchHeader) -> bool:
+        is_known = record.offset < retention._offset_map.end_offset
         return original(retention, record, header) and not (is_known and record.value is None)
 
-    patch.setattr(compaction._Retention, "_stays", stays)
+    patch.setattr(compaction._SegmentCleaner, "_should_retain", stays)
 
 
 def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:

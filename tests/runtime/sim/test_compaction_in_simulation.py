@@ -169,7 +169,7 @@ def test_the_last_value_of_every_key_survives_kills_and_losses_of_power(seed: in
 
 def test_a_compaction_that_drops_last_values_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "fencepost.server.storage.compaction._KeyOffsets.is_superseded", lambda self, key, offset: offset % 2 == 0
+        "fencepost.server.storage.compaction._OffsetMap.is_superseded", lambda self, key, offset: offset % 2 == 0
     )
     wrong, _ = simulate(lambda simulation: story(simulation, ["kill"], 1), seed=1)
     assert wrong

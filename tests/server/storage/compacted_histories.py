@@ -1,4 +1,4 @@
-"""What the tests of compaction share: keyed records, a compaction driven to its end, and what readers then find."""
+"""Helpers for compaction tests: write keyed records, compact to completion, and read the result."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ DAY_MS = 86_400_000
 
 
 @dataclass(frozen=True)
-class Written:
-    """One record of a history; a value of None is a tombstone."""
+class KeyedRecord:
+    """A record to write. A value of None is a tombstone."""
 
     key: str
     value: str | None
@@ -26,12 +26,14 @@ class Written:
 
 
 def compacted(**overrides: str) -> Configs:
-    """Configs of a compacted topic; `delete_retention_ms="5"` means delete.retention.ms=5."""
+    """Return the configs of a compacted topic. `delete_retention_ms="5"` sets delete.retention.ms=5."""
     return COMPACTED.for_topic({name.replace("_", "."): value for name, value in overrides.items()})
 
 
-def write(log: Log, *records: Written, sequences: dict[int, int] | None = None, timestamp_ms: int = NOW_MS) -> bytes:
-    """Append the records as one batch and return it as it is in the log; all are of one producer."""
+def write(
+    log: Log, *records: KeyedRecord, sequences: dict[int, int] | None = None, timestamp_ms: int = NOW_MS
+) -> bytes:
+    """Append one producer's records as a batch, and return the batch as written."""
     producer = records[0].producer
     sequence = -1
     if producer >= 0:
@@ -50,11 +52,11 @@ def write(log: Log, *records: Written, sequences: dict[int, int] | None = None, 
 
 
 def compact_fully(log: Log, disk: MemoryDisk, now_ms: int = NOW_MS) -> bool:
-    """Compact what may be, syncing as the shell does; return whether there was anything to do."""
-    dirt = dirty_range(log, log.log_end_offset, now_ms)
-    if not dirt.is_due(log.settings.cleaning):
+    """Compact the log if it is due, syncing as the log cleaner does. Returns whether it was due."""
+    dirty = dirty_range(log, log.log_end_offset, now_ms)
+    if not dirty.is_due(log.settings.cleaning):
         return False
-    for path in compact(log, dirt, now_ms):
+    for path in compact(log, dirty, now_ms):
         if path is not None:
             disk.sync_now(path)
     return True
@@ -65,13 +67,13 @@ def records_of(log: Log) -> list[Record]:
 
 
 def walk(log: Log) -> bytes:
-    """Everything from the log's start to its end, checked to be a walk without a step back or a dead end."""
+    """Read the whole log, asserting that offsets only increase and that the reader reaches the end."""
     content = bytearray()
     offset = log.log_start_offset
     while offset < log.log_end_offset:
         part = log.read(offset, 700, log.log_end_offset, at_least_one=True)
         headers = headers_of(part)
-        assert headers, f"a reader at {offset} never gets to {log.log_end_offset}"
+        assert headers, f"a reader at {offset} never reaches {log.log_end_offset}"
         assert headers[0].last_offset >= offset
         assert all(a.next_offset <= b.base_offset for a, b in pairwise(headers))
         offset = headers[-1].next_offset
@@ -80,7 +82,7 @@ def walk(log: Log) -> bytes:
 
 
 def latest(records: list[Record]) -> dict[bytes | None, bytes]:
-    """The last value of every key; a deleted key has none."""
+    """Return the last value of every key, omitting deleted keys."""
     values: dict[bytes | None, bytes] = {}
     for record in records:
         if record.value is None:
@@ -90,4 +92,14 @@ def latest(records: list[Record]) -> dict[bytes | None, bytes]:
     return values
 
 
-__all__ = ["COMPACTED", "DAY_MS", "Written", "compact_fully", "compacted", "latest", "read_all", "records_of", "write"]
+__all__ = [
+    "COMPACTED",
+    "DAY_MS",
+    "KeyedRecord",
+    "compact_fully",
+    "compacted",
+    "latest",
+    "read_all",
+    "records_of",
+    "write",
+]

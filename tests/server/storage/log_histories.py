@@ -1,4 +1,4 @@
-"""What the tests of logs share: logs with small segments, batches to fill them, and reading a log back whole."""
+"""Helpers for log tests: small segments, batches to fill them, and full reads."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ NOW_MS = 1_700_000_000_000
 
 
 def configs(**given: object) -> Configs:
-    """Broker configs; `segment_bytes=1` means log.segment.bytes=1."""
+    """Return broker configs. `segment_bytes=1` sets log.segment.bytes=1."""
     return Configs.of({f"log.{name.replace('_', '.')}": str(value) for name, value in given.items()})
 
 
@@ -43,7 +43,7 @@ def append(log: Log, batch: bytearray, epoch: int = 0, now_ms: int = NOW_MS) -> 
 
 
 def fill(log: Log, batch_count: int, record_count: int = 3, epoch: int = 0) -> list[bytes]:
-    """Append that many batches with rising timestamps; return them as they are in the log."""
+    """Append batches with increasing timestamps, and return them as written."""
     written = []
     for number in range(batch_count):
         batch = batch_of(record_count, timestamp_ms=NOW_MS + log.log_end_offset * 10 + number % 2)
@@ -53,7 +53,7 @@ def fill(log: Log, batch_count: int, record_count: int = 3, epoch: int = 0) -> l
 
 
 def read_all(log: Log, max_bytes: int = 1 << 20) -> bytes:
-    """Everything from the log's start to its end, as a sequential reader gets it."""
+    """Read the whole log sequentially."""
     content = bytearray()
     offset = log.log_start_offset
     while offset < log.log_end_offset:
@@ -73,7 +73,7 @@ def headers_of(content: bytes) -> list[BatchHeader]:
 
 
 def sync_all(log: Log, disk: MemoryDisk, now_ms: int = NOW_MS) -> None:
-    """What the shell does between the beginning and the end of a flush."""
+    """Flush the log as the broker does: begin the flush, sync its files, and finish it."""
     flush = log.begin_flush()
     for path in flush.paths:
         disk.sync_now(path)
@@ -86,14 +86,14 @@ def log_files(disk: MemoryDisk) -> list[str]:
 
 
 def producers_of(content: bytes) -> list[tuple[int, int, list[object]]]:
-    """What a log with this content should remember of producers."""
+    """Return the producer state expected for a log with this content."""
     states = ProducerStates()
     for header in headers_of(content):
         if header.has_producer_id:
             states.update(header)
-    return remembered(states)
+    return comparable(states)
 
 
-def remembered(states: ProducerStates) -> list[tuple[int, int, list[object]]]:
-    """Producer states as plain values that can be compared."""
+def comparable(states: ProducerStates) -> list[tuple[int, int, list[object]]]:
+    """Convert producer states to plain values for comparison."""
     return [(producer_id, state.epoch, list(state.batches)) for producer_id, state in states]

@@ -1,4 +1,4 @@
-"""A crash at any step of a compaction: reopened, the last value of every key is there and offsets are whole."""
+"""A crash at any step of compaction loses neither the last value of a key nor any offset."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from contextlib import suppress
 from random import Random
 
 import pytest
-from compacted_histories import COMPACTED, Written, compact_fully, latest, records_of, walk, write
+from compacted_histories import COMPACTED, KeyedRecord, compact_fully, latest, records_of, walk, write
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from log_histories import DIRECTORY, headers_of, open_log, producers_of, remembered, sync_all
+from log_histories import DIRECTORY, comparable, headers_of, open_log, producers_of, sync_all
 
 from fencepost.base.ports import Buffer
 from fencepost.protocol.records import read_records
@@ -19,20 +19,20 @@ from memory_disk import MemoryDisk
 
 
 class Crash(Exception):
-    """The process died."""
+    """A simulated process crash."""
 
 
-class MortalDisk(MemoryDisk):
-    """A disk whose process dies at the so-many-th change, before it or in the middle of a write."""
+class CrashingDisk(MemoryDisk):
+    """A disk that crashes the process at its nth change. A write is left half done."""
 
     def __init__(self) -> None:
         super().__init__()
         self.changes = 0
-        self.dies_at = -1
+        self.crash_at = -1
 
     def _count(self) -> bool:
         self.changes += 1
-        return self.changes == self.dies_at
+        return self.changes == self.crash_at
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
         if self._count():
@@ -67,10 +67,10 @@ class MortalDisk(MemoryDisk):
         super().sync_now(path)
 
 
-def dirty_disk(seed: int, batch_count: int) -> tuple[MortalDisk, bytes]:
-    """A disk with a synced log of random keys, values, deletes and producers; and the log's bytes."""
+def dirty_disk(seed: int, batch_count: int) -> tuple[CrashingDisk, bytes]:
+    """Return a disk with a synced log of random keys, values, tombstones and producers, and the log's content."""
     rng = Random(seed)
-    disk = MortalDisk()
+    disk = CrashingDisk()
     log = open_log(disk, COMPACTED)
     sequences: dict[int, int] = {}
     content = b""
@@ -78,7 +78,7 @@ def dirty_disk(seed: int, batch_count: int) -> tuple[MortalDisk, bytes]:
         producer = rng.choice([-1, -1, 5, 6])
         count = rng.randrange(1, 4)
         records = [
-            Written(rng.choice("abcdefgh"), rng.choice([None, "x" * rng.randrange(60), f"{number}"]), producer)
+            KeyedRecord(rng.choice("abcdefgh"), rng.choice([None, "x" * rng.randrange(60), f"{number}"]), producer)
             for _ in range(count)
         ]
         content += write(log, *records, sequences=sequences)
@@ -87,14 +87,14 @@ def dirty_disk(seed: int, batch_count: int) -> tuple[MortalDisk, bytes]:
 
 
 def assert_nothing_lost(disk: MemoryDisk, content: bytes) -> None:
-    """Reopened, the log has the last value of every key, every record at its offset, and nothing left over."""
+    """Assert that the reopened log has each key's last value at its original offset, and no temporary files."""
     log = open_log(disk, COMPACTED)
     originals = {record.offset: record for record in read_records(content)}
     found = records_of(log)
     assert all(originals[record.offset] == record for record in found)
     assert latest(found) == latest(list(originals.values()))
     assert log.log_end_offset == headers_of(content)[-1].next_offset
-    last_batches = [(id_, epoch, batches[-1:]) for id_, epoch, batches in remembered(log.producers)]
+    last_batches = [(id_, epoch, batches[-1:]) for id_, epoch, batches in comparable(log.producers)]
     assert last_batches == [(id_, epoch, batches[-1:]) for id_, epoch, batches in producers_of(content)]
     suffixes = (swap_files.CLEANED, swap_files.SWAP, swap_files.DELETED)
     assert [name for name in disk.list(DIRECTORY) if name.endswith(suffixes)] == []
@@ -106,16 +106,16 @@ def assert_nothing_lost(disk: MemoryDisk, content: bytes) -> None:
     seed=st.integers(0, 10_000),
     batch_count=st.integers(20, 90),
     steps=st.lists(st.floats(0, 1), min_size=1, max_size=3),
-    powerless=st.booleans(),
+    loses_power=st.booleans(),
 )
 @settings(deadline=None, max_examples=150)
-def test_crash_at_any_step_and_the_last_value_of_every_key_is_there(
-    seed: int, batch_count: int, steps: list[float], powerless: bool
+def test_crash_at_any_step_retains_last_value_of_each_key(
+    seed: int, batch_count: int, steps: list[float], loses_power: bool
 ) -> None:
     disk, content = dirty_disk(seed, batch_count)
-    for step in steps:  # the next start may crash as well, in the middle of its repairs
+    for step in steps:  # recovery can crash too
         changes = _compact_until(disk, step)
-        if powerless:
+        if loses_power:
             disk.lose_power_raggedly(Random(changes))
     assert_nothing_lost(disk, content)
     log = open_log(disk, COMPACTED)
@@ -124,19 +124,19 @@ def test_crash_at_any_step_and_the_last_value_of_every_key_is_there(
     assert_nothing_lost(disk, content)
 
 
-def _compact_until(disk: MortalDisk, step: float) -> int:
-    """Open the log and compact it; die after that part of the changes."""
-    rehearsal = _living_copy(disk)
-    total = _open_and_compact(rehearsal)
+def _compact_until(disk: CrashingDisk, step: float) -> int:
+    """Open and compact the log, crashing after the fraction `step` of the disk changes."""
+    dry_run = _copy_disk(disk)
+    total = _open_and_compact(dry_run)
     disk.changes = 0
-    disk.dies_at = 1 + int(step * total)
+    disk.crash_at = 1 + int(step * total)
     with suppress(Crash):
         _open_and_compact(disk)
-    disk.dies_at = -1
+    disk.crash_at = -1
     return disk.changes
 
 
-def _open_and_compact(disk: MortalDisk) -> int:
+def _open_and_compact(disk: CrashingDisk) -> int:
     disk.changes = 0
     log = open_log(disk, COMPACTED)
     sync_all(log, disk)
@@ -144,55 +144,55 @@ def _open_and_compact(disk: MortalDisk) -> int:
     return disk.changes
 
 
-def _living_copy(disk: MortalDisk) -> MortalDisk:
-    other = MortalDisk()
+def _copy_disk(disk: CrashingDisk) -> CrashingDisk:
+    other = CrashingDisk()
     other.files = {path: bytearray(content) for path, content in disk.files.items()}
     other.synced = dict(disk.synced)
     return other
 
 
-def test_every_single_step_of_one_compaction() -> None:
+def test_power_loss_at_each_step_of_one_compaction_loses_nothing() -> None:
     disk, content = dirty_disk(seed=1, batch_count=60)
-    total = _open_and_compact(_living_copy(disk))
+    total = _open_and_compact(_copy_disk(disk))
     assert total > 25
     for step in range(1, total + 1):
-        mortal = _living_copy(disk)
-        mortal.dies_at = step
+        crashing = _copy_disk(disk)
+        crashing.crash_at = step
         with pytest.raises(Crash):
-            _open_and_compact(mortal)
-        mortal.dies_at = -1
-        mortal.lose_power_raggedly(Random(step))
-        assert_nothing_lost(mortal, content)
+            _open_and_compact(crashing)
+        crashing.crash_at = -1
+        crashing.lose_power_raggedly(Random(step))
+        assert_nothing_lost(crashing, content)
 
 
-def test_a_disk_that_lies_about_a_sync_costs_the_compaction_but_no_record() -> None:
+def test_torn_swap_file_is_rolled_back_without_losing_records() -> None:
     disk, content = dirty_disk(seed=2, batch_count=60)
-    total = _open_and_compact(_living_copy(disk))
+    total = _open_and_compact(_copy_disk(disk))
     torn = 0
     for step in range(1, total + 1):
-        mortal = _living_copy(disk)
-        mortal.dies_at = step
+        crashing = _copy_disk(disk)
+        crashing.crash_at = step
         with suppress(Crash):
-            _open_and_compact(mortal)
-        for path in [path for path in mortal.files if path.endswith(swap_files.SWAP)]:
-            del mortal.files[path][-5:]
+            _open_and_compact(crashing)
+        for path in [path for path in crashing.files if path.endswith(swap_files.SWAP)]:
+            del crashing.files[path][-5:]
             torn += 1
         if torn:
-            mortal.dies_at = -1
-            assert_nothing_lost(mortal, content)
+            crashing.crash_at = -1
+            assert_nothing_lost(crashing, content)
     assert torn > 3
 
 
-def test_a_crash_that_would_lose_a_value_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The checks above do bite: a swap that deletes the old segments before the new one has its name loses values."""
+def test_crash_test_detects_unsafe_swap(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A swap that deletes the old segments before renaming the new one must fail the test above."""
 
-    def careless(disk: MemoryDisk, sources: Sequence[swap_files.Segment], cleaned: swap_files.Segment) -> None:
+    def unsafe_swap(disk: MemoryDisk, sources: Sequence[swap_files.Segment], cleaned: swap_files.Segment) -> None:
         path = sources[0].path
         for source in sources:
             source.delete()
         disk.rename(cleaned.path, path)
         cleaned.path = path
 
-    monkeypatch.setattr("fencepost.server.storage.log_segments.swap_segments", careless)
+    monkeypatch.setattr("fencepost.server.storage.log_segments.swap_segments", unsafe_swap)
     with pytest.raises(AssertionError):
-        test_every_single_step_of_one_compaction()
+        test_power_loss_at_each_step_of_one_compaction_loses_nothing()

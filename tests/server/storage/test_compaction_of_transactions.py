@@ -1,8 +1,8 @@
-"""Compaction and transactions: what was aborted goes and supersedes nothing, and nothing becomes undecided again."""
+"""Compaction removes aborted records without letting them supersede others, and never reopens a transaction."""
 
 from __future__ import annotations
 
-from compacted_histories import Written, compact_fully, compacted, latest, records_of, walk, write
+from compacted_histories import KeyedRecord, compact_fully, compacted, latest, records_of, walk, write
 from hypothesis import given, settings
 from hypothesis import strategies as st
 from log_histories import NOW_MS, headers_of, open_log, sync_all
@@ -12,14 +12,14 @@ from fencepost.protocol.records import EndMarker, build_batch, read_marker, read
 from fencepost.server.storage import Log, compact, dirty_range
 from memory_disk import MemoryDisk
 
-KEPT = compacted(delete_retention_ms="1000")
+SHORT_RETENTION = compacted(delete_retention_ms="1000")
 FILLER = "x" * 40
 
 
-class Transactions:
-    """A compacted log that several producers write to, and what is true of it."""
+class TransactionalLog:
+    """A compacted log with transactional producers, and a model of its committed values."""
 
-    def __init__(self, given: Configs = KEPT) -> None:
+    def __init__(self, given: Configs = SHORT_RETENTION) -> None:
         self.disk = MemoryDisk()
         self.log = open_log(self.disk, given)
         self._committed: dict[bytes, tuple[int, bytes]] = {}
@@ -45,19 +45,19 @@ class Transactions:
 
     def end(self, producer: int, is_commit: bool) -> None:
         self.log.append_marker(EndMarker(producer, 0, is_commit, 0), 0, NOW_MS, False)
-        for key, placed in self._pending.pop(producer, []):
-            if is_commit and placed > self._committed.get(key, (-1, b"")):
-                self._committed[key] = placed
+        for key, entry in self._pending.pop(producer, []):
+            if is_commit and entry > self._committed.get(key, (-1, b"")):
+                self._committed[key] = entry
 
     def fill(self, count: int = 40) -> None:
-        """Plain records enough to close some segments."""
+        """Append enough non-transactional records to roll several segments."""
         for number in range(count):
-            write(self.log, Written("filler", f"{number}-{FILLER}"))
+            write(self.log, KeyedRecord("filler", f"{number}-{FILLER}"))
         self._committed[b"filler"] = (self.log.log_end_offset, f"{count - 1}-{FILLER}".encode())
 
     @property
     def committed(self) -> dict[bytes, bytes]:
-        """The value with the highest offset of every key; when its transaction was committed plays no part."""
+        """The committed value with the highest offset for each key. Commit order is irrelevant."""
         return {key: value for key, (_, value) in self._committed.items()}
 
     def compact(self, now_ms: int = NOW_MS) -> None:
@@ -65,8 +65,8 @@ class Transactions:
         compact_fully(self.log, self.disk, now_ms)
 
     def copy(self) -> Log:
-        """What a follower has that copies the log from its beginning."""
-        follower = open_log(MemoryDisk(), KEPT)
+        """Return a follower that has replicated the log from the start."""
+        follower = open_log(MemoryDisk(), SHORT_RETENTION)
         while follower.log_end_offset < self.log.log_end_offset:
             part = self.log.read(follower.log_end_offset, 700, self.log.log_end_offset, at_least_one=True)
             follower.append_as_follower(part, NOW_MS)
@@ -74,7 +74,7 @@ class Transactions:
 
 
 def read_committed(log: Log) -> dict[bytes | None, bytes]:
-    """The last value of every key as a reader of committed records finds it, who is told what was aborted."""
+    """Return the last value of every key as a read_committed consumer sees it, using the aborted transaction list."""
     content = walk(log)
     aborted = [(first, producer) for producer, first in log.aborted_transactions(content)]
     skipped: dict[int, None] = {}
@@ -93,71 +93,71 @@ def read_committed(log: Log) -> dict[bytes | None, bytes]:
     return latest(list(read_records(kept)))
 
 
-def test_aborted_records_go_and_supersede_nothing() -> None:
-    made = Transactions()
-    made.write(1, "a", "good")
-    made.end(1, True)
-    made.write(1, "a", "bad")
-    made.end(1, False)
-    made.fill()
-    made.compact()
-    assert [(record.key, record.value) for record in records_of(made.log) if record.key == b"a"] == [(b"a", b"good")]
+def test_aborted_records_are_removed_and_do_not_supersede_committed_ones() -> None:
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "good")
+    txn_log.end(1, True)
+    txn_log.write(1, "a", "bad")
+    txn_log.end(1, False)
+    txn_log.fill()
+    txn_log.compact()
+    assert [(record.key, record.value) for record in records_of(txn_log.log) if record.key == b"a"] == [(b"a", b"good")]
 
 
-def test_a_marker_stays_as_long_as_a_batch_of_its_transaction_and_goes_after_its_time() -> None:
-    made = Transactions()
-    made.write(1, "a", "1")
-    made.end(1, True)
+def test_marker_is_removed_delete_retention_ms_after_its_last_batch() -> None:
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    txn_log.end(1, True)
     for producer, key in ((2, "a"), (2, "b")):
-        made.write(producer, key, "2")
-    made.end(2, True)
-    made.write(1, "c", "3")
-    made.end(1, True)
-    made.fill()
-    made.compact()
+        txn_log.write(producer, key, "2")
+    txn_log.end(2, True)
+    txn_log.write(1, "c", "3")
+    txn_log.end(1, True)
+    txn_log.fill()
+    txn_log.compact()
 
     def markers() -> list[int]:
-        return [header.producer_id for header in headers_of(walk(made.log)) if header.is_control]
+        return [header.producer_id for header in headers_of(walk(txn_log.log)) if header.is_control]
 
     assert markers() == [1, 2, 1]
-    made.fill()
-    made.compact(NOW_MS)
-    assert markers() == [1, 2, 1], "the first one's transaction is empty now, which is written down"
-    made.fill()
-    made.compact(NOW_MS + 999)
+    txn_log.fill()
+    txn_log.compact(NOW_MS)
+    assert markers() == [1, 2, 1], "the first marker only gets its delete horizon in this pass"
+    txn_log.fill()
+    txn_log.compact(NOW_MS + 999)
     assert markers() == [1, 2, 1]
-    made.fill()
-    made.compact(NOW_MS + 1000)
+    txn_log.fill()
+    txn_log.compact(NOW_MS + 1000)
     assert markers() == [2, 1]
 
 
-def test_an_undecided_transaction_is_not_touched() -> None:
-    made = Transactions()
-    made.write(1, "a", "1")
-    made.fill()
-    sync_all(made.log, made.disk)
-    before = walk(made.log)
-    stable = made.log.producers.stable_offset(made.log.log_end_offset)
+def test_ongoing_transaction_is_not_compacted() -> None:
+    txn_log = TransactionalLog()
+    txn_log.write(1, "a", "1")
+    txn_log.fill()
+    sync_all(txn_log.log, txn_log.disk)
+    before = walk(txn_log.log)
+    stable = txn_log.log.producers.stable_offset(txn_log.log.log_end_offset)
     assert stable == 0
-    assert dirty_range(made.log, stable, NOW_MS).end_offset == 0
-    assert walk(made.log) == before
+    assert dirty_range(txn_log.log, stable, NOW_MS).end_offset == 0
+    assert walk(txn_log.log) == before
 
 
-def test_a_follower_of_a_compacted_log_finds_no_transaction_open() -> None:
-    made = Transactions()
+def test_follower_of_compacted_log_has_no_ongoing_transaction() -> None:
+    txn_log = TransactionalLog()
     for producer in range(1, 6):
-        made.write(producer, "a", f"{producer}")
-        made.write(producer, f"own-{producer % 2}", f"{producer}")
-        made.end(producer, producer % 2 == 0)
-    made.fill()
+        txn_log.write(producer, "a", f"{producer}")
+        txn_log.write(producer, f"own-{producer % 2}", f"{producer}")
+        txn_log.end(producer, producer % 2 == 0)
+    txn_log.fill()
     for now_ms in (NOW_MS, NOW_MS + 1000, NOW_MS + 2000):
-        made.compact(now_ms)
-        copy = made.copy()
+        txn_log.compact(now_ms)
+        copy = txn_log.copy()
         assert copy.producers.stable_offset(copy.log_end_offset) == copy.log_end_offset
         for producer in range(1, 6):
             state = copy.producers.get(producer)
             assert state is None or state.transaction_start < 0
-        made.fill()
+        txn_log.fill()
 
 
 STEPS = st.lists(
@@ -173,36 +173,36 @@ STEPS = st.lists(
 
 @given(steps=STEPS)
 @settings(deadline=None, max_examples=150)
-def test_whatever_happens_committed_values_stay_and_aborted_ones_do_not_come_back(
+def test_random_compactions_retain_committed_and_hide_aborted_values(
     steps: list[tuple[str, int, object]],
 ) -> None:
-    made = Transactions()
-    open_ones: dict[int, None] = {}
+    txn_log = TransactionalLog()
+    ongoing: dict[int, None] = {}
     for number, (kind, argument, detail) in enumerate(steps):
         if kind == "write":
-            made.write(argument, str(detail), f"{number}")
-            open_ones[argument] = None
-        elif kind == "end" and argument in open_ones:
-            del open_ones[argument]
-            made.end(argument, bool(detail))
+            txn_log.write(argument, str(detail), f"{number}")
+            ongoing[argument] = None
+        elif kind == "end" and argument in ongoing:
+            del ongoing[argument]
+            txn_log.end(argument, bool(detail))
         elif kind == "fill":
-            made.fill(8)
+            txn_log.fill(8)
         elif kind == "compact":
-            sync_all(made.log, made.disk)
-            stable = made.log.producers.stable_offset(made.log.log_end_offset)
-            _compact_below(made, stable, NOW_MS + argument)
-    for producer in tuple(open_ones):
-        made.end(producer, False)
-    made.fill()
-    made.compact(NOW_MS + 3000)
-    for log in (made.log, made.copy(), open_log(made.disk.copy(), KEPT)):
-        assert read_committed(log) == made.committed
+            sync_all(txn_log.log, txn_log.disk)
+            stable = txn_log.log.producers.stable_offset(txn_log.log.log_end_offset)
+            _compact_below(txn_log, stable, NOW_MS + argument)
+    for producer in tuple(ongoing):
+        txn_log.end(producer, False)
+    txn_log.fill()
+    txn_log.compact(NOW_MS + 3000)
+    for log in (txn_log.log, txn_log.copy(), open_log(txn_log.disk.copy(), SHORT_RETENTION)):
+        assert read_committed(log) == txn_log.committed
         assert log.producers.stable_offset(log.log_end_offset) == log.log_end_offset
 
 
-def _compact_below(made: Transactions, stable_offset: int, now_ms: int) -> None:
-    dirt = dirty_range(made.log, stable_offset, now_ms)
-    if dirt.is_due(made.log.settings.cleaning):
-        for path in compact(made.log, dirt, now_ms):
+def _compact_below(txn_log: TransactionalLog, stable_offset: int, now_ms: int) -> None:
+    dirty = dirty_range(txn_log.log, stable_offset, now_ms)
+    if dirty.is_due(txn_log.log.settings.cleaning):
+        for path in compact(txn_log.log, dirty, now_ms):
             if path is not None:
-                made.disk.sync_now(path)
+                txn_log.disk.sync_now(path)

@@ -1,4 +1,4 @@
-"""One damaged file costs at most the records in it: each file of a log, in each way that disks leave it."""
+"""Corrupting any one file of a log, in any way that a disk can, loses at most the records in that file."""
 
 from __future__ import annotations
 
@@ -30,12 +30,12 @@ DAMAGES: dict[str, Damage] = {
     "empty": lambda content, old, position: b"",
     "missing": lambda content, old, position: None,
 }
-"""What becomes of a file: of its content, what it was some time ago, and a position in it."""
+"""Each maps a file's content, an older version of it and a position to the corrupt content, or None to delete it."""
 
 
 @dataclass(frozen=True)
 class History:
-    """A log that has seen everything: epochs, aborted transactions, compaction, a start inside a batch."""
+    """The disk of a log with several epochs, aborted transactions, compaction and a start offset inside a batch."""
 
     disk: MemoryDisk
     earlier: MemoryDisk
@@ -94,7 +94,7 @@ def history(is_stopped: bool) -> History:
 
 
 def describe(log: Log) -> dict[str, object]:
-    """All that the log's owner and its clients can see."""
+    """Return the externally visible state of a log."""
     content = read_all(log)
     return {
         "batches": [(header.base_offset, header.crc) for header in headers_of(content)],
@@ -103,7 +103,7 @@ def describe(log: Log) -> dict[str, object]:
         "epochs": [log.epoch_for_offset(header.base_offset) for header in headers_of(content)],
         "aborted": log.aborted_transactions(content),
         "topic": log.topic_id,
-        "found less": log.data_loss,
+        "data loss": log.data_loss,
         "producers": [(producer_id, state.batches[-1:]) for producer_id, state in log.producers],
         "times": [log.offset_for_timestamp(NOW_MS + number) for number in range(0, 150, 10)],
     }
@@ -118,11 +118,11 @@ def read_all(log: Log) -> bytes:
 
 
 def damaged(found: History, path: str, damage: str, rng: Random) -> Iterator[MemoryDisk]:
-    """Copies of the disk with one file damaged, at some positions of it."""
+    """Yield copies of the disk with one file corrupted, at a few random positions."""
     content = found.disk.files[path]
     old = found.earlier.files.get(path)
-    is_anywhere = damage in ("cut", "zeros", "wrong byte")
-    for position in rng.sample(range(len(content)), min(len(content), 4)) if is_anywhere else [0]:
+    is_positional = damage in ("cut", "zeros", "wrong byte")
+    for position in rng.sample(range(len(content)), min(len(content), 4)) if is_positional else [0]:
         disk = found.disk.copy()
         changed = DAMAGES[damage](content, None if old is None else bytes(old), position)
         if changed is None:
@@ -134,10 +134,10 @@ def damaged(found: History, path: str, damage: str, rng: Random) -> Iterator[Mem
 
 @pytest.mark.parametrize("damage", DAMAGES)
 @pytest.mark.parametrize("is_stopped", [True, False], ids=["stopped", "killed"])
-def test_a_damaged_file_that_is_not_the_log_changes_nothing(is_stopped: bool, damage: str) -> None:
+def test_corrupt_index_or_checkpoint_does_not_change_log_state(is_stopped: bool, damage: str) -> None:
     found = history(is_stopped)
     expected = describe(open_log(found.disk.copy(), CONFIGS))
-    assert expected["found less"] is None and expected["aborted"] and expected["start"] == 16
+    assert expected["data loss"] is None and expected["aborted"] and expected["start"] == 16
     paths = [path for path in found.disk.files if not path.endswith(".log")]
     kinds = {path.rpartition("/")[2].lstrip("0123456789") for path in paths}
     assert len(kinds) == 9, kinds
@@ -149,7 +149,7 @@ def test_a_damaged_file_that_is_not_the_log_changes_nothing(is_stopped: bool, da
             assert open_log(disk, CONFIGS).log_end_offset == log.log_end_offset, path
 
 
-def test_in_a_closed_log_a_damaged_segment_costs_at_most_its_own_records() -> None:
+def test_corrupt_segment_after_clean_shutdown_loses_only_its_own_records() -> None:
     found = history(is_stopped=True)
     expected = batches_of(read_all(open_log(found.disk.copy(), CONFIGS)))
     for path in log_files(found.disk):
@@ -157,16 +157,16 @@ def test_in_a_closed_log_a_damaged_segment_costs_at_most_its_own_records() -> No
         for damage in DAMAGES:
             for disk in damaged(found, path, damage, Random(2)):
                 log = open_log(disk, CONFIGS)
-                there = batches_of(read_past_damage(log))
-                assert others <= there <= expected, (path, damage)
+                readable = batches_of(read_past_damage(log))
+                assert others <= readable <= expected, (path, damage)
                 loss = log.data_loss
-                if there == expected:
+                if readable == expected:
                     assert loss is None
                     continue
                 assert loss is not None and loss.path == path and loss.was_synced
-                first_lost = min(expected - there)
+                first_lost = min(expected - readable)
                 assert loss.offset <= first_lost[0]
-                assert {batch for batch in expected if batch[0] < loss.offset} <= there
+                assert {batch for batch in expected if batch[0] < loss.offset} <= readable
                 assert open_log(disk, CONFIGS).data_loss == loss
                 log.truncate_to_loss()
                 assert batches_of(read_all(log)) == {batch for batch in expected if batch[0] < log.log_end_offset}
@@ -179,7 +179,7 @@ def batches_of(content: bytes) -> set[tuple[int, int, int]]:
 
 
 def read_past_damage(log: Log) -> bytes:
-    """What a consumer gets that goes on behind what it cannot read."""
+    """Read the whole log like a consumer that skips corrupt offsets."""
     content, offset = b"", log.log_start_offset
     while offset < log.log_end_offset:
         try:

@@ -1,7 +1,7 @@
-"""The files are Kafka's own: their names, and their bytes read by the book rather than by our code.
+"""File names and bytes match Kafka's formats. These tests parse them independently of our code.
 
-Kafka 4.0's `DumpLogSegments` was run over such directories once: it read batches in all codecs, both indexes and the
-snapshots without a complaint. It needs a JVM, so here its checks are made by hand.
+Kafka 4.0's `DumpLogSegments` was run once on such directories, and read the batches in all codecs, both indexes and the
+snapshots without errors. It needs a JVM, so these tests reimplement its checks.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def written_disk() -> MemoryDisk:
     return disk
 
 
-def test_files_are_named_by_their_base_offset_in_twenty_digits() -> None:
+def test_segment_files_are_named_by_twenty_digit_base_offset() -> None:
     disk = written_disk()
     names = disk.list(DIRECTORY)
     bases = [name.removesuffix(".log") for name in names if name.endswith(".log")]
@@ -39,7 +39,7 @@ def test_files_are_named_by_their_base_offset_in_twenty_digits() -> None:
     assert all(f"{base}.index" in names and f"{base}.timeindex" in names for base in bases)
 
 
-def assert_index_entries_point_at_the_batches_whose_last_offset_they_name(disk: MemoryDisk) -> None:
+def assert_offset_index_matches_log(disk: MemoryDisk) -> None:
     for path in log_files(disk):
         base = int(path[-24:-4])
         entries = list(struct.iter_unpack(">ii", disk.files.get(path.replace(".log", ".index"), b"")))
@@ -48,13 +48,13 @@ def assert_index_entries_point_at_the_batches_whose_last_offset_they_name(disk: 
             assert read_header(disk.files[path], position).last_offset == base + relative_offset
 
 
-def test_the_offset_index() -> None:
-    assert_index_entries_point_at_the_batches_whose_last_offset_they_name(written_disk())
+def test_offset_index_maps_last_offsets_to_batch_positions() -> None:
+    assert_offset_index_matches_log(written_disk())
 
 
 @pytest.mark.parametrize("damage", ["torn", "wrong offset", "wrong position", "other batch", "lost", "junk"])
 @pytest.mark.parametrize("which", [0, -1], ids=["oldest segment", "active segment"])
-def test_an_index_that_does_not_fit_its_log_is_built_anew(damage: str, which: int) -> None:
+def test_corrupt_offset_index_is_rebuilt(damage: str, which: int) -> None:
     disk = written_disk()
     path = log_files(disk)[which].replace(".log", ".index")
     content = disk.files[path]
@@ -75,10 +75,10 @@ def test_an_index_that_does_not_fit_its_log_is_built_anew(damage: str, which: in
     assert [log.read(offset, 1, 80, at_least_one=True) for offset in range(80)]
     fill(log, 10, epoch=4)
     log.close()
-    assert_index_entries_point_at_the_batches_whose_last_offset_they_name(disk)
+    assert_offset_index_matches_log(disk)
 
 
-def test_time_index_entries_name_the_batch_that_reached_a_new_maximum() -> None:
+def test_time_index_maps_each_new_max_timestamp_to_its_batch() -> None:
     disk = written_disk()
     for path in log_files(disk):
         base = int(path[-24:-4])
@@ -97,12 +97,12 @@ def test_time_index_entries_name_the_batch_that_reached_a_new_maximum() -> None:
 
 
 def checkpoint(*lines: str) -> bytes:
-    """A checkpoint file with these lines behind its version and count, by the book."""
+    """Build the expected checkpoint file for these entries."""
     content = "\n".join((str(len(lines)), *lines, "")).encode()
     return f"1 {crc32c(content):08x}\n".encode() + content
 
 
-def test_checkpoints_are_a_version_with_a_checksum_a_count_and_lines() -> None:
+def test_checkpoint_has_version_checksum_count_and_entries() -> None:
     disk = written_disk()
     assert disk.files[f"{DIRECTORY}/leader-epoch-checkpoint"] == checkpoint("1 0", "4 60")
     assert disk.files[f"{DIRECTORY}/recovery-point-offset-checkpoint"].endswith(b"\norders 0 80\n")
@@ -111,16 +111,16 @@ def test_checkpoints_are_a_version_with_a_checksum_a_count_and_lines() -> None:
     assert disk.files[f"{DIRECTORY}/log-start-offset-checkpoint"] == checkpoint("moves 1", "orders 0 3")
 
 
-def test_a_producer_snapshot_is_version_1_with_its_checksum() -> None:
+def test_producer_snapshot_has_version_1_and_checksum() -> None:
     content = bytes(written_disk().files[f"{DIRECTORY}/{80:020d}.snapshot"])
     version, crc, count = struct.unpack_from(">hIi", content)
     assert (version, crc, count) == (1, crc32c(content[6:]), 5)
     assert len(content) == 10 + 5 * 46
     last = struct.unpack_from(">qhiqiqiq", content, 10 + 4 * 46)
-    assert last == (7, 2, 19, 79, 0, NOW_MS + 5006, -1, -1), "Kafka's reader lets the last entry win"
+    assert last == (7, 2, 19, 79, 0, NOW_MS + 5006, -1, -1), "Kafka uses the last entry of each producer"
 
 
-def test_a_data_directory_says_whose_it_is() -> None:
+def test_meta_properties_records_cluster_and_node_id() -> None:
     disk = MemoryDisk()
     check_identity(disk, "cluster-A", NodeId(3))
     content = b"version=1\ncluster.id=cluster-A\nnode.id=3\n"
@@ -135,9 +135,9 @@ def test_a_data_directory_says_whose_it_is() -> None:
         (b"version=1\ncluster.id=cluster-A\nnode.id=4\n", "has node.id 4, but this node has node.id 3"),
         (b"version=1\n", "names no cluster.id"),
     ],
-    ids=["cluster", "node", "nobody"],
+    ids=["cluster", "node", "no cluster ID"],
 )
-def test_a_foreign_data_directory_is_refused_with_cause_and_remedy(content: bytes, cause: str) -> None:
+def test_data_directory_of_another_node_is_rejected_with_remedy(content: bytes, cause: str) -> None:
     disk = MemoryDisk()
     disk.replace("meta.properties", content)
     with pytest.raises(KafkaError, match=cause) as raised:
@@ -148,9 +148,9 @@ def test_a_foreign_data_directory_is_refused_with_cause_and_remedy(content: byte
 
 
 @pytest.mark.parametrize(
-    "content", [b"", b"# written by nobody\n", b"version=1\ncluster.id=clu", b"node.id=4\ncrc32c=0\n"]
+    "content", [b"", b"# only a comment\n", b"version=1\ncluster.id=clu", b"node.id=4\ncrc32c=0\n"]
 )
-def test_an_identity_that_says_nothing_or_is_damaged_is_made_anew(content: bytes) -> None:
+def test_empty_or_corrupt_meta_properties_is_recreated(content: bytes) -> None:
     disk = MemoryDisk()
     disk.replace("meta.properties", content)
     check_identity(disk, "cluster-A", NodeId(3))
@@ -158,7 +158,7 @@ def test_an_identity_that_says_nothing_or_is_damaged_is_made_anew(content: bytes
         check_identity(disk, "cluster-A", NodeId(4))
 
 
-def test_a_log_directory_says_which_topic_it_belongs_to() -> None:
+def test_partition_metadata_records_topic_id() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     assert log.topic_id is None and read_topic_id(disk, DIRECTORY) is None

@@ -1,4 +1,4 @@
-"""The leader-epoch cache: what KIP-101 and KIP-279 ask of it (Kafka's LeaderEpochFileCacheTest)."""
+"""The leader epoch cache of KIP-101 and KIP-279 (Kafka: `LeaderEpochFileCacheTest`)."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def epochs_with(*pairs: tuple[int, int]) -> LeaderEpochs:
     return epochs
 
 
-def test_an_empty_cache_knows_nothing() -> None:
+def test_empty_cache_returns_undefined_epoch() -> None:
     epochs = epochs_with()
     assert (epochs.latest, epochs.entries, epochs.epoch_at(0)) == (-1, (), -1)
     assert epochs.end_offset_for(0, 10) == epochs.end_offset_for(-1, 10) == UNKNOWN
@@ -40,30 +40,30 @@ def test_an_empty_cache_knows_nothing() -> None:
     ],
     ids=["none", "older than all", "known", "between", "known 4", "newest", "newer than all"],
 )
-def test_an_epoch_ends_where_the_next_known_one_begins(epoch: int, expected: EpochEndOffset) -> None:
+def test_end_offset_is_start_of_next_known_epoch(epoch: int, expected: EpochEndOffset) -> None:
     epochs = epochs_with((2, 11), (4, 20), (7, 30))
     assert epochs.end_offset_for(epoch, 99) == expected
 
 
-def test_each_offset_has_the_epoch_that_begins_at_or_before_it() -> None:
+def test_epoch_at_returns_latest_epoch_starting_at_or_before_offset() -> None:
     epochs = epochs_with((2, 11), (4, 20))
     assert [epochs.epoch_at(offset) for offset in (10, 11, 19, 20, 500)] == [-1, 2, 2, 4, 4]
 
 
-def test_an_epoch_that_wrote_nothing_gives_way_to_the_next() -> None:
+def test_epoch_without_records_is_replaced_by_next_epoch() -> None:
     assert epochs_with((1, 0), (2, 5), (3, 5)).entries == (EpochStart(1, 0), EpochStart(3, 5))
 
 
-def test_an_epoch_begins_once() -> None:
+def test_reassigning_latest_epoch_keeps_its_start_offset() -> None:
     assert epochs_with((1, 0), (1, 5), (1, 9)).entries == (EpochStart(1, 0),)
 
 
-def test_what_contradicts_a_new_epoch_is_forgotten() -> None:
+def test_assign_removes_conflicting_entries() -> None:
     assert epochs_with((1, 0), (5, 10), (3, 20)).entries == (EpochStart(1, 0), EpochStart(3, 20))
     assert epochs_with((1, 0), (2, 10), (3, 5)).entries == (EpochStart(1, 0), EpochStart(3, 5))
 
 
-def test_truncation_from_either_end() -> None:
+def test_truncation_from_either_end_removes_entries() -> None:
     epochs = epochs_with((1, 0), (2, 10), (3, 20))
     epochs.truncate_from_end(20)
     assert epochs.entries == (EpochStart(1, 0), EpochStart(2, 10))
@@ -81,7 +81,7 @@ def test_truncation_from_either_end() -> None:
     )
 )
 @settings(deadline=None)
-def test_epochs_and_offsets_always_grow_and_the_file_says_the_same(steps: list[tuple[str, int, int]]) -> None:
+def test_entries_stay_monotonic_and_match_checkpoint(steps: list[tuple[str, int, int]]) -> None:
     disk = MemoryDisk()
     epochs = LeaderEpochs(disk, DIRECTORY)
     for name, epoch, offset in steps:

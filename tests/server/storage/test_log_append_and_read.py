@@ -1,4 +1,4 @@
-"""Appending and reading: offsets, stamps, rolls, limits, and what a reader gets for its bytes."""
+"""Appends and reads: offset assignment, timestamps, segment rolling and size limits."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from fencepost.protocol.records import (
 from memory_disk import MemoryDisk
 
 
-def test_a_leader_gives_offsets_and_its_epoch_and_writes_the_same_buffer() -> None:
+def test_leader_append_assigns_offsets_and_epoch_in_place() -> None:
     disk = MemoryDisk()
     log = open_log(disk, configs())
     two = batch_of(3) + batch_of(2)
@@ -46,7 +46,7 @@ def test_a_leader_gives_offsets_and_its_epoch_and_writes_the_same_buffer() -> No
     assert append(log, batch_of(1), epoch=7).first_offset == 5
 
 
-def test_a_follower_keeps_what_the_leader_stamped() -> None:
+def test_follower_append_preserves_offsets_and_epochs() -> None:
     leader, follower = open_log(MemoryDisk()), open_log(MemoryDisk())
     fill(leader, 10, epoch=3)
     fill(leader, 10, epoch=5)
@@ -58,7 +58,7 @@ def test_a_follower_keeps_what_the_leader_stamped() -> None:
     assert follower.epochs == leader.epochs
 
 
-def test_a_follower_refuses_damage_and_takes_nothing_of_it() -> None:
+def test_follower_append_rejects_corrupt_or_overlapping_batches() -> None:
     leader, follower = open_log(MemoryDisk()), open_log(MemoryDisk())
     fill(leader, 2)
     damaged = bytearray(read_all(leader))
@@ -72,8 +72,8 @@ def test_a_follower_refuses_damage_and_takes_nothing_of_it() -> None:
         follower.append_as_follower(leader.read(3, 1, 6, at_least_one=True), NOW_MS)
 
 
-def test_a_follower_refuses_a_batch_of_a_newer_epoch_than_its_leaders() -> None:
-    """KAFKA-18723: a batch's epoch lies outside its checksum, so a wrong bit there must not poison the epochs."""
+def test_follower_append_rejects_batch_with_newer_leader_epoch() -> None:
+    """KAFKA-18723: the CRC excludes the leader epoch, so a flipped bit there must not reach the epoch cache."""
     leader, follower = open_log(MemoryDisk()), open_log(MemoryDisk())
     fill(leader, 1)
     damaged = bytearray(read_all(leader))
@@ -83,7 +83,7 @@ def test_a_follower_refuses_a_batch_of_a_newer_epoch_than_its_leaders() -> None:
     assert follower.log_end_offset == 0
 
 
-def test_a_follower_with_smaller_segments_splits_what_it_is_sent() -> None:
+def test_follower_append_rolls_within_fetch_larger_than_segment() -> None:
     leader, disk = open_log(MemoryDisk(), configs()), MemoryDisk()
     fill(leader, 50)
     follower = open_log(disk)
@@ -92,7 +92,7 @@ def test_a_follower_with_smaller_segments_splits_what_it_is_sent() -> None:
     assert len(log_files(disk)) > 1 and all(disk.size(path) <= 1024 for path in log_files(disk))
 
 
-def test_the_brokers_clock_stamps_records_when_the_topic_says_so() -> None:
+def test_log_append_time_overwrites_producer_timestamps() -> None:
     given = configs().for_topic({"message.timestamp.type": "LogAppendTime"})
     log = open_log(MemoryDisk(), given)
     appended = append(log, batch_of(2, timestamp_ms=5), now_ms=NOW_MS + 9)
@@ -100,14 +100,14 @@ def test_the_brokers_clock_stamps_records_when_the_topic_says_so() -> None:
     content = read_all(log)
     assert appended.batches == (read_header(content),)
     assert [record.timestamp for record in read_records(content)] == [NOW_MS + 9] * 2
-    assert check_batches(memoryview(content), 1000), "the checksum is of the stamped bytes"
+    assert check_batches(memoryview(content), 1000), "the checksum must cover the new timestamp"
     assert open_log(MemoryDisk(), configs()).append_as_follower(content, NOW_MS).log_append_time_ms == -1
 
 
-def test_a_record_may_be_an_hour_ahead_of_the_brokers_clock_unless_its_topic_says_otherwise() -> None:
+def test_timestamp_over_one_hour_ahead_is_rejected_by_default() -> None:
     hour_ms = 3_600_000
     append(open_log(MemoryDisk()), batch_of(1, timestamp_ms=NOW_MS + hour_ms))
-    early = batch_of(1, timestamp_ms=1000 * NOW_MS)  # microseconds, as people send them by mistake
+    early = batch_of(1, timestamp_ms=1000 * NOW_MS)  # microseconds, a common mistake
     with pytest.raises(KafkaError) as raised:
         append(open_log(MemoryDisk()), early)
     assert raised.value.code is ErrorCode.INVALID_TIMESTAMP
@@ -118,7 +118,7 @@ def test_a_record_may_be_an_hour_ahead_of_the_brokers_clock_unless_its_topic_say
         append(open_log(MemoryDisk(), configs().for_topic({name: value})), early[:])
 
 
-def test_a_client_may_not_play_broker() -> None:
+def test_producer_cannot_set_log_append_time_or_base_offset() -> None:
     batch = batch_of(2)
     append(open_log(MemoryDisk(), configs().for_topic({"message.timestamp.type": "LogAppendTime"})), batch)
     stamp_batch(batch, 0, 0, -1)
@@ -126,7 +126,7 @@ def test_a_client_may_not_play_broker() -> None:
         append(open_log(MemoryDisk(), configs().for_topic({"message.timestamp.type": "LogAppendTime"})), batch)
     assert (raised.value.code, len(raised.value.records)) == (ErrorCode.INVALID_TIMESTAMP, 2)
     (header,) = append(open_log(MemoryDisk()), batch).batches
-    assert not header.uses_log_append_time, "the producer's times count, whatever it said of them"
+    assert not header.uses_log_append_time, "the topic's CreateTime overrides the batch attribute"
     stamp_batch(batch, 0, 7, -1)
     with pytest.raises(KafkaError) as raised:
         append(open_log(MemoryDisk()), batch)
@@ -135,7 +135,7 @@ def test_a_client_may_not_play_broker() -> None:
 
 @pytest.mark.parametrize("sent", list(Compression), ids=lambda codec: codec.name)
 @pytest.mark.parametrize(
-    ("wanted", "level"),
+    ("compression_type", "level"),
     [
         ("producer", {}),
         ("uncompressed", {}),
@@ -145,14 +145,16 @@ def test_a_client_may_not_play_broker() -> None:
         ("zstd", {"compression.zstd.level": "-5"}),
     ],
 )
-def test_a_topic_stores_records_with_its_own_codec(sent: Compression, wanted: str, level: dict[str, str]) -> None:
-    log = open_log(MemoryDisk(), Configs.of({}).for_topic({"compression.type": wanted, **level}))
+def test_batches_are_recompressed_with_topic_codec(
+    sent: Compression, compression_type: str, level: dict[str, str]
+) -> None:
+    log = open_log(MemoryDisk(), Configs.of({}).for_topic({"compression.type": compression_type, **level}))
     records = [(b"k", b"v" * 500, ()), (None, None, (("h", b"x"),))]
     producer = {"producer_id": 7, "producer_epoch": 1, "base_sequence": 0}
     append(log, build_batch(records, timestamp_ms=NOW_MS, compression=sent, **producer))
     (header,) = headers_of(read_all(log))
     assert Compression(header.compression) is {"producer": sent, "uncompressed": Compression.NONE}.get(
-        wanted, Compression.__members__.get(wanted.upper())
+        compression_type, Compression.__members__.get(compression_type.upper())
     )
     assert (header.producer_id, header.producer_epoch, header.base_sequence, header.max_timestamp) == (7, 1, 0, NOW_MS)
     stored = [(each.key, each.value, each.headers) for each in read_records(read_all(log))]
@@ -170,7 +172,7 @@ def test_a_topic_stores_records_with_its_own_codec(sent: Compression, wanted: st
     ],
     ids=["nothing", "torn", "large batch", "larger than a segment", "two idempotent batches"],
 )
-def test_what_is_refused_leaves_no_trace(batch: bytearray, code: ErrorCode) -> None:
+def test_rejected_append_leaves_log_unchanged(batch: bytearray, code: ErrorCode) -> None:
     disk = MemoryDisk()
     log = open_log(disk, Configs.of({"log.segment.bytes": "1024", "message.max.bytes": "500"}))
     with pytest.raises(KafkaError) as raised:
@@ -180,7 +182,7 @@ def test_what_is_refused_leaves_no_trace(batch: bytearray, code: ErrorCode) -> N
 
 
 @pytest.mark.parametrize("max_bytes", [1, 100, 250, 1000, 5000])
-def test_sequential_readers_get_every_byte_once(max_bytes: int) -> None:
+def test_sequential_reads_return_each_batch_once(max_bytes: int) -> None:
     log = open_log(MemoryDisk())
     written = b"".join(fill(log, 100))
     assert read_all(log, max_bytes) == written
@@ -188,8 +190,8 @@ def test_sequential_readers_get_every_byte_once(max_bytes: int) -> None:
 
 @given(data=st.data(), sizes=st.lists(st.integers(0, 300), min_size=1, max_size=40))
 @settings(deadline=None, max_examples=60)
-def test_a_read_returns_the_whole_batches_that_fit(data: st.DataObject, sizes: list[int]) -> None:
-    """Held against a reader that walks the whole log; asked twice, because the second answer is remembered."""
+def test_read_returns_whole_batches_within_max_bytes(data: st.DataObject, sizes: list[int]) -> None:
+    """Compare with a full scan. Each read is repeated, because the second one uses cached positions."""
     log = open_log(MemoryDisk())
     for number, size in enumerate(sizes):
         append(log, batch_of(number % 3 + 1, size=size))
@@ -217,7 +219,7 @@ def test_a_read_returns_the_whole_batches_that_fit(data: st.DataObject, sizes: l
             assert headers_of(log.read(offset, max_bytes, end_offset, at_least_one)) == expected
 
 
-def test_a_reader_never_sees_a_batch_that_is_not_wholly_below_the_end_it_may_see() -> None:
+def test_read_excludes_batch_that_crosses_end_offset() -> None:
     log = open_log(MemoryDisk())
     append(log, batch_of(3))
     append(log, batch_of(3))
@@ -227,7 +229,7 @@ def test_a_reader_never_sees_a_batch_that_is_not_wholly_below_the_end_it_may_see
     assert log.read(3, 10_000, 3, at_least_one=True) == b""
 
 
-def test_offsets_outside_the_log_are_out_of_range() -> None:
+def test_read_outside_log_raises_offset_out_of_range() -> None:
     log = open_log(MemoryDisk())
     fill(log, 4)
     log.advance_log_start_offset(4)
@@ -236,10 +238,12 @@ def test_offsets_outside_the_log_are_out_of_range() -> None:
             log.read(offset, 100, 12, at_least_one=True)
         assert raised.value.code is ErrorCode.OFFSET_OUT_OF_RANGE
     assert log.read(12, 100, 12, at_least_one=True) == b""
-    assert read_header(log.read(4, 1, 12, at_least_one=True)).base_offset == 3, "its batch begins before the log"
+    assert read_header(log.read(4, 1, 12, at_least_one=True)).base_offset == 3, (
+        "the batch starts below the log start offset"
+    )
 
 
-def test_a_sequential_reader_reads_hardly_more_than_it_is_given() -> None:
+def test_sequential_reads_do_not_rescan_segment() -> None:
     disk = MemoryDisk()
     log = open_log(disk, configs(index_interval_bytes=100_000))
     fill(log, 1000)
@@ -248,11 +252,11 @@ def test_a_sequential_reader_reads_hardly_more_than_it_is_given() -> None:
     while offset < log.log_end_offset:
         part = log.read(offset, 1000, log.log_end_offset, at_least_one=True)
         offset = headers_of(part)[-1].next_offset
-    # Without remembered positions each of the 150 reads would walk from the start of the file.
+    # Without cached positions, each of the 150 reads would scan from the start of the file.
     assert disk.read_bytes < 12 * log.size_bytes
 
 
-def test_segments_roll_by_size_by_time_and_when_the_index_is_full() -> None:
+def test_segment_rolls_on_size_time_or_full_index() -> None:
     def bases(**given: object) -> list[int]:
         disk = MemoryDisk()
         log = open_log(disk, configs(**given))
@@ -268,7 +272,7 @@ def test_segments_roll_by_size_by_time_and_when_the_index_is_full() -> None:
     assert bases(index_interval_bytes=0, index_size_max_bytes=48) == [0, 5, 10], "4 entries of 12 bytes"
 
 
-def test_a_topics_own_configs_count_from_the_next_append_on() -> None:
+def test_reconfigure_applies_to_next_append() -> None:
     disk = MemoryDisk()
     log = open_log(disk, configs())
     fill(log, 30)
@@ -280,7 +284,7 @@ def test_a_topics_own_configs_count_from_the_next_append_on() -> None:
     assert len(log_files(disk)) == 2
 
 
-def test_a_full_disk_is_an_answer_and_the_log_goes_on_when_there_is_room_again() -> None:
+def test_full_disk_raises_storage_error_and_append_succeeds_later() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     before = fill(log, 3)
@@ -295,7 +299,7 @@ def test_a_full_disk_is_an_answer_and_the_log_goes_on_when_there_is_room_again()
     assert read_all(log) == b"".join(before + after) == read_all(open_log(disk))
 
 
-def test_a_file_that_shrinks_under_a_reader_is_a_storage_error() -> None:
+def test_read_of_shrunk_or_deleted_file_raises_storage_error() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 3)
@@ -309,7 +313,7 @@ def test_a_file_that_shrinks_under_a_reader_is_a_storage_error() -> None:
     assert raised.value.code is ErrorCode.KAFKA_STORAGE_ERROR
 
 
-def test_a_deleted_log_leaves_nothing_and_can_be_made_anew() -> None:
+def test_deleted_log_leaves_no_files_and_can_be_recreated() -> None:
     disk = MemoryDisk()
     for _ in range(2):
         log = open_log(disk)
@@ -321,7 +325,7 @@ def test_a_deleted_log_leaves_nothing_and_can_be_made_anew() -> None:
     assert disk.files == {}
 
 
-def test_the_time_search_finds_what_a_full_scan_finds() -> None:
+def test_timestamp_lookup_matches_full_scan() -> None:
     log = open_log(MemoryDisk())
     assert log.offset_for_timestamp(0) is None and finish(log.find_max_timestamp()) is None
     times = [5, 3, 9, 9, 2, 14, 13, 14, 20, 1, 19] * 5

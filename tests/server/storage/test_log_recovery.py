@@ -1,4 +1,4 @@
-"""A log comes back after any crash: every batch before the damage is intact, and nothing after it is believed."""
+"""Recovery after a crash keeps every batch before the corruption, and discards unsynced data after it."""
 
 from __future__ import annotations
 
@@ -12,13 +12,13 @@ from log_histories import (
     NOW_MS,
     append,
     batch_of,
+    comparable,
     fill,
     headers_of,
     log_files,
     open_log,
     producers_of,
     read_all,
-    remembered,
     sync_all,
 )
 
@@ -30,7 +30,7 @@ EPOCH_FIELD = range(12, 16)
 
 @dataclass(frozen=True)
 class Write:
-    """One batch of a history, and whether the log is flushed behind it."""
+    """A batch to append, and whether to flush after it."""
 
     record_count: int
     size: int
@@ -54,7 +54,7 @@ WRITES = st.lists(
 
 
 def written_log(disk: MemoryDisk, writes: list[Write]) -> tuple[Log, list[bytes]]:
-    """A log with this history, and its batches."""
+    """Return a log with these writes, and its batches."""
     log = open_log(disk)
     epoch = 0
     sequences = {5: 0, 6: 0}
@@ -80,14 +80,14 @@ def epochs_of(content: bytes) -> tuple[EpochStart, ...]:
     return tuple(starts)
 
 
-def assert_sound(log: Log, expected: bytes) -> None:
-    """The log holds exactly `expected`, and all that is derived from it says the same."""
+def assert_consistent(log: Log, expected: bytes) -> None:
+    """Assert that the log contains exactly `expected`, and that its indexes, epochs and producer state agree."""
     assert read_all(log) == expected == read_all(log, max_bytes=300)
     headers = headers_of(expected)
     assert log.log_end_offset == (headers[-1].next_offset if headers else 0)
     assert log.recovery_point <= log.log_end_offset
     assert log.epochs == epochs_of(expected)
-    assert remembered(log.producers) == producers_of(expected)
+    assert comparable(log.producers) == producers_of(expected)
     for header in headers:
         assert headers_of(log.read(header.last_offset, 1, log.log_end_offset, at_least_one=True))[0] == header
         found = log.offset_for_timestamp(header.max_timestamp)
@@ -95,11 +95,11 @@ def assert_sound(log: Log, expected: bytes) -> None:
 
 
 def assert_usable(log: Log, disk: MemoryDisk, expected: bytes) -> None:
-    """The log goes on where it ends, and the next start finds the same."""
+    """Assert that an append succeeds and survives a restart."""
     batch = batch_of(2, timestamp_ms=NOW_MS + 1000)
     append(log, batch, max(0, log.latest_epoch))
-    assert_sound(log, expected + batch)
-    assert_sound(open_log(disk), expected + batch)
+    assert_consistent(log, expected + batch)
+    assert_consistent(open_log(disk), expected + batch)
 
 
 DAMAGES = ("cut", "flip", "zeros", "junk behind")
@@ -115,7 +115,7 @@ DAMAGES = ("cut", "flip", "zeros", "junk behind")
     writes=[Write(1, 63, 0, -1, False), Write(1, 0, 0, -1, False)], position=155, kind="zeros", also_cut="-"
 )
 @settings(deadline=None, max_examples=200)
-def test_cut_or_corrupt_anywhere_every_batch_before_the_damage_is_intact(
+def test_recovery_keeps_all_batches_before_corruption(
     writes: list[Write], position: int, kind: str, also_cut: str
 ) -> None:
     disk = MemoryDisk()
@@ -129,15 +129,15 @@ def test_cut_or_corrupt_anywhere_every_batch_before_the_damage_is_intact(
     if kind == "junk behind":
         intact = b"".join(batches)
     elif kind != "cut" and within in EPOCH_FIELD:
-        # The checksum leaves the leader's epoch out: the batch may pass. What precedes it is intact all the same.
+        # The CRC excludes the leader epoch, so this batch may be accepted. Earlier batches must still be intact.
         assert read_all(log).startswith(intact)
         return
-    assert_sound(log, intact)
+    assert_consistent(log, intact)
     assert_usable(log, disk, intact)
 
 
 def _batches_before(batches: list[bytes], position: int) -> tuple[bytes, int]:
-    """The batches that end at or before a position of the log, and where in the next batch the position is."""
+    """Return the batches that end at or before `position`, and the relative position within the next batch."""
     end = 0
     for batch in batches:
         if end + len(batch) > position:
@@ -169,9 +169,7 @@ def _damage(disk: MemoryDisk, position: int, kind: str) -> None:
 
 @given(writes=WRITES, survivors_percent=st.integers(0, 100), data=st.data())
 @settings(deadline=None, max_examples=200)
-def test_a_loss_of_power_takes_nothing_that_was_flushed(
-    writes: list[Write], survivors_percent: int, data: st.DataObject
-) -> None:
+def test_power_loss_keeps_flushed_records(writes: list[Write], survivors_percent: int, data: st.DataObject) -> None:
     disk = MemoryDisk()
     log, batches = written_log(disk, writes)
     if data.draw(st.booleans(), label="closed"):
@@ -182,22 +180,22 @@ def test_a_loss_of_power_takes_nothing_that_was_flushed(
     content = read_all(again)
     assert b"".join(batches).startswith(content)
     assert again.log_end_offset >= flushed_offset
-    assert_sound(again, content)
+    assert_consistent(again, content)
     assert_usable(again, disk, content)
 
 
 @given(writes=WRITES)
 @settings(deadline=None, max_examples=40)
-def test_a_clean_stop_needs_no_scan_and_a_kill_loses_nothing(writes: list[Write]) -> None:
+def test_log_is_intact_after_kill_or_clean_shutdown(writes: list[Write]) -> None:
     disk = MemoryDisk()
     log, batches = written_log(disk, writes)
-    assert_sound(open_log(disk.copy()), b"".join(batches))
+    assert_consistent(open_log(disk.copy()), b"".join(batches))
     sync_all(log, disk)
     log.close()
-    assert_sound(open_log(disk), b"".join(batches))
+    assert_consistent(open_log(disk), b"".join(batches))
 
 
-def test_after_a_clean_stop_only_the_tails_of_segments_are_read() -> None:
+def test_clean_shutdown_skips_segment_scan() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 300)
@@ -208,11 +206,11 @@ def test_after_a_clean_stop_only_the_tails_of_segments_are_read() -> None:
     assert open_log(disk).log_end_offset == open_log(killed).log_end_offset == 900
     assert log.size_bytes < killed.read_bytes
     for path in log_files(disk)[:-1]:
-        disk.files[path][100] ^= 1  # a scan would cut here
+        disk.files[path][100] ^= 1  # a scan would detect this
     assert open_log(disk).log_end_offset == 900
 
 
-def test_a_flushed_segment_that_became_shorter_all_the_same_costs_only_what_it_lacks() -> None:
+def test_truncated_flushed_segment_reports_loss_and_keeps_later_segments() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     batches = fill(log, 60)
@@ -227,12 +225,12 @@ def test_a_flushed_segment_that_became_shorter_all_the_same_costs_only_what_it_l
     assert again.data_loss == DataLoss(first, in_first * 3 - 3, 180, was_synced=True)
     assert again.log_end_offset == again.recovery_point == 180
     again.truncate_to_loss()
-    assert_sound(again, b"".join(batches[: in_first - 1]))
+    assert_consistent(again, b"".join(batches[: in_first - 1]))
     assert not disk.exists(second)
 
 
 def read_over_gaps(log: Log) -> bytes:
-    """Everything that a log with lost records still has, as a consumer gets it."""
+    """Read all remaining records of a log with lost offsets, as a consumer would."""
     content, offset = b"", log.log_start_offset
     while offset < log.log_end_offset:
         part = log.read(offset, 1 << 20, log.log_end_offset, at_least_one=True)
@@ -240,7 +238,7 @@ def read_over_gaps(log: Log) -> bytes:
     return content
 
 
-def test_a_lost_segment_ends_the_log_before_it() -> None:
+def test_missing_unflushed_segment_truncates_log() -> None:
     disk = MemoryDisk()
     fill(open_log(disk), 60)
     files = log_files(disk)
@@ -248,8 +246,8 @@ def test_a_lost_segment_ends_the_log_before_it() -> None:
     assert open_log(disk).log_end_offset == int(files[2].split("/")[1].split(".")[0])
 
 
-def test_batches_of_an_older_history_behind_newer_ones_are_ghosts() -> None:
-    """Power is lost after a truncation: the file's old tail may come back, sound and at the right offsets."""
+def test_recovery_discards_older_epoch_batches_after_newer_ones() -> None:
+    """After a truncation and a power loss, the old tail can reappear with valid checksums and offsets."""
     disk = MemoryDisk()
     log = open_log(disk)
     old = fill(log, 5, epoch=1)
@@ -260,8 +258,8 @@ def test_batches_of_an_older_history_behind_newer_ones_are_ghosts() -> None:
 
 
 @pytest.mark.parametrize("lost", ["leader-epoch-checkpoint", "recovery-point-offset-checkpoint"])
-@pytest.mark.parametrize("content", [None, b"", b"0\n2\n0 0\n", b"0\n1\nnobody knows\n", b"\xff\xfe"])
-def test_a_lost_or_damaged_checkpoint_is_made_anew(lost: str, content: bytes | None) -> None:
+@pytest.mark.parametrize("content", [None, b"", b"0\n2\n0 0\n", b"0\n1\nnot a number\n", b"\xff\xfe"])
+def test_missing_or_corrupt_checkpoint_is_rebuilt(lost: str, content: bytes | None) -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     batches = fill(log, 20, epoch=1) + fill(log, 20, epoch=2)
@@ -270,10 +268,10 @@ def test_a_lost_or_damaged_checkpoint_is_made_anew(lost: str, content: bytes | N
     disk.delete(f"{DIRECTORY}/{lost}")
     if content is not None:
         disk.replace(f"{DIRECTORY}/{lost}", content)
-    assert_sound(open_log(disk), b"".join(batches))
+    assert_consistent(open_log(disk), b"".join(batches))
 
 
-def test_opening_an_empty_directory_twice_gives_an_empty_log() -> None:
+def test_empty_directory_reopens_as_empty_log() -> None:
     disk = MemoryDisk()
     assert read_all(open_log(disk)) == b""
     log = open_log(disk)

@@ -1,4 +1,4 @@
-"""Truncation and the moving start of a log, and a process that dies in the middle of anything."""
+"""Truncation, the log start offset, and crashes in the middle of any log operation."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from log_histories import (
     SMALL_SEGMENTS,
     append,
     batch_of,
+    comparable,
     configs,
     fill,
     headers_of,
@@ -21,7 +22,6 @@ from log_histories import (
     open_log,
     producers_of,
     read_all,
-    remembered,
     sync_all,
 )
 
@@ -29,48 +29,48 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import finish
 from fencepost.base.ports import Buffer
 from fencepost.server.storage import EpochStart, Log
-from fencepost.server.storage.log_checkpoints import read_facts
+from fencepost.server.storage.log_checkpoints import read_log_checkpoints
 from memory_disk import MemoryDisk
 
 
 @pytest.mark.parametrize("offset", [1, 2, 3, 28, 30, 31, 89])
-def test_truncation_keeps_the_batches_below_and_none_above(offset: int) -> None:
+def test_truncation_keeps_only_batches_below_offset(offset: int) -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     batches = fill(log, 30)
     assert log.truncate_to(offset)
     kept = offset // 3
     for found in (log, open_log(disk)):
-        assert found.log_end_offset == kept * 3, "a batch that holds the offset goes as a whole"
+        assert found.log_end_offset == kept * 3, "the whole batch that contains the offset is removed"
         assert read_all(found) == b"".join(batches[:kept])
     again = fill(log, 40)
     assert read_all(log) == b"".join(batches[:kept] + again) == read_all(open_log(disk))
 
 
-def test_there_is_nothing_to_truncate_at_the_end() -> None:
+def test_truncation_at_log_end_removes_only_empty_epoch() -> None:
     log = open_log(MemoryDisk())
     fill(log, 3, epoch=1)
     log.assign_epoch(2)
     assert not log.truncate_to(10)
     assert not log.truncate_to(9)
-    assert log.epochs == (EpochStart(1, 0),), "an epoch without records goes all the same"
+    assert log.epochs == (EpochStart(1, 0),), "the epoch without records is removed"
 
 
-def test_truncation_takes_epochs_and_producers_with_it() -> None:
+def test_truncation_updates_epochs_and_producer_state() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     for number in range(20):
         append(log, batch_of(2, producer=(number % 2, 0, number // 2 * 2)), epoch=number // 5)
     for offset in (33, 20, 7):
         log.truncate_to(offset)
-        assert remembered(log.producers) == producers_of(read_all(log)) == remembered(open_log(disk).producers)
+        assert comparable(log.producers) == producers_of(read_all(log)) == comparable(open_log(disk).producers)
         assert log.latest_epoch == headers_of(read_all(log))[-1].leader_epoch
     assert log.truncate_to(0)
     assert (len(log.producers), log.epochs, log.log_end_offset) == (0, (), 0)
 
 
-def test_a_snapshot_of_records_that_are_gone_is_gone_too() -> None:
-    """Otherwise a later start would take over a snapshot that knows nothing of the records written since."""
+def test_truncation_deletes_later_snapshots() -> None:
+    """Otherwise the next startup would load a stale snapshot and skip the records written since."""
     disk = MemoryDisk()
     log = open_log(disk, configs())
     fill(log, 30)
@@ -80,10 +80,10 @@ def test_a_snapshot_of_records_that_are_gone_is_gone_too() -> None:
     for sequence in range(10):
         append(log, batch_of(9, producer=(4, 0, sequence * 9)))
     fill(log, 10)
-    assert remembered(open_log(disk, configs()).producers) == producers_of(read_all(log)) != []
+    assert comparable(open_log(disk, configs()).producers) == producers_of(read_all(log)) != []
 
 
-def test_truncation_cuts_the_indexes_too() -> None:
+def test_truncation_updates_indexes() -> None:
     disk = MemoryDisk()
     log = open_log(disk, configs(index_interval_bytes=200))
     for number in range(9):
@@ -96,10 +96,10 @@ def test_truncation_cuts_the_indexes_too() -> None:
         assert newest is not None and (newest.timestamp, newest.offset) == (NOW_MS + 500, 5)
 
 
-def test_the_recovery_point_is_lowered_before_anything_is_cut() -> None:
-    """Otherwise a crash in between would leave records that are not synced below it, once new ones are appended."""
-    for cut in (lambda log: log.truncate_to(50), lambda log: log.truncate_fully_and_start_at(50)):
-        disk = DyingDisk()
+def test_recovery_point_is_checkpointed_before_segments_are_truncated() -> None:
+    """Otherwise, after a crash in between, newly appended records would be unsynced but below the recovery point."""
+    for truncate in (lambda log: log.truncate_to(50), lambda log: log.truncate_fully_and_start_at(50)):
+        disk = CountdownDisk()
         log = open_log(disk)
         fill(log, 40)
         sync_all(log, disk)
@@ -107,12 +107,12 @@ def test_the_recovery_point_is_lowered_before_anything_is_cut() -> None:
         sizes = [disk.size(path) for path in log_files(disk)]
         disk.changes_left = 1
         with pytest.raises(Killed):
-            cut(log)
+            truncate(log)
         assert [disk.size(path) for path in log_files(disk)] == sizes
-        assert read_facts(disk, DIRECTORY).recovery_point == 50
+        assert read_log_checkpoints(disk, DIRECTORY).recovery_point == 50
 
 
-def test_a_log_can_begin_anew_at_any_offset() -> None:
+def test_truncate_fully_restarts_log_at_any_offset() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 30, epoch=2)
@@ -127,7 +127,7 @@ def test_a_log_can_begin_anew_at_any_offset() -> None:
     assert (open_log(disk).log_start_offset, open_log(disk).log_end_offset) == (50, 50)
 
 
-def test_the_start_moves_only_forward_and_takes_whole_segments() -> None:
+def test_log_start_offset_only_advances_and_deletes_whole_segments() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 30, epoch=1)
@@ -149,15 +149,15 @@ def test_the_start_moves_only_forward_and_takes_whole_segments() -> None:
     assert not [name for name in disk.list(DIRECTORY) if name.endswith(".snapshot") and int(name[:20]) < bases[-1]]
 
 
-def test_retention_asks_for_old_or_excess_segments_below_what_is_committed() -> None:
+def test_retention_selects_expired_or_excess_segments_below_high_watermark() -> None:
     log = open_log(MemoryDisk())
     fill(log, 60)
     bases = [segment.base_offset for segment in log.segments]
     assert log.retention_offset(NOW_MS + 1000, 180) == 0
     log.reconfigure(configs(retention_ms=100))
     assert log.retention_offset(NOW_MS, 180) == 0
-    assert log.retention_offset(NOW_MS + 1_000_000, 180) == 180, "all of it"
-    assert log.retention_offset(NOW_MS + 1_000_000, 179) == bases[-1], "nothing that is not committed"
+    assert log.retention_offset(NOW_MS + 1_000_000, 180) == 180, "every segment has expired"
+    assert log.retention_offset(NOW_MS + 1_000_000, 179) == bases[-1], "uncommitted records are retained"
     assert log.retention_offset(NOW_MS + 1_000_000, bases[2] + 1) == bases[2]
     log.reconfigure(configs(retention_ms=-1, retention_bytes=log.size_bytes - log.segments[0].size_bytes))
     assert log.retention_offset(NOW_MS + 1_000_000, 180) == bases[1]
@@ -166,11 +166,11 @@ def test_retention_asks_for_old_or_excess_segments_below_what_is_committed() -> 
 
 
 class Killed(BaseException):
-    """The process died."""
+    """A simulated process crash."""
 
 
-class DyingDisk(MemoryDisk):
-    """A disk whose process dies in the middle of a given change; a write gets half of its bytes out."""
+class CountdownDisk(MemoryDisk):
+    """A disk that crashes the process once `changes_left` is used up. A write is left half done."""
 
     changes_left = 10**9
 
@@ -206,12 +206,12 @@ STEPS: dict[str, Step] = {
     "fill": lambda log, _, number, epoch: fill(log, 12, epoch=epoch),
     "lead": lambda log, _, number, epoch: log.assign_epoch(epoch),
     "truncate": lambda log, _, number, epoch: log.truncate_to(_at_percent(log, number)),
-    "start anew": lambda log, _, number, epoch: log.truncate_fully_and_start_at(log.log_end_offset + number),
+    "start at offset": lambda log, _, number, epoch: log.truncate_fully_and_start_at(log.log_end_offset + number),
     "advance": lambda log, _, number, epoch: log.advance_log_start_offset(_at_percent(log, number)),
     "flush": lambda log, disk, number, epoch: sync_all(log, disk),
     "close": lambda log, _, number, epoch: log.close(),
 }
-"""What can happen to a log; each step has a number to vary it and a leader epoch of its own."""
+"""The log operations. Each takes a number that varies it, and a leader epoch."""
 
 
 def _at_percent(log: Log, percent: int) -> int:
@@ -219,7 +219,7 @@ def _at_percent(log: Log, percent: int) -> int:
 
 
 def _batches(log: Log) -> dict[int, int]:
-    """The batches that can be read: base offsets and checksums."""
+    """Return the checksum of each readable batch, by base offset."""
     return {header.base_offset: header.crc for header in headers_of(read_all(log))}
 
 
@@ -228,16 +228,16 @@ def _batches(log: Log) -> dict[int, int]:
     changes=st.integers(0, 120),
 )
 @settings(deadline=None, max_examples=100)
-def test_whatever_a_process_was_doing_when_it_died_the_log_is_from_before_or_after(
+def test_crash_during_any_operation_recovers_state_between_before_and_after(
     steps: list[tuple[str, int]], changes: int
 ) -> None:
-    immortal = MemoryDisk()
-    log = open_log(immortal)
+    reference_disk = MemoryDisk()
+    log = open_log(reference_disk)
     states = [_batches(log)]
     for epoch, (name, number) in enumerate(steps):
-        STEPS[name](log, immortal, number, epoch)
+        STEPS[name](log, reference_disk, number, epoch)
         states.append(_batches(log))
-    disk = DyingDisk()
+    disk = CountdownDisk()
     log = open_log(disk)
     disk.changes_left = changes
     done = 0
@@ -260,10 +260,10 @@ def test_whatever_a_process_was_doing_when_it_died_the_log_is_from_before_or_aft
 
 
 @pytest.mark.parametrize("percent", [0, 20, 70])
-def test_wherever_a_truncation_is_interrupted_every_batch_has_its_epoch(percent: int) -> None:
-    """A leader that has forgotten an epoch tells its followers to cut what they copied of it, again and again."""
+def test_interrupted_truncation_keeps_epochs_of_remaining_batches(percent: int) -> None:
+    """A leader that lost an epoch entry would make its followers truncate that epoch's records on every fetch."""
     for changes in range(20):
-        disk = DyingDisk()
+        disk = CountdownDisk()
         log = open_log(disk)
         fill(log, 12, epoch=0), fill(log, 12, epoch=1)
         sync_all(log, disk)
@@ -277,8 +277,8 @@ def test_wherever_a_truncation_is_interrupted_every_batch_has_its_epoch(percent:
         ]
 
 
-def test_the_steps_of_the_crash_test_do_what_they_are_called() -> None:
-    disk = DyingDisk()
+def test_crash_test_steps_run_and_disk_crashes_on_demand() -> None:
+    disk = CountdownDisk()
     log = open_log(disk, SMALL_SEGMENTS)
     for name in sorted(STEPS):
         STEPS["fill"](log, disk, 0, 0)
@@ -288,7 +288,7 @@ def test_the_steps_of_the_crash_test_do_what_they_are_called() -> None:
         append(log, batch_of(1), log.latest_epoch)
 
 
-def test_a_log_whose_records_are_all_too_old_is_emptied_and_goes_on_where_it_ended() -> None:
+def test_fully_expired_log_continues_at_its_end_offset() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 5, epoch=2)
@@ -296,6 +296,6 @@ def test_a_log_whose_records_are_all_too_old_is_emptied_and_goes_on_where_it_end
     log.advance_log_start_offset(15)
     assert (log.log_start_offset, log.log_end_offset, log.size_bytes, len(log.segments)) == (15, 15, 0, 1)
     log.roll()
-    assert len(log.segments) == 1, "an empty segment is not closed"
+    assert len(log.segments) == 1, "an empty segment is not rolled"
     fill(open_log(disk), 1, epoch=2)
     assert open_log(disk).log_end_offset == 18

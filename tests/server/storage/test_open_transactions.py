@@ -1,6 +1,6 @@
-"""Transactions in a log: where committed reading stops, what was aborted, and that no crash changes either.
+"""The last stable offset and the aborted transactions of a log, including after crashes and truncation.
 
-The model is a list of what was written, from which the truth is computed anew for every question.
+The model is a list of the writes, from which each expected value is recomputed.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ PRODUCERS = 3
 
 @dataclass
 class Model:
-    """What was written: (offset, producer, is marker, is commit) in the order of the offsets."""
+    """The writes in offset order, as (offset, producer, is marker, is commit)."""
 
     events: list[tuple[int, int, bool, bool]] = field(default_factory=list)
 
@@ -43,7 +43,7 @@ class Model:
         return [(first, end) for first, end, _, _ in self.transactions()]
 
     def transactions(self) -> list[tuple[int, int | None, int, bool]]:
-        """First offset, marker, producer and whether it was committed."""
+        """Return each transaction's first offset, marker offset, producer, and whether it committed."""
         begun: dict[int, int] = {}
         found: list[tuple[int, int | None, int, bool]] = []
         for offset, producer, is_marker, is_commit in self.events:
@@ -62,7 +62,7 @@ class Model:
 
 
 class Writer:
-    """Producers that write transactions into one log, and the model of it."""
+    """Writes transactions to both a log and its model."""
 
     def __init__(self) -> None:
         self.disk = MemoryDisk()
@@ -78,12 +78,12 @@ class Writer:
             base_sequence=-1,
             transactional=True,
         )
-        self.admit(producer)
+        self.verify(producer)
         appended = self.log.append_as_leader(memoryview(batch), 0, NOW_MS, by_coordinator=True)
         self.model.events.append((appended.first_offset, producer, False, False))
         return appended.first_offset
 
-    def admit(self, producer: int) -> None:
+    def verify(self, producer: int) -> None:
         producers = self.log.producers
         assert producers.complete_verification(producer, producers.begin_verification(producer))
 
@@ -99,14 +99,14 @@ class Writer:
         end = self.log.log_end_offset
         for offset in range(self.log.log_start_offset, end):
             records = self.log.read(offset, 300, end, at_least_one=True)
-            told = set(self.log.aborted_transactions(records))
+            reported = set(self.log.aborted_transactions(records))
             upper = offset + 1
-            assert self.model.must_skip(offset, upper) <= told
-            assert told <= self.model.must_skip(0, end)
+            assert self.model.must_skip(offset, upper) <= reported
+            assert reported <= self.model.must_skip(0, end)
         assert self.log.producers.stable_offset(end) == self.model.stable_offset(end)
 
 
-def test_readers_of_committed_records_stop_where_the_first_open_transaction_begins() -> None:
+def test_last_stable_offset_is_start_of_first_ongoing_transaction() -> None:
     writer = Writer()
     writer.write(1)
     writer.write(2)
@@ -115,7 +115,7 @@ def test_readers_of_committed_records_stop_where_the_first_open_transaction_begi
     assert writer.log.producers.stable_offset(3) == 1
 
 
-def test_a_marker_counts_when_it_is_committed() -> None:
+def test_last_stable_offset_advances_when_marker_is_replicated() -> None:
     writer = Writer()
     first = writer.write(1)
     marker = writer.end(1, is_commit=True)
@@ -123,7 +123,7 @@ def test_a_marker_counts_when_it_is_committed() -> None:
     assert writer.log.producers.stable_offset(marker + 1) == marker + 1
 
 
-def test_a_fetch_is_told_of_the_aborted_transactions_in_what_it_read() -> None:
+def test_aborted_transactions_overlapping_fetch_are_returned() -> None:
     writer = Writer()
     first = writer.write(1)
     writer.end(1, is_commit=False)
@@ -134,13 +134,13 @@ def test_a_fetch_is_told_of_the_aborted_transactions_in_what_it_read() -> None:
     assert writer.log.aborted_transactions(writer.log.read(second, 4096, end, True)) == []
 
 
-def test_a_batch_outside_the_open_transaction_is_refused() -> None:
+def test_non_transactional_batch_during_transaction_is_rejected() -> None:
     writer = Writer()
     writer.write(1)
     plain = build_batch([(None, b"v", ())], timestamp_ms=NOW_MS, producer_id=1, producer_epoch=0, base_sequence=0)
-    with pytest.raises(KafkaError) as refused:
+    with pytest.raises(KafkaError) as raised:
         writer.log.append_as_leader(memoryview(plain), 0, NOW_MS)
-    assert refused.value.code is ErrorCode.INVALID_TXN_STATE
+    assert raised.value.code is ErrorCode.INVALID_TXN_STATE
 
 
 @pytest.mark.parametrize(
@@ -151,49 +151,51 @@ def test_a_batch_outside_the_open_transaction_is_refused() -> None:
         (5, 0, False, ErrorCode.TRANSACTION_COORDINATOR_FENCED),
     ],
 )
-def test_a_marker_from_the_past_is_refused(epoch: int, coordinator_epoch: int, is_strict: bool, error: object) -> None:
+def test_marker_with_stale_producer_or_coordinator_epoch_is_rejected(
+    epoch: int, coordinator_epoch: int, is_strict: bool, error: object
+) -> None:
     writer = Writer()
     writer.log.append_marker(EndMarker(1, 5, True, 1), 0, NOW_MS, is_strict=False)
     batch = build_batch(
         [(None, b"v", ())], timestamp_ms=NOW_MS, producer_id=1, producer_epoch=5, base_sequence=0, transactional=True
     )
-    writer.admit(1)
+    writer.verify(1)
     writer.log.append_as_leader(memoryview(batch), 0, NOW_MS)
-    with pytest.raises(KafkaError) as refused:
+    with pytest.raises(KafkaError) as raised:
         writer.log.append_marker(EndMarker(1, epoch, False, coordinator_epoch), 0, NOW_MS, is_strict)
-    assert refused.value.code is error
+    assert raised.value.code is error
 
 
-def test_what_was_asked_about_before_a_marker_is_not_admitted_after_it() -> None:
+def test_marker_invalidates_pending_verification() -> None:
     writer = Writer()
     producers = writer.log.producers
-    token = producers.begin_verification(1)
+    guard = producers.begin_verification(1)
     writer.end(1, is_commit=False)
-    assert not producers.complete_verification(1, token)
+    assert not producers.complete_verification(1, guard)
     assert producers.complete_verification(1, producers.begin_verification(1))
 
 
-def test_a_marker_leaves_a_question_about_the_next_transaction_alone() -> None:
-    """With transaction.version 2 a marker has the epoch of the next transaction, which may be asked about already."""
+def test_marker_keeps_verification_of_next_transaction() -> None:
+    """With transaction.version 2, a marker has the epoch of the next transaction, whose verification may be pending."""
     writer = Writer()
     writer.write(1)
     producers = writer.log.producers
-    following = producers.begin_verification(1, 1, 0, bumps_epoch=True)
+    next_guard = producers.begin_verification(1, 1, 0, bumps_epoch=True)
     writer.end(1, is_commit=True, epoch=1)
-    assert producers.complete_verification(1, following)
-    present = producers.begin_verification(2, 1, 0, bumps_epoch=True)
+    assert producers.complete_verification(1, next_guard)
+    current_guard = producers.begin_verification(2, 1, 0, bumps_epoch=True)
     writer.end(2, is_commit=True, epoch=2)
-    assert not producers.complete_verification(2, present), "it was asked about the transaction that has ended"
+    assert not producers.complete_verification(2, current_guard), "this guard belongs to the transaction that ended"
 
 
-def test_a_marker_that_comes_once_more_leaves_a_later_question_alone() -> None:
+def test_duplicate_marker_keeps_verification_of_later_transaction() -> None:
     writer = Writer()
     writer.write(1)
     writer.end(1, is_commit=True, epoch=1)
     producers = writer.log.producers
-    following = producers.begin_verification(1, 2, 0, bumps_epoch=True)
+    next_guard = producers.begin_verification(1, 2, 0, bumps_epoch=True)
     writer.end(1, is_commit=True, epoch=1)
-    assert producers.complete_verification(1, following)
+    assert producers.complete_verification(1, next_guard)
 
 
 def transactional(producer: int, epoch: int, sequence: int = 0) -> memoryview:
@@ -201,39 +203,39 @@ def transactional(producer: int, epoch: int, sequence: int = 0) -> memoryview:
     return memoryview(build_batch([(None, b"v", ())], timestamp_ms=NOW_MS, transactional=True, **identity))
 
 
-def test_an_open_transaction_of_one_epoch_does_not_let_in_the_next() -> None:
+def test_ongoing_transaction_does_not_verify_other_epochs() -> None:
     writer = Writer()
-    writer.admit(1)
+    writer.verify(1)
     first = writer.log.append_as_leader(transactional(1, 1), 0, NOW_MS)
     for epoch, error in ((2, ErrorCode.INVALID_TXN_STATE), (0, ErrorCode.INVALID_PRODUCER_EPOCH)):
-        with pytest.raises(KafkaError) as refused:
+        with pytest.raises(KafkaError) as raised:
             writer.log.append_as_leader(transactional(1, epoch), 0, NOW_MS)
-        assert refused.value.code is error
+        assert raised.value.code is error
     writer.end(1, is_commit=True, epoch=1)
     again = writer.log.append_as_leader(transactional(1, 1), 0, NOW_MS)
-    assert again.first_offset == first.first_offset, "it was sent again after its answer was lost"
+    assert again.first_offset == first.first_offset, "a retry after a lost response is a duplicate"
 
 
-def test_a_producer_that_changes_its_epoch_begins_with_sequence_0() -> None:
+def test_transaction_v2_producer_must_start_at_sequence_0() -> None:
     writer = Writer()
     producers = writer.log.producers
     assert producers.complete_verification(1, producers.begin_verification(1, 1, 3, bumps_epoch=True))
-    with pytest.raises(KafkaError) as refused:
+    with pytest.raises(KafkaError) as raised:
         writer.log.append_as_leader(transactional(1, 1, 3), 0, NOW_MS)
-    assert refused.value.code is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+    assert raised.value.code is ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
 
 
-def test_a_transaction_that_nobody_has_asked_about_cannot_begin() -> None:
+def test_unverified_transactional_batch_is_rejected() -> None:
     log = open_log(MemoryDisk())
     batch = build_batch(
         [(None, b"v", ())], timestamp_ms=NOW_MS, producer_id=1, producer_epoch=0, base_sequence=0, transactional=True
     )
-    with pytest.raises(KafkaError) as refused:
+    with pytest.raises(KafkaError) as raised:
         log.append_as_leader(memoryview(batch), 0, NOW_MS)
-    assert refused.value.code is ErrorCode.INVALID_TXN_STATE
+    assert raised.value.code is ErrorCode.INVALID_TXN_STATE
 
 
-def test_a_producer_with_an_open_transaction_does_not_expire() -> None:
+def test_producer_with_ongoing_transaction_does_not_expire() -> None:
     writer = Writer()
     writer.write(1)
     writer.log.producers.expire(NOW_MS + 10**9, 1)
@@ -255,7 +257,7 @@ STEPS = st.one_of(
 
 @settings(max_examples=150, deadline=None)
 @given(st.lists(STEPS, max_size=60))
-def test_no_crash_and_no_truncation_changes_what_is_known_of_transactions(steps: list[tuple[str, int]]) -> None:
+def test_transaction_state_matches_model_after_crashes_and_truncation(steps: list[tuple[str, int]]) -> None:
     writer = Writer()
     for step, argument in steps:
         take_step(writer, step, argument)
@@ -286,7 +288,7 @@ def take_step(writer: Writer, step: str, argument: int) -> None:
 
 
 def tear_newest_index(writer: Writer, size_bytes: int) -> None:
-    """The process died after the marker and before, or within, the entry of the index."""
+    """Simulate a crash after a marker was written, but before its index entry was complete."""
     paths = [f"{DIRECTORY}/{name}" for name in writer.disk.list(DIRECTORY) if name.endswith(".txnindex")]
     if paths:
         path = paths[-1]
@@ -299,8 +301,8 @@ def lose_unsynced_indexes(writer: Writer) -> None:
         writer.disk.delete(path)
 
 
-def test_the_property_sees_an_index_that_is_not_built_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The planted bug: a scan that does not say that markers were lost."""
+def test_model_check_detects_index_that_is_not_rebuilt(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The injected bug: a segment scan does not mark the transaction index as lost."""
     monkeypatch.setattr(
         "fencepost.server.storage.transaction_index.TransactionIndex.reset", lambda self, has_markers: None
     )
@@ -313,19 +315,19 @@ def test_the_property_sees_an_index_that_is_not_built_again(monkeypatch: pytest.
         writer.check()
 
 
-def test_a_log_without_transactions_writes_no_index() -> None:
+def test_log_without_transactions_has_no_transaction_index() -> None:
     disk = MemoryDisk()
     log: Log = open_log(disk)
     log.append_as_leader(memoryview(build_batch([(None, b"v", ())], timestamp_ms=NOW_MS)), 0, NOW_MS)
     assert not [path for path in disk.files if path.endswith(".txnindex")]
 
 
-def test_questions_that_led_to_nothing_are_forgotten_and_may_be_asked_again() -> None:
+def test_unused_verification_expires_and_can_be_restarted() -> None:
     writer = Writer()
     producers = writer.log.producers
-    refused = producers.begin_verification(1)
+    guard = producers.begin_verification(1)
     producers.expire(NOW_MS, 1000)
-    assert producers.begin_verification(1) is refused, "its answer may still be under way"
+    assert producers.begin_verification(1) is guard, "the coordinator's response may still be in flight"
     producers.expire(NOW_MS, 1000)
-    assert not producers.complete_verification(1, refused)
+    assert not producers.complete_verification(1, guard)
     assert producers.complete_verification(1, producers.begin_verification(1))

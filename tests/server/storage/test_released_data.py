@@ -1,4 +1,4 @@
-"""Data that a release has stored open whole: a cluster of three brokers, stopped in good order, with its log files."""
+"""Logs written by an earlier release open without loss. The sample is a three-broker cluster after a clean shutdown."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from memory_disk import MemoryDisk
 
 RELEASED = Path(__file__).parent / "released" / "data-ecc2cb5.tar.gz"
 LOGS = {"plain-0": 125, "plain-1": 125, "compacted-0": 60, "txn-0": 24}
-"""Where each log of the test's topics ends; those of the cluster's own topics are there as well."""
+"""The end offset of each user topic's log. The sample also contains the internal topics."""
 
 
 def disk_of(broker: str) -> MemoryDisk:
@@ -33,7 +33,7 @@ def open_released(disk: MemoryDisk, directory: str) -> Log:
 
 
 @pytest.mark.parametrize("broker", ["b1", "b2", "b3"])
-def test_every_log_of_a_release_opens_whole_and_stays_so(broker: str) -> None:
+def test_released_logs_open_without_loss_and_accept_appends(broker: str) -> None:
     disk = disk_of(broker)
     directories = [name for name in disk.list("") if disk.exists(f"{name}/partition.metadata")]
     assert set(LOGS) < set(directories) and len(directories) > 50
@@ -52,12 +52,12 @@ def test_every_log_of_a_release_opens_whole_and_stays_so(broker: str) -> None:
             assert read_all(open_released(disk, directory)).startswith(written)
 
 
-def test_aborted_transactions_of_a_release_stay_aborted() -> None:
+def test_released_aborted_transactions_stay_aborted() -> None:
     log = open_released(disk_of("b1"), "txn-0")
     assert log.aborted_transactions(read_all(log)) == [(1000, 6), (1000, 18)]
 
 
-def test_the_identity_and_the_high_watermarks_of_a_release_are_read() -> None:
+def test_released_meta_properties_and_high_watermarks_are_readable() -> None:
     disk = disk_of("b2")
     check_identity(disk, "1zCOmcGHW85tbpmJQsd1sw", NodeId(2))
     lines = read_checkpoint(disk, "replication-offset-checkpoint") or ()

@@ -1,4 +1,4 @@
-"""A log without records writes as little as possible, and catches up with its first record."""
+"""A log without records defers writing its files until the first append."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def test_elections_and_restarts_write_nothing_until_the_first_record() -> None:
     assert open_log(disk).log_end_offset == 2
 
 
-def test_an_empty_log_that_had_committed_records_reports_the_loss() -> None:
+def test_empty_log_with_checkpointed_high_watermark_reports_data_loss() -> None:
     disk = MemoryDisk()
     open_log(disk).assign_topic_id(UUID(int=8))
     assert Log.open(disk, DIRECTORY, configs(), NOW_MS, high_watermark=5).data_loss is not None

@@ -50,7 +50,7 @@ class LogFlusher:
         return running
 
     async def _sync(self, partition: Partition) -> None:
-        losses = partition.log.cleaning.losses
+        losses = partition.log.cleaning.invalidations
         flushed_before = partition.log.recovery_point
         try:
             flush = partition.log.begin_flush()
@@ -62,7 +62,7 @@ class LogFlusher:
             partition.flushed(self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
         except DiskError as error:
             # A log that was deleted under the sync, or a part of it, has nothing to be synced there any more.
-            if partition.is_online and losses == partition.log.cleaning.losses:
+            if partition.is_online and losses == partition.log.cleaning.invalidations:
                 partition.disk_failed(error)
                 raise
 

@@ -1,4 +1,4 @@
-"""Storage: partition logs in Kafka's file format, over the Disk port: segments, indexes, epochs, producers."""
+"""Partition logs in Kafka's file format, on top of the Disk port: segments, indexes, leader epochs and producers."""
 
 from fencepost.server.storage.admission import Admitted
 from fencepost.server.storage.checkpoints import read_checkpoint, write_checkpoint

@@ -19,34 +19,36 @@ from fencepost.protocol.records.header import LENGTH_OFFSET, STAMP
 from fencepost.server.storage.settings import LogSettings
 
 Checked = list[tuple[int, BatchHeader]]
-"""Position and header of each batch."""
+"""The position and header of each batch."""
 
 
 class Admitted(NamedTuple):
-    """Batches that may be written, as they came or with the topic's own codec; or why they may not."""
+    """Validated batches, recompressed if the topic has its own codec, or the validation error."""
 
     batches: memoryview
     checked: Checked
-    refusal: KafkaError | None = None
+    validation_error: KafkaError | None = None
 
 
 def check_produced(batches: memoryview, settings: LogSettings, by_coordinator: bool, now_ms: int) -> LongWork[Admitted]:
-    """Check what a producer sent, some records at a time: a few kilobytes can hold very many.
+    """Validate produced batches in steps, because a few kilobytes can decompress to very many records.
 
-    Raises KafkaError: what `check_batches` and `check_records` raise, INVALID_RECORD when there is no batch,
-    RECORD_LIST_TOO_LARGE when they do not fit into a segment.
+    Raises KafkaError: the errors of `check_batches` and `check_records`, INVALID_RECORD if there is no batch, and
+    RECORD_LIST_TOO_LARGE if the batches do not fit in a segment.
     """
     checked = check_batches(batches, settings.batch_bytes_max, by_coordinator)
     if not checked:
         raise KafkaError(ErrorCode.INVALID_RECORD, "there is no batch to append")
     if not by_coordinator:
-        batches, checked, _ = yield from _check_each(batches, checked, settings, now_ms)
+        batches, checked, _ = yield from _validate_and_recompress(batches, checked, settings, now_ms)
     if len(batches) > settings.segment_bytes:
         raise KafkaError(ErrorCode.RECORD_LIST_TOO_LARGE, f"{len(batches)} bytes do not fit into log.segment.bytes")
     return Admitted(batches, checked)
 
 
-def _check_each(batches: memoryview, checked: Checked, settings: LogSettings, now_ms: int) -> LongWork[Admitted]:
+def _validate_and_recompress(
+    batches: memoryview, checked: Checked, settings: LogSettings, now_ms: int
+) -> LongWork[Admitted]:
     parts: list[Buffer] = []
     headers: Checked = []
     has_changed = False
@@ -62,8 +64,8 @@ def _check_each(batches: memoryview, checked: Checked, settings: LogSettings, no
         if settings.codec is None or settings.codec == header.compression:
             parts.append(batches[position : position + header.size_bytes])
         else:
-            packed = yield from recompress_batch(batches, position, header, settings.codec, settings.codec_level)
-            parts.append(packed)
+            recompressed = yield from recompress_batch(batches, position, header, settings.codec, settings.codec_level)
+            parts.append(recompressed)
             has_changed = True
     if not has_changed:
         return Admitted(batches, headers)
@@ -74,9 +76,9 @@ def _check_each(batches: memoryview, checked: Checked, settings: LogSettings, no
 def stamp_produced(
     batches: memoryview, checked: Checked, settings: LogSettings, *, offset: int, leader_epoch: int, now_ms: int
 ) -> list[BatchHeader]:
-    """Give checked batches offsets from `offset` on, the epoch, and the time if the topic wants the broker's.
+    """Assign offsets from `offset` on, the leader epoch and, with LogAppendTime, the timestamp.
 
-    Returns their headers as they are now.
+    Returns the updated headers.
     """
     stamped = []
     for position, header in checked:

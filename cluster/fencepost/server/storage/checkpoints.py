@@ -1,14 +1,14 @@
 """Kafka's checkpoint and property files, with a checksum to detect corruption.
 
-A checkpoint file is a version, a count, then one line an entry (class CheckpointFile). Ours have version 1, and behind
-it the CRC-32C of all that follows that line:
+A checkpoint file has a version, an entry count, and one line per entry (Kafka: `CheckpointFile`). Ours have version 1,
+followed on the same line by the CRC-32C of the rest of the file:
 
     1 9a8b7c6d
     1
     orders 0 80
 
-A property file has it in a property of its own, `crc32c`, behind all others. Files without a checksum, which Kafka and
-earlier releases write, are read all the same.
+A property file stores the checksum in its last property, `crc32c`. Files without a checksum, as written by Kafka and by
+earlier releases, are still accepted.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ _CHECKSUM_PROPERTY = b"crc32c"
 
 
 class Checkpoint(NamedTuple):
-    """What a checkpoint file holds."""
+    """The content of a checkpoint file."""
 
     entries: list[str]
     has_checksum: bool
-    """False for a file that may be damaged without showing it."""
+    """If False, corruption of the file may go undetected."""
 
 
 def load_checkpoint(disk: Disk, path: str) -> Checkpoint | None:
-    """Return what a checkpoint file holds; None when it is missing or is not what was written."""
+    """Load a checkpoint file. Returns None if it is missing or corrupt."""
     if not disk.exists(path):
         return None
     first, _, rest = disk.read(path, 0, disk.size(path)).partition(b"\n")
@@ -51,20 +51,20 @@ def load_checkpoint(disk: Disk, path: str) -> Checkpoint | None:
 
 
 def read_checkpoint(disk: Disk, path: str) -> list[str] | None:
-    """Return the entries of a checkpoint file; None when it is missing or damaged."""
+    """Return the entries of a checkpoint file, or None if it is missing or corrupt."""
     found = load_checkpoint(disk, path)
     return None if found is None else found.entries
 
 
 def write_checkpoint(disk: Disk, path: str, entries: Sequence[str], *, with_log: bool = False) -> None:
-    """Replace a checkpoint file, durably. With `with_log` it becomes durable later, with the next sync of its log."""
+    """Replace a checkpoint file durably. With `with_log`, it only becomes durable with the next sync of its log."""
     content = "\n".join((str(len(entries)), *entries, "")).encode()
     write = disk.put if with_log else disk.replace
     write(path, f"{_VERSION} {_checksum(content)}\n".encode() + content)
 
 
 def read_properties(disk: Disk, path: str, separator: str) -> Mapping[str, str] | None:
-    """Return the names and values of a property file; None when it is missing or damaged."""
+    """Return the properties in a file, or None if it is missing or corrupt."""
     if not disk.exists(path):
         return None
     content, has_checksum, checksum = disk.read(path, 0, disk.size(path)).rpartition(_CHECKSUM_PROPERTY)
@@ -81,7 +81,7 @@ def read_properties(disk: Disk, path: str, separator: str) -> Mapping[str, str] 
 def write_properties(
     disk: Disk, path: str, separator: str, properties: Mapping[str, str], *, with_log: bool = False
 ) -> None:
-    """Replace a property file, durably; `with_log` as in `write_checkpoint`."""
+    """Replace a property file durably. See `write_checkpoint` for `with_log`."""
     content = "".join(f"{name}{separator}{value}\n" for name, value in properties.items()).encode()
     write = disk.put if with_log else disk.replace
     write(path, content + _CHECKSUM_PROPERTY + f"{separator}{_checksum(content)}\n".encode())

@@ -14,7 +14,7 @@ _RELATIVE_OFFSET_MAX = 2**31 - 1
 
 
 class Cleanable(Protocol):
-    """What matters of a closed segment."""
+    """The properties of a closed segment that compaction planning needs."""
 
     base_offset: int
     next_offset: int
@@ -31,7 +31,7 @@ C = TypeVar("C", bound=Cleanable)
 
 
 class CleaningRules(Struct, frozen=True):
-    """The configs of a topic that say when and how it is compacted. Times in milliseconds, sizes in bytes."""
+    """A topic's compaction configs."""
 
     min_dirty_ratio: float
     min_lag_ms: int
@@ -46,21 +46,21 @@ class DirtyRange(Struct, frozen=True):
     first_offset: int
     end_offset: int
     ratio: float
-    """Dirty bytes over all bytes that may be compacted."""
+    """Dirty bytes as a fraction of all cleanable bytes."""
     is_overdue: bool
     """Whether the oldest dirty record is older than `max.compaction.lag.ms`."""
 
     def is_due(self, rules: CleaningRules) -> bool:
-        """Whether compaction is worth it (LogCleanerManager.grabFilthiestCompactedLog)."""
+        """Whether the log needs compaction (Kafka: `LogCleanerManager.grabFilthiestCompactedLog`)."""
         return self.first_offset < self.end_offset and (self.is_overdue or self.ratio > rules.min_dirty_ratio)
 
 
 def find_dirty_range(
     closed: Sequence[Cleanable], cleaned_offset: int, limit_offset: int, now_ms: int, rules: CleaningRules
 ) -> DirtyRange:
-    """Measure the dirty part of closed segments; compaction ended at `cleaned_offset` and may reach `limit_offset`.
+    """Return the dirty range from `cleaned_offset`, where the last compaction ended, up to at most `limit_offset`.
 
-    Like Kafka, a whole segment counts as dirty that has one dirty record.
+    As in Kafka, a segment with any dirty record counts as entirely dirty.
     """
     clean_bytes = dirty_bytes = 0
     end_offset = cleaned_offset
@@ -69,8 +69,8 @@ def find_dirty_range(
         if segment.next_offset <= cleaned_offset:
             clean_bytes += segment.size_bytes
             continue
-        is_young = rules.min_lag_ms > 0 and segment.max_timestamp > now_ms - rules.min_lag_ms
-        if segment.next_offset > limit_offset or is_young:
+        is_too_recent = rules.min_lag_ms > 0 and segment.max_timestamp > now_ms - rules.min_lag_ms
+        if segment.next_offset > limit_offset or is_too_recent:
             break
         dirty_bytes += segment.size_bytes
         end_offset = segment.next_offset
@@ -82,9 +82,9 @@ def find_dirty_range(
 def group_segments(
     closed: Sequence[C], end_offset: int, segment_bytes: int, index_bytes_max: int
 ) -> list[tuple[C, ...]]:
-    """Put neighbours together that fit into one segment; those that begin at `end_offset` or later are left alone.
+    """Group adjacent segments that fit in one segment, skipping those that start at or after `end_offset`.
 
-    By their sizes before compaction, as in Kafka: what becomes of them is not known yet.
+    As in Kafka, this uses the sizes before compaction, because the compacted sizes are not known yet.
     """
     groups: list[tuple[C, ...]] = []
     size_bytes = index_bytes = 0

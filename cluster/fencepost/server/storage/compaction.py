@@ -1,13 +1,18 @@
 """Compacts one log in small steps (Kafka: `Cleaner`).
 
-It maps each key in the dirty section to its last offset, rewrites the segments, and swaps them in. It preserves:
+It maps each key in the dirty range to its last offset, rewrites the segments, and swaps them in. Offsets do not change:
+
+    before   0:a=1  1:b=1  2:a=2  3:b=null  4:c=1
+    after                  2:a=2  3:b=null  4:c=1
+
+It preserves:
 
 - Checksums. A corrupt batch stops compaction instead of being rewritten with a valid checksum.
 - Offsets. The header of a segment's last batch is kept, so that consumers reach the log end (KAFKA-17076).
 - Idempotence. The header of each producer's last batch is kept for its sequence numbers.
 - Transactions. Open ones are untouched. Aborted records are removed and supersede nothing, so a compacted segment needs
-  no transaction index. A marker outlives its records by `delete.retention.ms`.
-- Tombstones, for `delete.retention.ms` after their first compaction (KIP-534).
+  no transaction index. A marker outlives its records by `delete.cleaner.ms`.
+- Tombstones, for `delete.cleaner.ms` after their first compaction (KIP-534).
 """
 
 from __future__ import annotations
@@ -31,80 +36,81 @@ from fencepost.server.storage.log import Log
 from fencepost.server.storage.segment import Segment
 
 STEP_BYTES = 64 * 1024
-"""How much is read between two pauses: some milliseconds of work."""
+"""Bytes to read between two yields, which is a few milliseconds of work."""
 
 STEP_RECORDS = 1_000
-"""How many records are looked at between two pauses, however small they are."""
+"""Records to process between two yields, however small they are."""
 
 _KEY_OVERHEAD_BYTES = 150
-"""What remembering one key costs beside its own bytes."""
+"""The memory used by one offset map entry, excluding the key itself."""
 
 
-def compact(log: Log, dirt: DirtyRange, now_ms: int) -> Iterator[str | None]:
-    """Compact the dirty part of a log. Yields None where others may go on, or a path that must be synced first.
+def compact(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
+    """Compact the dirty range of a log. Yields None to let other tasks run, or a path that the caller must sync.
 
-    Whoever drives it may stop at any yield; it ends by itself when the log loses its head or its tail meanwhile.
-    Raises KafkaError when the log cannot be read, with nothing half done left; DiskError when the disk fails.
+    The caller may stop at any yield. Compaction aborts if the log is truncated or segments are deleted meanwhile.
+    Raises KafkaError, after removing the unfinished segment, if the log cannot be read, and DiskError if the disk
+    fails.
     """
-    losses = log.cleaning.losses
+    invalidations = log.cleaning.invalidations
     try:
-        for step in _steps(log, dirt, now_ms):
+        for step in _compaction_steps(log, dirty, now_ms):
             yield step
-            if log.cleaning.losses != losses:
-                log.cleaning.give_up()
+            if log.cleaning.invalidations != invalidations:
+                log.cleaning.discard_unfinished()
                 return
     except KafkaError:
-        log.cleaning.give_up()
+        log.cleaning.discard_unfinished()
         raise
 
 
-def _steps(log: Log, dirt: DirtyRange, now_ms: int) -> Iterator[str | None]:
+def _compaction_steps(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
     settings = log.settings
-    keys = _KeyOffsets(settings.cleaning.key_memory_bytes)
-    aborted = _AbortedRecords(log)
-    yield from _learn_keys(log, dirt, keys, aborted)
-    end_offset = min(dirt.end_offset, keys.end_offset)
-    closed = [segment for segment in log.cleaning.closed_segments if segment.next_offset <= dirt.end_offset]
-    retention = _Retention(log, keys, aborted, now_ms)
+    offset_map = _OffsetMap(settings.cleaning.key_memory_bytes)
+    aborted = _AbortedTransactions(log)
+    yield from _build_offset_map(log, dirty, offset_map, aborted)
+    end_offset = min(dirty.end_offset, offset_map.end_offset)
+    closed = [segment for segment in log.cleaning.closed_segments if segment.next_offset <= dirty.end_offset]
+    cleaner = _SegmentCleaner(log, offset_map, aborted, now_ms)
     for sources in group_segments(closed, end_offset, settings.segment_bytes, settings.index_bytes_max):
         cleaned = log.cleaning.begin_segment(sources[0].base_offset, settings)
-        yield from retention.rewrite(sources, cleaned)
-        if len(sources) > 1 or retention.has_changed:
+        yield from cleaner.rewrite(sources, cleaned)
+        if len(sources) > 1 or cleaner.has_changed:
             yield cleaned.path
             log.cleaning.swap_in(sources, cleaned)
         else:
-            log.cleaning.give_up()
-    log.cleaning.go_on_at(end_offset)
+            log.cleaning.discard_unfinished()
+    log.cleaning.set_cleaned_offset(end_offset)
 
 
 def dirty_range(log: Log, stable_offset: int, now_ms: int) -> DirtyRange:
-    """Measure what there is to compact: nothing undecided (beyond the last stable offset), nothing unsynced."""
+    """Return the range to compact, which excludes records that are unsynced or beyond the last stable offset."""
     return log.cleaning.find_dirty_range(log.settings, min(stable_offset, log.recovery_point), now_ms)
 
 
-class _KeyOffsets:
-    """The last offset of every key in the dirty part, as far as memory reaches (class SkimpyOffsetMap)."""
+class _OffsetMap:
+    """Maps each key in the dirty range to its last offset, up to a memory limit (Kafka: `SkimpyOffsetMap`)."""
 
     def __init__(self, memory_bytes: int) -> None:
         self._offsets: dict[bytes, int] = {}
-        self._room_bytes = memory_bytes
+        self._free_bytes = memory_bytes
         self.end_offset = 0
-        """Everything dirty below it is known."""
+        """The map covers all dirty records below this offset."""
 
     @property
     def is_full(self) -> bool:
-        return self._room_bytes <= 0
+        return self._free_bytes <= 0
 
-    def learn(self, batch: bytes, header: BatchHeader) -> Iterator[None]:
-        """Take in the keys of a batch, as far as memory reaches."""
-        for record in _with_pauses(batch, header):
+    def add_batch(self, batch: bytes, header: BatchHeader) -> Iterator[None]:
+        """Add the keys of a batch, stopping when the map is full."""
+        for record in _records_with_yields(batch, header):
             if record is None:
                 yield
                 continue
-            # A producer's wrong offset must not supersede what others wrote.
+            # A record with an invalid offset delta must not supersede records in later batches.
             if record.key is not None and record.offset <= header.last_offset:
                 if record.key not in self._offsets:
-                    self._room_bytes -= _KEY_OVERHEAD_BYTES + len(record.key)
+                    self._free_bytes -= _KEY_OVERHEAD_BYTES + len(record.key)
                 self._offsets[record.key] = record.offset
             if self.is_full:
                 self.end_offset = min(max(record.offset, header.base_offset) + 1, header.next_offset)
@@ -114,42 +120,44 @@ class _KeyOffsets:
         return offset < self._offsets.get(key, -1)
 
 
-class _AbortedRecords:
-    """Which batches are of transactions that were aborted. Below the last stable offset that does not change."""
+class _AbortedTransactions:
+    """The offset ranges of aborted transactions. Below the last stable offset, these are final."""
 
     def __init__(self, log: Log) -> None:
-        self._spans: dict[int, list[tuple[int, int]]] = {}
+        self._ranges: dict[int, list[tuple[int, int]]] = {}
         for segment in log.segments:
             for entry in segment.aborted.entries:
-                self._spans.setdefault(entry.producer_id, []).append((entry.first_offset, entry.last_offset))
+                self._ranges.setdefault(entry.producer_id, []).append((entry.first_offset, entry.last_offset))
 
-    def include(self, header: BatchHeader) -> bool:
-        spans = self._spans.get(header.producer_id, ()) if header.is_transactional else ()
-        return any(first <= header.base_offset < last for first, last in spans)
+    def is_aborted(self, header: BatchHeader) -> bool:
+        ranges = self._ranges.get(header.producer_id, ()) if header.is_transactional else ()
+        return any(first <= header.base_offset < last for first, last in ranges)
 
 
-def _learn_keys(log: Log, dirt: DirtyRange, keys: _KeyOffsets, aborted: _AbortedRecords) -> Iterator[None]:
-    """Read the dirty part up to its end, or up to the record where memory is full."""
-    start_offset = max(dirt.first_offset, log.log_start_offset)
-    work = 0
+def _build_offset_map(
+    log: Log, dirty: DirtyRange, offset_map: _OffsetMap, aborted: _AbortedTransactions
+) -> Iterator[None]:
+    """Add the keys of the dirty range to the map, stopping early if it fills up."""
+    start_offset = max(dirty.first_offset, log.log_start_offset)
+    bytes_since_yield = 0
     for segment in log.cleaning.closed_segments:
-        if not start_offset < segment.next_offset <= dirt.end_offset:
+        if not start_offset < segment.next_offset <= dirty.end_offset:
             continue
         for position, header in segment.headers(segment.locate(start_offset)):
-            if not header.is_control and not aborted.include(header):
-                batch = _read_sound(segment, position, header)
-                yield from keys.learn(batch, header)
-            if keys.is_full:
+            if not header.is_control and not aborted.is_aborted(header):
+                batch = _read_verified(segment, position, header)
+                yield from offset_map.add_batch(batch, header)
+            if offset_map.is_full:
                 return
-            keys.end_offset = header.next_offset
-            work += header.size_bytes
-            if work >= STEP_BYTES:
-                work = 0
+            offset_map.end_offset = header.next_offset
+            bytes_since_yield += header.size_bytes
+            if bytes_since_yield >= STEP_BYTES:
+                bytes_since_yield = 0
                 yield
 
 
-def _read_sound(segment: Segment, position: int, header: BatchHeader) -> bytes:
-    """Return a batch whose bytes are those that were once acknowledged: it will get a checksum of its own.
+def _read_verified(segment: Segment, position: int, header: BatchHeader) -> bytes:
+    """Read a batch and verify its checksum, because rewriting it would hide any corruption.
 
     Raises KafkaError(CORRUPT_MESSAGE).
     """
@@ -161,8 +169,8 @@ def _read_sound(segment: Segment, position: int, header: BatchHeader) -> bytes:
     return batch
 
 
-def _with_pauses(batch: bytes, header: BatchHeader) -> Iterator[Record | None]:
-    """Yield the records of a batch, and None where others may go on: a small batch can hold very many."""
+def _records_with_yields(batch: bytes, header: BatchHeader) -> Iterator[Record | None]:
+    """Yield the records of a batch, with a periodic None to let other tasks run: a small batch can hold very many."""
     for number, records in enumerate(read_in_pieces(batch, 0, header)):
         if number:
             yield None
@@ -172,41 +180,43 @@ def _with_pauses(batch: bytes, header: BatchHeader) -> Iterator[Record | None]:
                 yield None
 
 
-class _Retention:
-    """Decides what stays, batch by batch in the order of the log, and writes it."""
+class _SegmentCleaner:
+    """Filters batches in log order and writes those that are retained (Kafka: `Cleaner.cleanInto`)."""
 
-    def __init__(self, log: Log, keys: _KeyOffsets, aborted: _AbortedRecords, now_ms: int) -> None:
-        self._keys = keys
+    def __init__(self, log: Log, offset_map: _OffsetMap, aborted: _AbortedTransactions, now_ms: int) -> None:
+        self._offset_map = offset_map
         self._aborted = aborted
         self._now_ms = now_ms
         self._horizon_ms = now_ms + log.settings.cleaning.delete_retention_ms
         self._last_offsets = frozenset(state.batches[-1].last_offset for _, state in log.producers if state.batches)
-        self._epochs = {producer_id: state.epoch for producer_id, state in log.producers if not state.batches}
-        """Of producers of whom only a marker is left to know."""
-        self._open: dict[int, None] = {}
-        """Producers of whose current transaction this compaction has met batches, if only headers."""
+        self._marker_only_epochs = {
+            producer_id: state.epoch for producer_id, state in log.producers if not state.batches
+        }
+        """The epochs of producers whose state comes only from a marker, which must therefore be retained."""
+        self._ongoing: dict[int, None] = {}
+        """Producers for which this compaction has seen batches, even empty ones, since their last marker."""
         self.has_changed = False
 
     def rewrite(self, sources: Sequence[Segment], cleaned: Segment) -> Iterator[None]:
-        """Write what stays of some segments into one."""
+        """Copy the retained records of `sources` into `cleaned`."""
         self.has_changed = False
         end_offset = sources[-1].next_offset
         chunks: list[bytes] = []
         headers: list[BatchHeader] = []
-        work = 0
+        bytes_since_yield = 0
         for segment in sources:
             for position, header in segment.headers(0):
-                batch = _read_sound(segment, position, header)
-                kept = yield from self._keep(batch, header, is_last=header.next_offset >= end_offset)
-                work += header.size_bytes
+                batch = _read_verified(segment, position, header)
+                kept = yield from self._filter_batch(batch, header, is_last=header.next_offset >= end_offset)
+                bytes_since_yield += header.size_bytes
                 if kept is None:
                     self.has_changed = True
                 else:
                     self.has_changed = self.has_changed or kept is not batch
                     chunks.append(kept)
                     headers.append(read_header(kept))
-                if work >= STEP_BYTES:
-                    work = 0
+                if bytes_since_yield >= STEP_BYTES:
+                    bytes_since_yield = 0
                     if headers:
                         cleaned.append(b"".join(chunks), headers)
                         chunks, headers = [], []
@@ -214,58 +224,58 @@ class _Retention:
         if headers:
             cleaned.append(b"".join(chunks), headers)
 
-    def _keep(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> LongWork[bytes | None]:
-        """Return what stays of a batch: itself when nothing has to change, None when all of it goes."""
+    def _filter_batch(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> LongWork[bytes | None]:
+        """Return the filtered batch: the same object if it is unchanged, or None if it is discarded."""
         if header.is_control:
-            return self._keep_marker(batch, header, is_last=is_last)
+            return self._filter_marker(batch, header, is_last=is_last)
         if header.is_transactional:
-            self._open[header.producer_id] = None
+            self._ongoing[header.producer_id] = None
         count, has_tombstones = 0, False
-        if not self._aborted.include(header):
-            for record in _with_pauses(batch, header):
+        if not self._aborted.is_aborted(header):
+            for record in _records_with_yields(batch, header):
                 if record is None:
                     yield
-                elif self._stays(record, header):
+                elif self._should_retain(record, header):
                     count += 1
                     has_tombstones = has_tombstones or record.value is None
         if not count:
             is_needed = is_last or header.last_offset in self._last_offsets
             return (bytes(rebuild_batch(header, ())) if header.record_count else batch) if is_needed else None
-        # What a tombstone supersedes goes first, which takes a compaction that knows it.
-        is_known = header.next_offset <= self._keys.end_offset
-        has_new_tombstones = header.delete_horizon_ms is None and has_tombstones and is_known
+        # Set the delete horizon only once the tombstone is in the offset map, so that older values are removed first.
+        is_mapped = header.next_offset <= self._offset_map.end_offset
+        has_new_tombstones = header.delete_horizon_ms is None and has_tombstones and is_mapped
         if count == header.record_count and not has_new_tombstones:
             return batch
-        return (yield from self._rebuilt(batch, header, self._horizon_ms if has_new_tombstones else None))
+        return (yield from self._rebuild_batch(batch, header, self._horizon_ms if has_new_tombstones else None))
 
-    def _rebuilt(self, batch: bytes, header: BatchHeader, horizon_ms: int | None) -> LongWork[bytes]:
-        """Return a batch without the records that go. They are read again: those that stay may be too many to keep."""
+    def _rebuild_batch(self, batch: bytes, header: BatchHeader, horizon_ms: int | None) -> LongWork[bytes]:
+        """Rebuild a batch from its retained records. They are decoded again, because they may not fit in memory."""
         rebuilt = RebuiltBatch(header, horizon_ms)
         kept: list[Record] = []
-        for record in _with_pauses(batch, header):
+        for record in _records_with_yields(batch, header):
             if record is None:
                 yield from rebuilt.add(kept)
                 kept.clear()
                 yield
-            elif self._stays(record, header):
+            elif self._should_retain(record, header):
                 kept.append(record)
         yield from rebuilt.add(kept)
         return bytes(rebuilt.finish())
 
-    def _keep_marker(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> bytes | None:
-        """Keep a marker as long as a batch of its transaction is there: without it, that would be undecided again."""
-        has_batches = header.producer_id in self._open
-        self._open.pop(header.producer_id, None)
-        if has_batches or is_last or self._epochs.get(header.producer_id) == header.producer_epoch:
+    def _filter_marker(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> bytes | None:
+        """Retain a marker while any batch of its transaction remains, or the transaction would appear open again."""
+        has_batches = header.producer_id in self._ongoing
+        self._ongoing.pop(header.producer_id, None)
+        if has_batches or is_last or self._marker_only_epochs.get(header.producer_id) == header.producer_epoch:
             return batch
         if header.delete_horizon_ms is None:
             return bytes(rebuild_batch(header, list(read_batch_records(batch, 0, header)), self._horizon_ms))
         return batch if self._now_ms < header.delete_horizon_ms else None
 
-    def _stays(self, record: Record, header: BatchHeader) -> bool:
-        if record.offset >= self._keys.end_offset:
-            return True  # beyond what this compaction knows of
-        if record.key is None or self._keys.is_superseded(record.key, record.offset):
+    def _should_retain(self, record: Record, header: BatchHeader) -> bool:
+        if record.offset >= self._offset_map.end_offset:
+            return True  # not covered by the offset map
+        if record.key is None or self._offset_map.is_superseded(record.key, record.offset):
             return False
         horizon_ms = header.delete_horizon_ms
         return record.value is not None or horizon_ms is None or self._now_ms < horizon_ms

@@ -1,5 +1,6 @@
 """The first offset of each leader epoch (KIP-101; Kafka: `LeaderEpochFileCache`).
 
+With entries (epoch 1, offset 0) and (epoch 3, offset 50), both epoch 1 and epoch 2 resolve to (epoch 1, end offset 50).
 An epoch without records is replaced when the next one starts at the same offset.
 """
 
@@ -23,7 +24,7 @@ class EpochStart(NamedTuple):
 
 
 class EpochEndOffset(NamedTuple):
-    """A leader epoch and the offset after its last record; (-1, -1) when the epoch is unknown."""
+    """A leader epoch and the offset after its last record, or (-1, -1) if the epoch is unknown."""
 
     epoch: int
     end_offset: int
@@ -33,11 +34,11 @@ UNKNOWN_EPOCH_END = EpochEndOffset(NO_EPOCH, NO_OFFSET)
 
 
 class LeaderEpochs:
-    """The epochs of one log, oldest first; epochs and offsets both grow.
+    """The leader epochs of one log, in increasing order of both epoch and offset.
 
-    Every change is in the file when it returns. It is durable, too, where epochs of records that are gone are
-    forgotten. An epoch that is added is as durable as its records, which name it: a broker that takes over a thousand
-    partitions would keep its clients waiting for seconds otherwise.
+    Every change is written to the file immediately. Removing the epochs of truncated records is also synced
+    immediately. A new epoch is synced only with the log, because its batches also record it. Otherwise a broker that
+    becomes the leader of a thousand partitions would block its clients for seconds.
 
     A log that has never had a record (`is_deferred`) has no file until `persist`: recovery would discard its epochs.
     """
@@ -47,10 +48,10 @@ class LeaderEpochs:
         self._path = f"{directory}/{_FILE}"
         self._entries: list[EpochStart] = []
         self.is_deferred = is_deferred
-        self.is_known = not is_deferred and self._load()
-        """False when the file was missing, damaged or without a checksum: the batches must tell the epochs then."""
+        self.is_trusted = not is_deferred and self._load()
+        """False if the file was missing, corrupt or had no checksum. The epochs are then rebuilt from the batches."""
         self.latest = self._entries[-1].epoch if self._entries else NO_EPOCH
-        """The newest epoch, -1 when there is none. An attribute, because every append looks at it."""
+        """The latest epoch, or -1 if there is none. Not a property, because every append reads it."""
 
     @property
     def entries(self) -> tuple[EpochStart, ...]:
@@ -58,42 +59,42 @@ class LeaderEpochs:
         return tuple(self._entries)
 
     def assign(self, epoch: int, start_offset: int) -> None:
-        """Begin an epoch at an offset; what contradicts it is forgotten. Nothing happens when it is known already."""
+        """Start an epoch at an offset, removing conflicting entries. Does nothing if the epoch has already started."""
         if self._entries and self.latest == epoch and self._entries[-1].start_offset <= start_offset:
             return
         kept = [entry for entry in self._entries if entry.epoch < epoch and entry.start_offset < start_offset]
-        # Replacing an older epoch without records forgets nothing, and every election of an idle partition does it.
+        # Replacing an older epoch without records needs no immediate sync. Every idle partition's election does this.
         are_empty = all(old.epoch < epoch and old.start_offset == start_offset for old in self._entries[len(kept) :])
-        self._change([*kept, EpochStart(epoch, start_offset)], with_log=are_empty)
+        self._set_entries([*kept, EpochStart(epoch, start_offset)], with_log=are_empty)
 
     def rebuild(self, start_offset: int, end_offset: int, starts: list[EpochStart]) -> None:
-        """Replace what is known about the offsets in [start, end) by what the batches there say."""
+        """Replace the entries for [start_offset, end_offset) with those found by scanning the batches."""
         entries = [entry for entry in self._entries if entry.start_offset < start_offset]
         later = [entry for entry in self._entries if entry.start_offset >= end_offset]
         for entry in (*starts, *later):
             if not entries or entry.epoch > entries[-1].epoch:
                 entries.append(entry)
-        self._change(entries)
+        self._set_entries(entries)
 
     def truncate_from_end(self, end_offset: int) -> None:
-        """Forget epochs that begin at `end_offset` or later: their records are gone."""
-        self._change([entry for entry in self._entries if entry.start_offset < end_offset])
+        """Remove the epochs that start at or after `end_offset`."""
+        self._set_entries([entry for entry in self._entries if entry.start_offset < end_offset])
 
     def clear(self) -> None:
-        """Forget all epochs."""
-        self._change([])
+        """Remove all epochs."""
+        self._set_entries([])
 
     def truncate_from_start(self, start_offset: int) -> None:
-        """Forget epochs that end before `start_offset`; the one that holds it begins there from now on."""
+        """Remove the epochs that end before `start_offset`, and move the start of the first remaining one to it."""
         older = [entry for entry in self._entries if entry.start_offset <= start_offset]
         newer = self._entries[len(older) :]
-        self._change([EpochStart(older[-1].epoch, start_offset), *newer] if older else newer, with_log=True)
+        self._set_entries([EpochStart(older[-1].epoch, start_offset), *newer] if older else newer, with_log=True)
 
     def end_offset_for(self, epoch: int, log_end_offset: int) -> EpochEndOffset:
         """Return the largest epoch that is at most `epoch`, and the offset after its last record.
 
-        (-1, -1) when the epoch is newer than all known ones. An epoch older than all known ones is returned
-        itself, with the offset where the oldest known one begins.
+        Returns (-1, -1) if `epoch` is newer than all known epochs. If it is older than all of them, returns `epoch`
+        itself with the start offset of the oldest one.
         """
         if epoch == NO_EPOCH or epoch > self.latest:
             return UNKNOWN_EPOCH_END
@@ -104,11 +105,11 @@ class LeaderEpochs:
         return EpochEndOffset(found, self._entries[index].start_offset)
 
     def epoch_at(self, offset: int) -> int:
-        """Return the epoch that holds an offset, -1 when it is older than all known ones."""
+        """Return the epoch that contains an offset, or -1 if the offset precedes all known epochs."""
         index = bisect_right(self._entries, offset, key=lambda entry: entry.start_offset)
         return self._entries[index - 1].epoch if index > 0 else NO_EPOCH
 
-    def _change(self, entries: list[EpochStart], *, with_log: bool = False) -> None:
+    def _set_entries(self, entries: list[EpochStart], *, with_log: bool = False) -> None:
         if entries == self._entries:
             return
         self._entries = entries
@@ -117,7 +118,7 @@ class LeaderEpochs:
             self._write(with_log)
 
     def persist(self) -> None:
-        """Write the deferred epochs, and from now on every change. Raises DiskError."""
+        """Write the deferred epochs and stop deferring. Raises DiskError."""
         if self._entries:
             self._write(with_log=True)
         self.is_deferred = False

@@ -11,17 +11,17 @@ IDENTITY_PATH = "meta.properties"
 
 
 def check_identity(disk: Disk, cluster_id: str, node_id: NodeId) -> None:
-    """Claim a data directory for this node, or make sure that it is this node's (class MetaProperties).
+    """Claim a data directory for this node, or verify that it belongs to this node (Kafka: `MetaProperties`).
 
-    A file that says nothing or fails its checksum is recreated. Raises
-    KafkaError(INCONSISTENT_CLUSTER_ID), with cause and remedy, when it is another cluster's or another node's.
+    An empty or corrupt file is recreated. Raises KafkaError(INCONSISTENT_CLUSTER_ID), with cause and remedy, if the
+    directory belongs to another cluster or node.
     """
-    wanted = {"cluster.id": cluster_id, "node.id": str(node_id)}
+    expected = {"cluster.id": cluster_id, "node.id": str(node_id)}
     found = read_properties(disk, IDENTITY_PATH, "=")
     if not found:
-        write_properties(disk, IDENTITY_PATH, "=", {"version": "1", **wanted})
+        write_properties(disk, IDENTITY_PATH, "=", {"version": "1", **expected})
         return
-    for name, value in wanted.items():
+    for name, value in expected.items():
         if found.get(name) != value:
             owner = f"has {name} {found[name]}" if name in found else f"names no {name}"
             raise KafkaError(

@@ -15,14 +15,14 @@ from crc32c import crc32c
 from fencepost.base.ports import Disk
 
 OFFSET_ENTRY = Struct(">ii")
-"""Relative offset of a batch's last record, position of the batch in the log file."""
+"""The relative offset of a batch's last record, and the position of the batch in the log file."""
 
 TIME_ENTRY = Struct(">qi")
-"""A timestamp larger than all before it, relative offset of the last record of the batch that has it."""
+"""The largest timestamp so far, and the relative last offset of the batch that contains it."""
 
 
 class SparseIndex:
-    """Pairs of numbers, both growing, written to a file as fixed-size entries."""
+    """Increasing (key, value) pairs, stored in a file as fixed-size entries."""
 
     def __init__(self, disk: Disk, path: str, entry: Struct) -> None:
         self._disk = disk
@@ -32,22 +32,22 @@ class SparseIndex:
         self.values = array("q")
         self._written_count = 0
         self.checksum = 0
-        """Of what is in the file."""
+        """The CRC-32C of the entries written so far."""
 
     def __len__(self) -> int:
         return len(self.keys)
 
     def append(self, key: int, value: int) -> None:
-        """Add a pair; both numbers are as they go to the file."""
+        """Add an entry in memory. Offsets must already be relative to the segment."""
         self.keys.append(key)
         self.values.append(value)
 
     def floor(self, key: int) -> int:
-        """Return the number of the last entry whose key is at most `key`; -1 when there is none."""
+        """Return the position of the last entry whose key is at most `key`, or -1 if there is none."""
         return bisect_right(self.keys, key) - 1
 
     def write_pending(self) -> None:
-        """Bring the file up to date."""
+        """Append the unwritten entries to the file."""
         if self._written_count < len(self.keys):
             content = self._pack(self._written_count)
             self._disk.append(self.path, (content,))
@@ -60,7 +60,7 @@ class SparseIndex:
         return b"".join(pack(key, value) for key, value in pairs)
 
     def load(self, checksum: int) -> bool:
-        """Read the file; False, with nothing learned, when it has not this checksum."""
+        """Load the file. Returns False, without loading anything, if the checksum does not match."""
         content = self._disk.read(self.path, 0, self._disk.size(self.path)) if self._disk.exists(self.path) else b""
         if crc32c(content) != checksum or len(content) % self._entry.size:
             return False
@@ -71,18 +71,18 @@ class SparseIndex:
         self.checksum = checksum
         return True
 
-    def cut_values_from(self, value: int) -> None:
-        """Drop the entries whose value is `value` or more, in the file too."""
-        self._cut(bisect_left(self.values, value))
+    def truncate_from_value(self, value: int) -> None:
+        """Remove the entries whose value is at least `value`, from memory and from the file."""
+        self._truncate(bisect_left(self.values, value))
 
     def reset(self) -> None:
-        """Forget everything and remove the file."""
+        """Remove all entries and delete the file."""
         self.keys = array("q")
         self.values = array("q")
         self._written_count = self.checksum = 0
         self._disk.delete(self.path)
 
-    def _cut(self, count: int) -> None:
+    def _truncate(self, count: int) -> None:
         del self.keys[count:]
         del self.values[count:]
         if count < self._written_count:

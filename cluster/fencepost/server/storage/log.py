@@ -33,13 +33,13 @@ from fencepost.server.storage.epochs import EpochEndOffset, EpochStart
 from fencepost.server.storage.log_checkpoints import (
     LogCheckpoints,
     LogStart,
-    write_facts,
+    write_log_checkpoints,
     write_log_start,
     write_topic_id,
 )
 from fencepost.server.storage.log_cleaning import LogCleaning
 from fencepost.server.storage.log_segments import LogSegments
-from fencepost.server.storage.losses import DataLoss, forget_loss, write_loss
+from fencepost.server.storage.losses import DataLoss, clear_loss, write_loss
 from fencepost.server.storage.producers import BatchSequence, ProducerStates
 from fencepost.server.storage.recovery import RecoveredLog, load_producers, recover_log
 from fencepost.server.storage.recovery_point import Flush, RecoveryPoint
@@ -53,15 +53,15 @@ DELETED_SUFFIX = "-deleted"
 
 
 class Appended(Struct, frozen=True):
-    """What an append did. A retry of an idempotent producer did nothing: the offsets are the original's."""
+    """The result of an append. For a duplicate batch, nothing was written and the offsets are the original's."""
 
     first_offset: int
     last_offset: int
     log_append_time_ms: int
-    """The broker's stamp, -1 under message.timestamp.type=CreateTime; of a duplicate the original's time."""
+    """The log append time, or -1 with message.timestamp.type=CreateTime. For a duplicate, the original timestamp."""
     duplicate: bool
     batches: tuple[BatchHeader, ...]
-    """The headers as they are in the log; none when it was a duplicate."""
+    """The headers as written to the log. Empty for a duplicate."""
 
 
 class Log:
@@ -72,47 +72,52 @@ class Log:
         self.directory = directory
         self._settings = settings
         self._segments = LogSegments(disk, directory, recovered.segments)
-        self.cleaning = LogCleaning(disk, directory, self._segments, recovered.facts.cleaned_offset, self._write_facts)
+        self.cleaning = LogCleaning(
+            disk, directory, self._segments, recovered.checkpoints.cleaned_offset, self._write_checkpoints
+        )
         self._epochs = recovered.epochs
         self.producers: ProducerStates = recovered.producers
         self.log_start_offset = recovered.log_start_offset
-        self._log_start_moves = recovered.facts.log_start.moves
+        self._log_start_moves = recovered.checkpoints.log_start.moves
         self.log_end_offset = self._segments.active.next_offset
-        self._recovery_point = RecoveryPoint(recovered.recovery_point, now_ms, self._write_facts)
+        self._recovery_point = RecoveryPoint(recovered.recovery_point, now_ms, self._write_checkpoints)
         self._producers_expired_ms = now_ms
-        self.topic_id = recovered.facts.topic_id
-        """The topic that the directory was made for; None when nobody has said so yet."""
+        self.topic_id = recovered.checkpoints.topic_id
+        """The ID of the topic that owns the directory, or None if it has not been assigned yet."""
         self.data_loss: DataLoss | None = recovered.data_loss
-        """What this log had and has no more. While it is there, the replica may neither count as in sync nor lead,
-        unless no other can: tell the controller before anything can elect it, then call `truncate_to_loss` or
-        `accept_loss`. It outlives a restart until then."""
-        self._facts: LogCheckpoints | None = recovered.facts
-        if recovered.recovery_point < recovered.facts.recovery_point:
-            self._write_facts()
+        """Set if records are missing or corrupt.
+
+        The replica must then stay out of the ISR, and may lead only if no other replica can. Report it to the
+        controller before the replica can be elected, then call `truncate_to_loss` or `accept_loss`. Until then it
+        survives restarts.
+        """
+        self._checkpoints: LogCheckpoints | None = recovered.checkpoints
+        if recovered.recovery_point < recovered.checkpoints.recovery_point:
+            self._write_checkpoints()
 
     @classmethod
     def open(cls, disk: Disk, directory: str, configs: Configs, now_ms: int, high_watermark: int = 0) -> Log:
-        """Open a log directory such as `orders-0`, or make it; damage at the tail is cut, see `data_loss`.
+        """Open or create a log directory such as `orders-0`. A corrupt tail is truncated (see `data_loss`).
 
-        `configs` are the broker's with the topic's own laid over them. `high_watermark` is the last one that the owner
-        knows of.
+        `configs` are the broker's configs with the topic's overrides applied. `high_watermark` is the last one that the
+        caller knows.
         """
         settings = LogSettings.of(configs)
         return cls(disk, directory, settings, recover_log(disk, directory, settings, now_ms, high_watermark), now_ms)
 
     @property
     def latest_epoch(self) -> int:
-        """The newest leader epoch in the log, -1 when it is empty."""
+        """The latest leader epoch in the log, or -1 if there is none."""
         return self._epochs.latest
 
     @property
     def epochs(self) -> tuple[EpochStart, ...]:
-        """Every leader epoch and the offset where it begins, oldest first."""
+        """Every leader epoch with its start offset, oldest first."""
         return self._epochs.entries
 
     @property
     def recovery_point(self) -> int:
-        """All records below it survive a loss of power."""
+        """All records below this offset survive a power loss."""
         return self._recovery_point.offset
 
     @property
@@ -121,7 +126,7 @@ class Log:
         return self._segments.size_bytes
 
     def size_between(self, offset: int, end_offset: int) -> int:
-        """The size of what `read` would return without a limit, in as many reads as it takes."""
+        """Return the total size of the batches from `offset` up to `end_offset`, across segments."""
         return self._segments.size_between(offset, end_offset)
 
     @property
@@ -131,17 +136,17 @@ class Log:
 
     @property
     def segments(self) -> Sequence[Segment]:
-        """The segments, oldest first; the last one is written to."""
+        """The segments, oldest first. The last one is active."""
         return self._segments.all
 
     def reconfigure(self, configs: Configs) -> None:
-        """Obey other configs from now on; what is written stays as it is."""
+        """Apply new configs. Existing segments are not rewritten."""
         self._settings = LogSettings.of(configs)
         for segment in self._segments.all:
             segment.index_interval_bytes = self._settings.index_interval_bytes
 
     def assign_topic_id(self, topic_id: TopicId) -> None:
-        """Write down which topic the directory belongs to."""
+        """Persist the ID of the topic that owns the directory."""
         if self.topic_id != topic_id:
             write_topic_id(self._disk, self.directory, topic_id, with_log=self.log_end_offset == 0)
             self.topic_id = topic_id
@@ -149,29 +154,29 @@ class Log:
     # Appending
 
     def admit(self, batches: memoryview, now_ms: int) -> LongWork[Admitted]:
-        """Check a producer's batches for `append_as_leader`, which raises what is wrong with them."""
+        """Validate produced batches in steps. Any error is deferred and raised by `append_as_leader`."""
         try:
             return (yield from check_produced(batches, self._settings, False, now_ms))
-        except KafkaError as refusal:
-            return Admitted(batches, [], refusal)
+        except KafkaError as validation_error:
+            return Admitted(batches, [], validation_error)
 
     def append_as_leader(
         self, batches: memoryview | Admitted, leader_epoch: int, now_ms: int, by_coordinator: bool = False
     ) -> Appended:
-        """Check a producer's batches, give them offsets and the leader's epoch in place, and write them.
+        """Validate produced batches, assign their offsets and leader epoch in place, and append them.
 
-        `by_coordinator`: on a producer's behalf, whose batches have no sequence numbers then.
-        `batches` must be writable; it is written to the log without a copy, unless the topic has a codec of its own.
-        Raises KafkaError: what `check_produced` and `ProducerStates.check` raise, KAFKA_STORAGE_ERROR when the disk
-        fails.
+        `batches` must be writable. It is not copied unless the topic has its own codec. `by_coordinator` is set when a
+        coordinator writes on behalf of a producer, in which case the batches have no sequence numbers.
+
+        Raises KafkaError: the errors of `check_produced` and `ProducerStates.check`, or KAFKA_STORAGE_ERROR.
         """
         settings = self._settings
         if isinstance(batches, memoryview):
             batches = finish(check_produced(batches, settings, by_coordinator, now_ms))
-        content, checked, refusal = batches
-        if refusal is not None:
-            raise refusal
-        self._expect_epoch(leader_epoch)
+        content, checked, validation_error = batches
+        if validation_error is not None:
+            raise validation_error
+        self._discard_newer_epochs(leader_epoch)
         self._expire_producers(now_ms)
         original = self._check_producers(checked)
         if original is not None:
@@ -185,8 +190,8 @@ class Log:
         return Appended(first_offset, self.log_end_offset - 1, append_time_ms, False, tuple(stamped))
 
     def append_marker(self, marker: EndMarker, leader_epoch: int, now_ms: int, is_strict: bool) -> Appended:
-        """End a producer's transaction. Raises KafkaError: what `ProducerStates.check_marker` raises, or the disk."""
-        self._expect_epoch(leader_epoch)
+        """Append a transaction marker. Raises KafkaError: the errors of `check_marker`, or KAFKA_STORAGE_ERROR."""
+        self._discard_newer_epochs(leader_epoch)
         self.producers.check_marker(marker, is_strict)
         batch = build_marker(marker, now_ms)
         stamp_batch(batch, 0, self.log_end_offset, leader_epoch)
@@ -195,9 +200,9 @@ class Log:
         return Appended(header.base_offset, header.last_offset, NO_TIMESTAMP, False, (header,))
 
     def append_as_follower(self, batches: Buffer, now_ms: int, leader_epoch: int | None = None) -> Appended:
-        """Write batches copied from the leader, which must continue this log; only compaction leaves offsets out.
+        """Append batches fetched from the leader. They must continue this log, apart from gaps left by compaction.
 
-        Raises KafkaError: CORRUPT_MESSAGE (also for a newer epoch, KAFKA-18723), KAFKA_STORAGE_ERROR.
+        Raises KafkaError: CORRUPT_MESSAGE (also for a newer epoch, KAFKA-18723), or KAFKA_STORAGE_ERROR.
         """
         view = memoryview(batches)
         headers = [header for _, header in check_copied_batches(view)]
@@ -214,8 +219,8 @@ class Log:
             self._write(view, headers, now_ms)
         return appended
 
-    def _expect_epoch(self, leader_epoch: int) -> None:
-        """Forget epochs after the leader's own, which never were: the epoch of a batch is not under its checksum."""
+    def _discard_newer_epochs(self, leader_epoch: int) -> None:
+        """Remove epochs newer than the leader's. Corruption can create them, as the batch CRC excludes the epoch."""
         if leader_epoch < self._epochs.latest:
             self._epochs.assign(leader_epoch, self.log_end_offset)
 
@@ -225,7 +230,7 @@ class Log:
             self._producers_expired_ms = now_ms
 
     def _check_producers(self, checked: list[tuple[int, BatchHeader]]) -> BatchSequence | None:
-        """Return the original of a retried batch, None when the batches are new. Raises KafkaError."""
+        """Return the original batch if this is a duplicate, or None if it is new. Raises KafkaError."""
         for _, header in checked:
             if header.producer_id >= 0:
                 if len(checked) > 1:
@@ -234,7 +239,7 @@ class Log:
         return None
 
     def _write(self, batches: memoryview, headers: list[BatchHeader], now_ms: int) -> None:
-        """Write checked, stamped batches into as many segments as they need, and note what they say."""
+        """Write validated batches, rolling segments as needed, and update the producer state and leader epochs."""
         try:
             if self._has_room(headers):
                 self._append(batches, headers, now_ms)
@@ -253,22 +258,22 @@ class Log:
         end_offset = self.log_end_offset
         if self._epochs.is_deferred:
             self._epochs.persist()
-        self._recovery_point.note_append(end_offset, now_ms)
+        self._recovery_point.on_append(end_offset, now_ms)
         active.append(chunk, headers)
         self.log_end_offset = active.next_offset
         for header in headers:
             if header.producer_id >= 0:
                 if header.attributes & CONTROL_FLAG:
-                    self._note_marker(chunk, header)
+                    self._apply_marker(chunk, header)
                 else:
                     self.producers.update(header)
         for header in headers:
             if header.leader_epoch > self._epochs.latest:
-                # Its first records may have been compacted away: the epoch begins before them.
+                # Start at the previous end offset, because the epoch's first records may have been compacted away.
                 self._epochs.assign(header.leader_epoch, end_offset)
             end_offset = header.base_offset + header.last_offset_delta + 1
 
-    def _note_marker(self, chunk: memoryview, header: BatchHeader) -> None:
+    def _apply_marker(self, chunk: memoryview, header: BatchHeader) -> None:
         position = next(at for at, found in iterate_headers(chunk) if found.base_offset == header.base_offset)
         marker = read_marker(chunk, position, header)
         aborted = None if marker is None else self.producers.end(header, marker)
@@ -282,7 +287,7 @@ class Log:
         )
 
     def roll(self) -> None:
-        """Close the active segment and begin the next one at the log's end; an empty one stays. Raises DiskError."""
+        """Roll a new segment at the log end offset, unless the active one is empty. Raises DiskError."""
         if self._segments.active.size_bytes > 0:
             self._roll()
 
@@ -294,11 +299,11 @@ class Log:
     # Reading
 
     def read(self, offset: int, max_bytes: int, end_offset: int, at_least_one: bool) -> bytes:
-        """Return whole batches from the one that holds `offset`, all below `end_offset`, at most `max_bytes`.
+        """Return whole batches, from the one that contains `offset` up to `end_offset`, within `max_bytes`.
 
-        When already the first batch is larger, `at_least_one` returns it all the same. What is returned ends with the
-        segment at the latest, and before the first damaged batch. Raises KafkaError: OFFSET_OUT_OF_RANGE,
-        CORRUPT_MESSAGE when the first batch is damaged (`data_loss` then says where), KAFKA_STORAGE_ERROR.
+        With `at_least_one`, the first batch is returned even if it is too large. A read stops at the end of the segment
+        and before the first corrupt batch. Raises KafkaError: OFFSET_OUT_OF_RANGE, KAFKA_STORAGE_ERROR, or
+        CORRUPT_MESSAGE if the first batch is corrupt, which also sets `data_loss`.
         """
         if not self.log_start_offset <= offset <= self.log_end_offset:
             raise KafkaError(
@@ -307,25 +312,25 @@ class Log:
             )
         if offset >= end_offset or offset == self.log_end_offset:
             return b""
-        segment = self._segments.holding(offset)
+        segment = self._segments.containing(offset)
         limits = (max_bytes, end_offset, at_least_one)
         try:
-            content = self._read_sound(segment, offset, limits)
+            content = self._read_verified(segment, offset, limits)
             if content is None:
-                self._look_for_damage(segment, offset)
-                content = self._read_sound(segment, offset, limits, trusts_next=False)
+                self._check_for_corruption(segment, offset)
+                content = self._read_verified(segment, offset, limits, trust_next_header=False)
         except DiskError as error:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"{self.directory}: {error}") from error
         if content is None:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR, f"repeated reads of {segment.path} return different data")
         return content
 
-    def _read_sound(
-        self, segment: Segment, offset: int, limits: tuple[int, int, bool], *, trusts_next: bool = True
+    def _read_verified(
+        self, segment: Segment, offset: int, limits: tuple[int, int, bool], *, trust_next_header: bool = True
     ) -> bytes | None:
-        """Read the batches before the first damaged one; None when that is the first. Raises KafkaError, DiskError.
+        """Read up to the first corrupt batch, or return None if that is the first. Raises KafkaError or DiskError.
 
-        `trusts_next`: the batch behind those that are read is not the damaged one, and says where they end.
+        With `trust_next_header`, the header of the following batch is assumed to be intact and gives the end offset.
         """
         try:
             content, next_offset = segment.read(offset, *limits)
@@ -334,43 +339,44 @@ class Log:
                 return None
             raise
         first_offset = max(offset, segment.base_offset)
-        end_offset = next_offset if trusts_next else segment.next_offset
+        end_offset = next_offset if trust_next_header else segment.next_offset
         has_gaps = self.cleaning.cleaned_offset is not None
-        sound_bytes = measure_sound(content, first_offset, end_offset, self._epochs.epoch_at, has_gaps=has_gaps)
-        if sound_bytes == len(content):
+        valid_bytes = measure_sound(content, first_offset, end_offset, self._epochs.epoch_at, has_gaps=has_gaps)
+        if valid_bytes == len(content):
             return content
-        return content[:sound_bytes] if sound_bytes > 0 else None
+        return content[:valid_bytes] if valid_bytes > 0 else None
 
-    def _look_for_damage(self, segment: Segment, offset: int) -> None:
-        """Find out which batch keeps readers from an offset, and remember it. Raises KafkaError(CORRUPT_MESSAGE).
+    def _check_for_corruption(self, segment: Segment, offset: int) -> None:
+        """Locate the corrupt batch that blocks reads of `offset`, record the loss, and raise CORRUPT_MESSAGE.
 
-        Nothing happens when all is well at a second look: a disk may misread.
+        Returns normally if the data is valid when read again, because a read error can be transient.
         """
-        damaged_offset = segment.find_damage(
+        corrupt_offset = segment.find_corruption(
             offset, self._epochs.epoch_at, has_gaps=self.cleaning.cleaned_offset is not None
         )
-        if damaged_offset is None:
+        if corrupt_offset is None:
             return
-        if self.data_loss is None or damaged_offset < self.data_loss.offset:
-            was_synced = damaged_offset < self.recovery_point
-            self.data_loss = DataLoss(segment.path, damaged_offset, self.log_end_offset, was_synced)
+        if self.data_loss is None or corrupt_offset < self.data_loss.offset:
+            was_synced = corrupt_offset < self.recovery_point
+            self.data_loss = DataLoss(segment.path, corrupt_offset, self.log_end_offset, was_synced)
             write_loss(self._disk, self.directory, self.data_loss)
         raise KafkaError(
             ErrorCode.CORRUPT_MESSAGE,
-            f"{segment.path} is damaged: the batch at offset {damaged_offset} is incomplete or corrupt",
+            f"{segment.path} is damaged: the batch at offset {corrupt_offset} is incomplete or corrupt",
         )
 
     def aborted_transactions(self, records: bytes) -> list[tuple[int, int]]:
-        """Return producer id and first offset of the aborted transactions that batches just read may belong to."""
+        """Return the producer ID and first offset of each aborted transaction that overlaps the fetched batches."""
         if not records or not any(len(segment.aborted) for segment in self._segments.all):
             return []
         ends = [(header.base_offset, header.next_offset) for _, header in iterate_headers(records)]
         return find_aborted(self._segments.all, ends[0][0], ends[-1][1])
 
     def find_timestamp(self, timestamp: int) -> LongWork[TimestampOffset | None]:
-        """Return the first record of `timestamp` or later; None when there is none. Raises KafkaError.
+        """Return the first record at or after `timestamp`, or None. Raises KafkaError.
 
-        Others may go on while a large batch is read, so segments are looked at again for each.
+        Other tasks can change the log while a large batch is decoded, so the segments are searched again for each
+        batch.
         """
         start_offset = self.log_start_offset
         while True:
@@ -384,34 +390,34 @@ class Log:
             start_offset = batch[1].next_offset
 
     def find_max_timestamp(self) -> LongWork[TimestampOffset | None]:
-        """Return the first record that has the largest timestamp; None when the log is empty. Raises KafkaError."""
+        """Return the first record with the largest timestamp, or None if the log is empty. Raises KafkaError."""
         latest = max_timestamp(self._segments.all, self.log_start_offset)
         return None if latest is None else (yield from self.find_timestamp(latest))
 
     def offset_for_timestamp(self, timestamp: int) -> TimestampOffset | None:
-        """Do what `find_timestamp` does at once."""
+        """Run `find_timestamp` to completion without yielding."""
         return finish(self.find_timestamp(timestamp))
 
     # Leader epochs
 
     def assign_epoch(self, epoch: int) -> None:
-        """A new leader's epoch begins at the log's end."""
+        """Start a new leader epoch at the log end offset."""
         self._epochs.assign(epoch, self.log_end_offset)
 
     def end_offset_for_epoch(self, epoch: int) -> EpochEndOffset:
-        """Return the largest known epoch up to `epoch` and where it ends; (-1, -1) when `epoch` is newer than all."""
+        """Return the largest known epoch up to `epoch` and its end offset, or (-1, -1) if `epoch` is newer than all."""
         return self._epochs.end_offset_for(epoch, self.log_end_offset)
 
     def epoch_for_offset(self, offset: int) -> int:
-        """Return the leader epoch that holds an offset, -1 when unknown."""
+        """Return the leader epoch that contains an offset, or -1 if it is unknown."""
         return self._epochs.epoch_at(offset)
 
     # Truncation
 
     def truncate_to(self, offset: int) -> bool:
-        """Drop the records at `offset` and later; a batch that holds `offset` goes as a whole.
+        """Remove the records at and after `offset`, including the whole batch that contains it.
 
-        Returns False when there were none.
+        Returns False if there were none.
         """
         if offset >= self.log_end_offset:
             self._epochs.truncate_from_end(offset)
@@ -425,26 +431,26 @@ class Log:
         return True
 
     def truncate_fully_and_start_at(self, offset: int) -> None:
-        """Drop everything; the next record has this offset."""
+        """Delete all records and restart the log at `offset`."""
         self._lower_recovery_point(offset)
-        if offset > self.log_start_offset:  # a log that begins later than it says has lost its head
+        if offset > self.log_start_offset:  # first, or recovery after a crash would report the gap as data loss
             self._move_log_start(offset)
         self._segments.replace_all(offset, self._settings.index_interval_bytes)
         self._epochs.clear()
         self._move_log_start(offset)
         self._end_truncation()
-        self._recovery_point.offset = offset  # there is nothing that could be lost
+        self._recovery_point.offset = offset  # an empty log has nothing to sync
 
     def truncate_to_loss(self) -> None:
-        """Let the leader's records fill what is missing: drop everything from the first record that is gone."""
+        """Truncate at the first lost record, so that the follower fetches the rest from the leader again."""
         if self.data_loss is not None:
             self.truncate_to(self.data_loss.offset)
             self.accept_loss()
 
     def accept_loss(self) -> None:
-        """Go on with what is there: this replica leads all the same, since no other can."""
+        """Clear `data_loss` without truncating, because this replica has become the leader despite the loss."""
         if self.data_loss is not None:
-            forget_loss(self._disk, self.directory)
+            clear_loss(self._disk, self.directory)
             self.data_loss = None
 
     def _end_truncation(self) -> None:
@@ -454,19 +460,20 @@ class Log:
         if self.log_start_offset > self.log_end_offset:
             self._move_log_start(self.log_end_offset)
         delete_snapshots(self._disk, self.directory, lambda offset: offset <= self.log_end_offset)
-        if len(self.producers):  # what is left of nobody is nobody
+        if len(self.producers):  # truncation cannot add producers, so an empty state needs no reload
             self.producers = load_producers(self._disk, self.directory, self._segments.all)
 
     def _lower_recovery_point(self, offset: int) -> None:
-        self.cleaning.lost_tail(offset)
+        self.cleaning.on_truncated(offset)
         self._recovery_point.truncate_to(offset)
 
-    # The start of the log
+    # Log start offset
 
     def advance_log_start_offset(self, offset: int) -> None:
-        """Make records below `offset` unreadable and delete the segments that hold nothing else.
+        """Advance the log start offset and delete the segments that are entirely below it.
 
-        Nothing happens when the log starts there or later. Raises KafkaError(OFFSET_OUT_OF_RANGE) beyond its end.
+        Does nothing if the log already starts at or after `offset`. Raises KafkaError(OFFSET_OUT_OF_RANGE) if `offset`
+        is beyond the log end offset.
         """
         if offset > self.log_end_offset:
             raise KafkaError(
@@ -474,25 +481,25 @@ class Log:
             )
         if offset <= self.log_start_offset:
             return
-        # Where no segment goes, a loss of power may take the new start back: the records are still there.
+        # If no segment is deleted, the sync can wait: a power loss only reverts to records that still exist.
         self._move_log_start(offset, with_log=not self._segments.has_below(offset))
         if self._segments.delete_below(offset):
-            self.cleaning.lost_head()
+            self.cleaning.on_segments_deleted()
         self._epochs.truncate_from_start(offset)
         delete_snapshots(self._disk, self.directory, lambda found: found >= self._segments.base_offset)
 
     def retention_offset(self, now_ms: int, committed_offset: int) -> int:
-        """Return the log start offset that retention.ms and retention.bytes ask for.
+        """Return the log start offset that retention.ms and retention.bytes require.
 
-        Only segments that lie wholly below `committed_offset` may go; all may, when they do.
+        Only segments entirely below `committed_offset` are deletable. That can include the active segment.
         """
         settings = self._settings
         excess_bytes = self.size_bytes - settings.retention_bytes if settings.retention_bytes >= 0 else 0
         offset = self.log_start_offset
         for segment in self._segments.all:
-            is_old = segment.max_timestamp >= 0 and 0 <= settings.retention_ms < now_ms - segment.max_timestamp
-            may_go = segment.size_bytes > 0 and segment.next_offset <= committed_offset
-            if not may_go or not (is_old or excess_bytes >= segment.size_bytes):
+            is_expired = segment.max_timestamp >= 0 and 0 <= settings.retention_ms < now_ms - segment.max_timestamp
+            is_deletable = segment.size_bytes > 0 and segment.next_offset <= committed_offset
+            if not is_deletable or not (is_expired or excess_bytes >= segment.size_bytes):
                 break
             excess_bytes -= segment.size_bytes
             offset = max(offset, segment.next_offset)
@@ -503,62 +510,62 @@ class Log:
             self._log_start_moves += 1
             self.log_start_offset = offset
             write_log_start(self._disk, self.directory, LogStart(offset, self._log_start_moves), with_log=with_log)
-            self._write_facts(with_log=with_log)
+            self._write_checkpoints(with_log=with_log)
 
     # Flushing
 
     def flush_due(self, now_ms: int) -> bool:
-        """Whether flush.messages or flush.ms asks for a sync now."""
+        """Whether flush.messages or flush.ms requires a sync now."""
         return self._recovery_point.is_flush_due(self.log_end_offset, self._settings, now_ms)
 
     @property
     def has_closed_unflushed(self) -> bool:
-        """Whether a closed segment is not synced yet. Kafka syncs those in the background, after every roll."""
+        """Whether any closed segment is unsynced. Kafka syncs these in the background after each roll."""
         return self.recovery_point < self._segments.active.base_offset
 
     def begin_flush(self) -> Flush:
-        """Say which files to sync to make everything that is appended by now durable."""
+        """Return the files that the caller must sync to make everything appended so far durable."""
         self._segments.active.write_indexes(is_final=False)
         paths = tuple(path for segment in self._segments.since(self.recovery_point) for path in segment.paths)
         return self._recovery_point.begin_flush(paths, self.log_end_offset)
 
     def finish_flush(self, flush: Flush, now_ms: int) -> None:
-        """Take note that all files of a flush are synced."""
+        """Advance the recovery point after all files of `flush` have been synced."""
         self._recovery_point.finish_flush(flush, self._segments.active.base_offset, now_ms)
 
     def close(self) -> None:
-        """Write down what makes the next start quick. Flush before: only what is synced needs no scan then."""
+        """Write the indexes, snapshot and checkpoints for a fast restart. Flush first: unsynced data is scanned."""
         if self.log_end_offset == 0:
             return
         self._segments.active.write_indexes(is_final=True)
         delete_snapshots(self._disk, self.directory, lambda offset: offset in self._segments.base_offsets)
         write_snapshot(self._disk, self.directory, self.log_end_offset, self.producers)
-        self._write_facts()
+        self._write_checkpoints()
 
-    def _write_facts(self, *, with_log: bool = False) -> None:
-        """Write down what the next start needs, when it has changed; `with_log` as in `write_checkpoint`."""
+    def _write_checkpoints(self, *, with_log: bool = False) -> None:
+        """Write the checkpoints if they have changed. See `write_checkpoint` for `with_log`."""
         recovery_point = self.recovery_point
         seals = tuple(
             segment.seal(self._epochs) for segment in self._segments.all if segment.next_offset <= recovery_point
         )
         start = LogStart(self.log_start_offset, self._log_start_moves)
-        facts = LogCheckpoints(recovery_point, start, self.cleaning.cleaned_offset, self.topic_id, seals)
-        if facts != self._facts:
-            write_facts(self._disk, self.directory, facts, with_log=with_log)
-            self._facts = facts
+        checkpoints = LogCheckpoints(recovery_point, start, self.cleaning.cleaned_offset, self.topic_id, seals)
+        if checkpoints != self._checkpoints:
+            write_log_checkpoints(self._disk, self.directory, checkpoints, with_log=with_log)
+            self._checkpoints = checkpoints
             self._recovery_point.written_offset = recovery_point
 
     def mark_deleted(self) -> str:
-        """Give up the log and its name, and return the directory to delete. After a crash its name still says so."""
-        doomed = self.directory + DELETED_SUFFIX
-        self._disk.delete(doomed)
-        self._disk.rename(self.directory, doomed)
-        return doomed
+        """Rename the directory for deletion and return the new name, which still marks it as deleted after a crash."""
+        deleted_directory = self.directory + DELETED_SUFFIX
+        self._disk.delete(deleted_directory)
+        self._disk.rename(self.directory, deleted_directory)
+        return deleted_directory
 
 
 @contextmanager
 def _storage_errors(directory: str) -> Iterator[None]:
-    """Answer a failing disk as Kafka does. Appends and reads spell this out: they are called too often."""
+    """Convert DiskError to KAFKA_STORAGE_ERROR. Appends and reads do this inline, because they are hot paths."""
     try:
         yield
     except DiskError as error:

@@ -25,17 +25,17 @@ TOPIC_FILE = "partition.metadata"
 
 
 class LogStart(NamedTuple):
-    """Where a log begins. `moves` counts how often that has changed."""
+    """The log start offset. `moves` counts its changes, to identify the newer of two copies."""
 
     offset: int = 0
     moves: int = 0
 
 
-NEVER_MOVED = LogStart()
+INITIAL_LOG_START = LogStart()
 
 
 class SegmentSeal(NamedTuple):
-    """What a segment's files were like when the log was last written down: ends, and checksums of what is derived."""
+    """A segment's bounds and index checksums at the last checkpoint. A segment that still matches needs no scan."""
 
     base_offset: int
     next_offset: int
@@ -51,61 +51,62 @@ class LogCheckpoints:
     """The checkpoint files of one log."""
 
     recovery_point: int = 0
-    log_start: LogStart = NEVER_MOVED
+    log_start: LogStart = INITIAL_LOG_START
     cleaned_offset: int | None = None
-    """Where compaction goes on; None when no offset was ever left out."""
+    """The offset at which compaction resumes, or None if the log has no gaps from compaction."""
     topic_id: TopicId | None = None
     seals: tuple[SegmentSeal, ...] = ()
-    is_start_certain: bool = field(default=True, compare=False)
+    is_start_verified: bool = field(default=True, compare=False)
     """False when the log start offset was read from a file without a checksum."""
 
 
-def write_facts(disk: Disk, directory: str, facts: LogCheckpoints, *, with_log: bool = False) -> None:
-    """Replace the file that holds everything, durably; `with_log` as in `write_checkpoint`."""
-    entries = [f"start {facts.log_start.offset} {facts.log_start.moves}"]
-    if facts.cleaned_offset is not None:
-        entries.append(f"cleaned {facts.cleaned_offset}")
-    if facts.topic_id is not None:
-        entries.append(f"topic {id_text(facts.topic_id)}")
-    entries += ("segment " + " ".join(map(str, seal)) for seal in facts.seals)
-    entries.append(_entry(directory, facts.recovery_point))
+def write_log_checkpoints(disk: Disk, directory: str, checkpoints: LogCheckpoints, *, with_log: bool = False) -> None:
+    """Replace the recovery point file, which has a copy of every checkpoint. See `write_checkpoint` for `with_log`."""
+    entries = [f"start {checkpoints.log_start.offset} {checkpoints.log_start.moves}"]
+    if checkpoints.cleaned_offset is not None:
+        entries.append(f"cleaned {checkpoints.cleaned_offset}")
+    if checkpoints.topic_id is not None:
+        entries.append(f"topic {id_text(checkpoints.topic_id)}")
+    entries += ("segment " + " ".join(map(str, seal)) for seal in checkpoints.seals)
+    entries.append(_entry(directory, checkpoints.recovery_point))
     write_checkpoint(disk, f"{directory}/{RECOVERY_POINT_FILE}", entries, with_log=with_log)
 
 
 def write_log_start(disk: Disk, directory: str, log_start: LogStart, *, with_log: bool = False) -> None:
-    """Replace the file of the log start offset, durably; `with_log` as in `write_checkpoint`."""
+    """Replace the log start offset file durably. See `write_checkpoint` for `with_log`."""
     entries = [f"moves {log_start.moves}", _entry(directory, log_start.offset)]
     write_checkpoint(disk, f"{directory}/{LOG_START_FILE}", entries, with_log=with_log)
 
 
 def write_cleaned_offset(disk: Disk, directory: str, offset: int) -> None:
-    """Replace the cleaner's file, durably."""
+    """Replace the cleaner checkpoint durably."""
     write_checkpoint(disk, f"{directory}/{CLEANER_FILE}", [_entry(directory, offset)])
 
 
 def write_topic_id(disk: Disk, directory: str, topic_id: TopicId, *, with_log: bool = False) -> None:
-    """Write down which topic a log directory belongs to, durably; `with_log` as in `write_checkpoint`."""
+    """Write `partition.metadata` durably. See `write_checkpoint` for `with_log`."""
     properties = {"version": "0", "topic_id": id_text(topic_id)}
     write_properties(disk, f"{directory}/{TOPIC_FILE}", ": ", properties, with_log=with_log)
 
 
-def read_facts(disk: Disk, directory: str) -> LogCheckpoints:
-    """Return what is known of a log: each fact from its own file, or from the copy when that is missing or damaged."""
+def read_log_checkpoints(disk: Disk, directory: str) -> LogCheckpoints:
+    """Read each checkpoint from its own file, falling back to the copy if that file is missing or corrupt."""
     copy = _read_copy(disk, directory)
-    start, is_start_certain = copy.log_start, True
+    start, is_start_verified = copy.log_start, True
     found = load_checkpoint(disk, f"{directory}/{LOG_START_FILE}")
     if found is not None:
         own = LogStart(_offset(found.entries) or 0, _number(found.entries, "moves"))
         if own.moves >= copy.log_start.moves:
-            start, is_start_certain = own, found.has_checksum
+            start, is_start_verified = own, found.has_checksum
     cleaned_offset = copy.cleaned_offset
     if disk.exists(f"{directory}/{CLEANER_FILE}"):
         found = load_checkpoint(disk, f"{directory}/{CLEANER_FILE}")
         own_offset = None if found is None else _offset(found.entries)
-        cleaned_offset = own_offset if own_offset is not None else cleaned_offset or 0  # unreadable, but there
+        # A corrupt file still implies gaps.
+        cleaned_offset = own_offset if own_offset is not None else cleaned_offset or 0
     topic_id = read_topic_file(disk, directory)
     return LogCheckpoints(
-        copy.recovery_point, start, cleaned_offset, topic_id or copy.topic_id, copy.seals, is_start_certain
+        copy.recovery_point, start, cleaned_offset, topic_id or copy.topic_id, copy.seals, is_start_verified
     )
 
 
@@ -115,25 +116,25 @@ def read_topic_file(disk: Disk, directory: str) -> TopicId | None:
 
 
 def read_topic_id(disk: Disk, directory: str) -> TopicId | None:
-    """Return the id of the topic whose partition lies in a log directory; None when nothing there tells."""
+    """Return the topic ID of a log directory, or None if no intact file records it."""
     return read_topic_file(disk, directory) or _read_copy(disk, directory).topic_id
 
 
 def read_log_start(disk: Disk, directory: str) -> int:
-    """Return where a log says that it begins; 0 when it has never lost its head."""
-    return read_facts(disk, directory).log_start.offset
+    """Return the checkpointed log start offset, or 0 if it has never moved."""
+    return read_log_checkpoints(disk, directory).log_start.offset
 
 
 def was_compacted(disk: Disk, directory: str) -> bool:
-    """Whether offsets of a log may be missing."""
-    return read_facts(disk, directory).cleaned_offset is not None
+    """Whether the log may have offset gaps from compaction."""
+    return read_log_checkpoints(disk, directory).cleaned_offset is not None
 
 
 def _read_copy(disk: Disk, directory: str) -> LogCheckpoints:
     found = load_checkpoint(disk, f"{directory}/{RECOVERY_POINT_FILE}")
     if found is None:
         return LogCheckpoints()
-    if not found.has_checksum:  # an earlier release wrote it, without copies
+    if not found.has_checksum:  # written by an earlier release, without the copies
         return LogCheckpoints(_offset(found.entries) or 0)
     by_name: dict[str, list[list[str]]] = {}
     for line in found.entries[:-1]:
@@ -156,7 +157,7 @@ def _parse_topic_id(text: str) -> TopicId | None:
 
 
 def _entry(directory: str, offset: int) -> str:
-    """Return `topic partition offset`, as Kafka writes it into the files that it keeps for all logs of a disk."""
+    """Return `topic partition offset`, the line format of Kafka's per-directory checkpoint files."""
     topic, _, partition = directory.rpartition("/")[2].rpartition("-")
     return f"{topic} {partition} {offset}"
 

@@ -11,7 +11,7 @@ from fencepost.server.storage.swap_files import swap_segments
 
 
 class LogSegments:
-    """Never empty: the last segment is `active`, the others are closed and do not change any more."""
+    """A non-empty list of segments. The last one is `active`, and the others are closed."""
 
     def __init__(self, disk: Disk, directory: str, segments: Sequence[Segment]) -> None:
         self._disk = disk
@@ -19,7 +19,7 @@ class LogSegments:
         self._segments = list(segments)
         self._base_offsets = [segment.base_offset for segment in segments]
         self.active = self._segments[-1]
-        """The segment that is written to."""
+        """The segment that receives appends."""
 
     @property
     def all(self) -> Sequence[Segment]:
@@ -33,12 +33,12 @@ class LogSegments:
 
     @property
     def base_offset(self) -> int:
-        """Where the oldest segment begins."""
+        """The base offset of the oldest segment."""
         return self._base_offsets[0]
 
     @property
     def base_offsets(self) -> Sequence[int]:
-        """Where every segment begins, ascending."""
+        """The base offsets of all segments, in ascending order."""
         return self._base_offsets
 
     @property
@@ -47,27 +47,27 @@ class LogSegments:
         return sum(segment.size_bytes for segment in self._segments)
 
     def size_between(self, offset: int, end_offset: int) -> int:
-        """The size of the batches from the one that holds `offset` up to the one that holds `end_offset`, exclusive."""
+        """Return the size of the batches from the one containing `offset` up to the one containing `end_offset`."""
         first, last = self._index_of(offset), self._index_of(end_offset)
         whole_bytes = sum(segment.size_bytes for segment in self._segments[first:last])
         return whole_bytes + self._segments[last].locate(end_offset) - self._segments[first].locate(offset)
 
-    def holding(self, offset: int) -> Segment:
-        """Return the segment that an offset is in, or the next one when the offset itself is missing."""
+    def containing(self, offset: int) -> Segment:
+        """Return the segment that contains an offset, or the next segment if the offset is in a gap."""
         if offset >= self.active.base_offset:
             return self.active
         index = self._index_of(offset)
         return self._segments[index if offset < self._segments[index].next_offset else index + 1]
 
     def since(self, offset: int) -> Sequence[Segment]:
-        """Return the segment that an offset is in and all that follow."""
+        """Return the segment that contains an offset, and all later segments."""
         return self._segments[self._index_of(offset) :]
 
     def _index_of(self, offset: int) -> int:
         return max(0, bisect_right(self._base_offsets, offset) - 1)
 
     def begin(self, base_offset: int, index_interval_bytes: int) -> None:
-        """Go on in a new segment. Raises DiskError."""
+        """Create a new active segment. Raises DiskError."""
         segment = Segment(self._disk, self._directory, base_offset, index_interval_bytes)
         segment.create()
         self._segments.append(segment)
@@ -75,15 +75,15 @@ class LogSegments:
         self.active = segment
 
     def truncate_to(self, offset: int) -> None:
-        """Drop the batches at `offset`, which lies behind the oldest base offset, and later. Raises DiskError."""
-        assert offset > self.base_offset, f"{offset} leaves no segment of {self._directory}"
+        """Remove the batches at and after `offset`, which must be above the first base offset. Raises DiskError."""
+        assert offset > self.base_offset, f"truncating to {offset} would delete every segment of {self._directory}"
         while self.active.base_offset >= offset:
             self._delete(-1)
             self.active = self._segments[-1]
         self.active.truncate_to(offset)
 
     def replace_all(self, base_offset: int, index_interval_bytes: int) -> None:
-        """Delete every segment and begin again at this offset. Raises DiskError."""
+        """Delete every segment and create an empty one at `base_offset`. Raises DiskError."""
         while self._segments:
             self._delete(-1)
         self.begin(base_offset, index_interval_bytes)
@@ -93,7 +93,7 @@ class LogSegments:
         return len(self._segments) > 1 and self._base_offsets[1] <= offset
 
     def delete_below(self, offset: int) -> bool:
-        """Delete the closed segments that end at `offset` or before; False when there were none. Raises DiskError."""
+        """Delete the closed segments that end at or before `offset`, and return whether any did. Raises DiskError."""
         count = len(self._segments)
         while self.has_below(offset):
             self._delete(0)
@@ -104,12 +104,12 @@ class LogSegments:
         self._segments.pop(index).delete()
 
     def swap_in(self, sources: Sequence[Segment], cleaned: Segment) -> None:
-        """Let a synced segment take the place of the closed neighbours that it was made from. Raises DiskError."""
+        """Replace adjacent closed segments with the synced segment that was compacted from them. Raises DiskError."""
         first = self._index_of(sources[0].base_offset)
         last = first + len(sources)
-        assert self._segments[first:last] == list(sources), "a log that lost something is not compacted on"
-        assert last < len(self._segments), "the active segment is not compacted"
-        assert cleaned.next_offset == sources[-1].next_offset, "the last batch of a segment stays"
+        assert self._segments[first:last] == list(sources), "the segments changed during compaction"
+        assert last < len(self._segments), "the active segment must not be compacted"
+        assert cleaned.next_offset == sources[-1].next_offset, "compaction must retain a segment's last batch"
         swap_segments(self._disk, sources, cleaned)
         self._segments[first:last] = [cleaned]
         self._base_offsets[first:last] = [cleaned.base_offset]

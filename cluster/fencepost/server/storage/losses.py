@@ -14,17 +14,16 @@ _FILE = "loss-checkpoint"
 
 
 class DataLoss(NamedTuple):
-    """Records that were in a log when it was last in use, and are not there any more."""
+    """Records that the log used to contain and that are now missing or corrupt."""
 
     path: str
-    """The file that is damaged, cut short or missing."""
+    """The file that is corrupt, truncated or missing."""
     offset: int
-    """The first record that is gone."""
+    """The first lost offset."""
     promised_offset: int
-    """Everything below it was there."""
+    """The log is known to have contained every offset below this one."""
     was_synced: bool
-    """Whether the disk had said that the records are durable. When not, they were committed, and a loss of power is
-    enough to explain that they are gone."""
+    """Whether the lost records had been synced. If not, they were only committed, and a power loss explains it."""
 
     def __str__(self) -> str:
         kind = "synced" if self.was_synced else "committed"
@@ -32,7 +31,7 @@ class DataLoss(NamedTuple):
 
 
 def read_loss(disk: Disk, directory: str) -> DataLoss | None:
-    """Return what an earlier start found and its owner has not dealt with."""
+    """Return the unhandled data loss that was recorded before the last restart, if any."""
     fields = [line.split() for line in read_checkpoint(disk, f"{directory}/{_FILE}") or ()]
     if len(fields) != 1 or len(fields[0]) != 4 or not all(number.isdigit() for number in fields[0][1:]):
         return None
@@ -41,13 +40,13 @@ def read_loss(disk: Disk, directory: str) -> DataLoss | None:
 
 
 def write_loss(disk: Disk, directory: str, loss: DataLoss) -> None:
-    """Remember a loss, durably."""
+    """Record a data loss durably."""
     name = loss.path.rpartition("/")[2]
     write_checkpoint(
         disk, f"{directory}/{_FILE}", [f"{name} {loss.offset} {loss.promised_offset} {int(loss.was_synced)}"]
     )
 
 
-def forget_loss(disk: Disk, directory: str) -> None:
-    """The owner has dealt with it."""
+def clear_loss(disk: Disk, directory: str) -> None:
+    """Delete the marker file once the loss has been handled."""
     disk.delete(f"{directory}/{_FILE}")

@@ -1,10 +1,15 @@
 """Producer sequences and open transactions of a log (KIP-98; Kafka: `ProducerStateManager`).
 
 A batch must continue the producer's sequence. A retry of one of the last five batches gets the original offsets, and
-anything else is rejected. An unknown or expired producer may start at any sequence.
+anything else is rejected. An unknown or expired producer may start at any sequence. After batches 0-4 and 5-9:
 
-A transaction is open until its marker is written, and unsettled until the marker is committed, because it can still be
-truncated. The last stable offset is the start of the first such transaction.
+    10-12   appended
+    5-9     duplicate: the response has the original offsets
+    13-15   OUT_OF_ORDER_SEQUENCE_NUMBER
+
+A transaction is ongoing until its marker is written. It is then unreplicated until the high watermark passes the
+marker, which could still be truncated. The last stable offset is the start of the first ongoing or unreplicated
+transaction.
 """
 
 from __future__ import annotations
@@ -23,7 +28,7 @@ NO_SEQUENCE = -1
 
 
 class BatchSequence(NamedTuple):
-    """One appended batch of a producer: its sequence numbers and where it lies. Ends are inclusive."""
+    """The sequence numbers and offsets of an appended batch. Both ranges are inclusive."""
 
     first_sequence: int
     last_sequence: int
@@ -33,10 +38,10 @@ class BatchSequence(NamedTuple):
 
 
 class ProducerState:
-    """One producer in one log: its epoch and its last five batches, oldest first.
+    """A producer's epoch and its last five batches in one log, oldest first.
 
-    `transaction_start` is the offset of the first record of its open transaction, -1 without one; `coordinator_epoch`
-    the epoch of whoever wrote its last marker.
+    `transaction_start` is the first offset of its ongoing transaction, or -1. `coordinator_epoch` is the epoch of the
+    coordinator that wrote its last marker.
     """
 
     __slots__ = ("batches", "coordinator_epoch", "epoch", "last_timestamp", "transaction_start")
@@ -50,14 +55,14 @@ class ProducerState:
 
     @property
     def last_sequence(self) -> int:
-        """The sequence number of the newest record, -1 when the epoch has written nothing yet."""
+        """The sequence number of the last record, or -1 if nothing was written in this epoch."""
         return self.batches[-1].last_sequence if self.batches else NO_SEQUENCE
 
 
 class _PendingVerification:
-    """What a coordinator is being asked: whether the transaction is open that a batch of this number would begin.
+    """A pending check with the coordinator that a partition is in a transaction (Kafka: `VerificationStateEntry`).
 
-    `bumps_epoch`: the producer has another epoch in every transaction (KIP-890).
+    `bumps_epoch` is set if the producer's epoch is bumped with every transaction (KIP-890).
     """
 
     __slots__ = ("bumps_epoch", "epoch", "first_sequence")
@@ -69,47 +74,50 @@ class _PendingVerification:
 
 
 class ProducerStates:
-    """The producers of one log, by producer id."""
+    """The producers of one log, by producer ID."""
 
     def __init__(self) -> None:
         self._states: dict[int, ProducerState] = {}
-        self._open: dict[int, int] = {}  # producer ids by the first offset of their transaction, in its order
-        self._unsettled: list[tuple[int, int]] = []  # first offset and marker, in the order of the markers
-        self._expected: dict[int, _PendingVerification] = {}  # producers whose coordinator is being asked, see `expect`
-        self._admitted: dict[int, None] = {}  # producers that may begin a transaction here
-        self._expected_before: dict[int, _PendingVerification] = {}  # questions that `expire` has seen
+        self._ongoing: dict[int, int] = {}  # first offset -> producer ID, in offset order
+        self._unreplicated: list[tuple[int, int]] = []  # (first offset, marker offset), in marker order
+        self._verifications: dict[int, _PendingVerification] = {}  # by producer ID
+        self._verified: dict[int, None] = {}  # producers that may start a transaction in this partition
+        # Verifications that were already pending at the previous `expire`.
+        self._old_verifications: dict[int, _PendingVerification] = {}
 
     def __len__(self) -> int:
         return len(self._states)
 
     def __iter__(self) -> Iterator[tuple[int, ProducerState]]:
-        """Yield producer ids and their states, by id."""
+        """Yield each producer ID with its state, in ID order."""
         return iter(sorted(self._states.items()))
 
     def get(self, producer_id: int) -> ProducerState | None:
-        """Return what is known of a producer."""
+        """Return a producer's state, or None if it is unknown."""
         return self._states.get(producer_id)
 
     def check(self, header: BatchHeader) -> BatchSequence | None:
-        """Judge a producer's next batch: None when it is to be appended, the original when it is a retry of one.
+        """Validate a producer's next batch. Returns the original batch for a duplicate, or None if it can be appended.
 
-        Raises KafkaError: INVALID_PRODUCER_EPOCH when a newer incarnation of the producer has written,
-        OUT_OF_ORDER_SEQUENCE_NUMBER when it does not continue where the last batch ended, INVALID_TXN_STATE when it
-        has a transaction open and this batch is no part of it, or when the batch would begin a transaction of which
-        its coordinator has not been asked (`admit`). A coordinator's batch has no sequence number.
+        A batch written by a coordinator has no sequence number. Raises KafkaError:
+
+        - INVALID_PRODUCER_EPOCH if the log has a newer epoch of this producer.
+        - OUT_OF_ORDER_SEQUENCE_NUMBER if the batch does not continue the previous one.
+        - INVALID_TXN_STATE for a non-transactional batch during a transaction, or for the first batch of a transaction
+          that has not been verified (see `begin_verification`).
         """
         state = self._states.get(header.producer_id)
-        original = None if state is None else _original(header, state)
+        original = None if state is None else _find_duplicate(header, state)
         if original is not None:
             return original
-        if header.is_transactional and header.producer_id not in self._admitted:
-            self._refuse_unknown(header, state)
+        if header.is_transactional and header.producer_id not in self._verified:
+            self._require_ongoing_transaction(header, state)
         if state is None:
-            self._check_first(header)
+            self._check_first_sequence(header)
             return None
         epoch, first_sequence = header.producer_epoch, header.base_sequence
         if epoch < state.epoch:
-            _refuse_epoch(header.producer_id, epoch, state)
+            _raise_invalid_epoch(header.producer_id, epoch, state)
         if state.transaction_start >= 0 and not header.is_transactional:
             raise KafkaError(
                 ErrorCode.INVALID_TXN_STATE,
@@ -119,15 +127,15 @@ class ProducerStates:
             return None
         if epoch > state.epoch:
             if first_sequence != 0:
-                _refuse_sequence(header, f"a new epoch ({epoch} after {state.epoch}) must start with sequence 0")
+                _raise_out_of_order(header, f"a new epoch ({epoch} after {state.epoch}) must start with sequence 0")
             return None
         expected = (state.last_sequence + 1) & SEQUENCE_MAX
         if first_sequence != expected:
-            _refuse_sequence(header, f"expected {expected}")
+            _raise_out_of_order(header, f"expected {expected}")
         return None
 
     def update(self, header: BatchHeader) -> None:
-        """Remember a batch that is in the log now; the header has a producer id and its final offsets."""
+        """Apply an appended batch. The header must have a producer ID and its final offsets."""
         state = self._states.get(header.producer_id)
         if state is None:
             state = self._states[header.producer_id] = ProducerState(header.producer_epoch)
@@ -139,8 +147,8 @@ class ProducerStates:
             return
         if header.attributes & TRANSACTIONAL_FLAG and state.transaction_start < 0:
             state.transaction_start = header.base_offset
-            self._forget_question(header.producer_id)
-            self._open[header.base_offset] = header.producer_id
+            self._clear_verification(header.producer_id)
+            self._ongoing[header.base_offset] = header.producer_id
         if header.base_sequence == NO_SEQUENCE:
             return
         offsets = (header.base_offset, header.last_offset, header.max_timestamp)
@@ -149,71 +157,71 @@ class ProducerStates:
             del state.batches[0]
 
     def restore(self, producer_id: int, state: ProducerState) -> None:
-        """Take over a producer from a snapshot."""
+        """Load a producer's state from a snapshot."""
         assert state.epoch > NO_EPOCH
         self._states[producer_id] = state
         if state.transaction_start >= 0:
-            self._open[state.transaction_start] = producer_id
-            self._open = dict(sorted(self._open.items()))
+            self._ongoing[state.transaction_start] = producer_id
+            self._ongoing = dict(sorted(self._ongoing.items()))
 
     def expire(self, now_ms: int, expiration_ms: int) -> None:
-        """Forget producers whose newest record is `expiration_ms` old or older (producer.id.expiration.ms)."""
+        """Remove producers without a transaction that were idle for `expiration_ms` (producer.id.expiration.ms)."""
         oldest = now_ms - expiration_ms
         self._states = {
             id_: state
             for id_, state in self._states.items()
             if state.last_timestamp > oldest or state.transaction_start >= 0
         }
-        self._expire_questions()
+        self._expire_verifications()
 
-    def _expire_questions(self) -> None:
-        """Forget questions that were there the last time and led to nothing: whoever comes again asks again."""
-        for producer_id, token in self._expected_before.items():
-            if self._expected.get(producer_id) is token:
-                self._forget_question(producer_id)
-        self._expected_before = dict(self._expected)
+    def _expire_verifications(self) -> None:
+        """Remove verification state that is older than one expiration interval. A later batch is verified again."""
+        for producer_id, guard in self._old_verifications.items():
+            if self._verifications.get(producer_id) is guard:
+                self._clear_verification(producer_id)
+        self._old_verifications = dict(self._verifications)
 
     # --- transactions -----------------------------------------------------------------------------
 
     @property
     def all_transactions_stable(self) -> bool:
-        """Whether no transaction is open or waits for its marker to be committed."""
-        return not self._open and not self._unsettled
+        """Whether no transaction is ongoing or has an unreplicated marker."""
+        return not self._ongoing and not self._unreplicated
 
     def stable_offset(self, high_watermark: int) -> int:
-        """Return the last stable offset under a high watermark: below it, the end of every transaction is committed."""
+        """Return the last stable offset. Every transaction that starts below it has a replicated marker."""
         self.on_high_watermark_updated(high_watermark)
-        starts = [high_watermark, *(first for first, _ in self._unsettled)]
-        starts.append(next(iter(self._open), high_watermark))
+        starts = [high_watermark, *(first for first, _ in self._unreplicated)]
+        starts.append(next(iter(self._ongoing), high_watermark))
         return min(starts)
 
     def on_high_watermark_updated(self, high_watermark: int) -> None:
-        """Take note that markers below the high watermark stay."""
-        unsettled = self._unsettled
-        while unsettled and unsettled[0][1] < high_watermark:
-            del unsettled[0]
+        """Remove the unreplicated transactions whose markers are now below the high watermark."""
+        unreplicated = self._unreplicated
+        while unreplicated and unreplicated[0][1] < high_watermark:
+            del unreplicated[0]
 
     def open_transactions(self) -> list[tuple[int, int]]:
         """Return the producer ID and first offset of each open transaction, oldest first."""
-        return [(producer_id, first_offset) for first_offset, producer_id in self._open.items()]
+        return [(producer_id, first_offset) for first_offset, producer_id in self._ongoing.items()]
 
     def has_ongoing_transaction(self, producer_id: int, epoch: int) -> bool:
-        """Whether a producer has a transaction open under an epoch: it need not be asked for again."""
+        """Whether the producer has an ongoing transaction in this epoch, in which case no verification is needed."""
         state = self._states.get(producer_id)
         return state is not None and state.transaction_start >= 0 and state.epoch == epoch
 
     def check_marker(self, marker: EndMarker, is_strict: bool) -> None:
-        """Judge a marker. Raises KafkaError: INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED.
+        """Validate a marker. Raises KafkaError: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED.
 
-        `is_strict`: the marker's epoch is newer than that of the transaction it ends (KIP-890), so that one that comes
-        late cannot end the next one.
+        With `is_strict`, the marker's epoch must be newer than that of the ongoing transaction (KIP-890), so that a
+        delayed marker cannot end the next transaction.
         """
         state = self._states.get(marker.producer_id)
         if state is None:
             return
-        is_late = is_strict and marker.producer_epoch == state.epoch and state.transaction_start >= 0
-        if marker.producer_epoch < state.epoch or is_late:
-            _refuse_epoch(marker.producer_id, marker.producer_epoch, state)
+        is_delayed = is_strict and marker.producer_epoch == state.epoch and state.transaction_start >= 0
+        if marker.producer_epoch < state.epoch or is_delayed:
+            _raise_invalid_epoch(marker.producer_id, marker.producer_epoch, state)
         if marker.coordinator_epoch < state.coordinator_epoch:
             raise KafkaError(
                 ErrorCode.TRANSACTION_COORDINATOR_FENCED,
@@ -221,21 +229,21 @@ class ProducerStates:
             )
 
     def end(self, header: BatchHeader, marker: EndMarker) -> AbortedTransaction | None:
-        """Take note of a marker that is in the log now; return the transaction that it aborts, when there is one."""
+        """Apply an appended marker. Returns the aborted transaction, if it aborts one."""
         self.update(header)
         state = self._states[marker.producer_id]
         state.coordinator_epoch = max(state.coordinator_epoch, marker.coordinator_epoch)
-        question = self._expected.get(marker.producer_id)
-        if question is None or not question.bumps_epoch or question.epoch < marker.producer_epoch:
-            self._forget_question(marker.producer_id)
+        verification = self._verifications.get(marker.producer_id)
+        if verification is None or not verification.bumps_epoch or verification.epoch < marker.producer_epoch:
+            self._clear_verification(marker.producer_id)
         first_offset, state.transaction_start = state.transaction_start, NO_OFFSET
         if first_offset < 0:
             return None
-        del self._open[first_offset]
-        self._unsettled.append((first_offset, header.base_offset))
+        del self._ongoing[first_offset]
+        self._unreplicated.append((first_offset, header.base_offset))
         if marker.is_commit:
             return None
-        stable = next(iter(self._open), header.next_offset)
+        stable = next(iter(self._ongoing), header.next_offset)
         return AbortedTransaction(marker.producer_id, first_offset, header.base_offset, stable)
 
     def begin_verification(
@@ -246,69 +254,71 @@ class ProducerStates:
         *,
         bumps_epoch: bool = False,
     ) -> object:
-        """Begin to ask whether a producer has a transaction open; return what `admit` wants to see then.
+        """Start verifying a producer's transaction, and return the guard for `complete_verification`.
 
-        A marker that comes in between ends what was asked about: what is appended after it would hang (KIP-890).
-        `epoch` and `first_sequence` are those of the batch that is to be appended, when it has some. When the producer
-        `bumps_epoch` with every transaction, the marker of the last one has the epoch of the next: it leaves a
-        question about the next one alone. So does a marker with an older epoch, which comes once more (Kafka forgets
-        the question then, and refuses the batch).
+        A marker that arrives meanwhile invalidates the guard, because a batch appended after it would start a hanging
+        transaction (KIP-890). `epoch` and `first_sequence` are those of the batch to append, if it has them.
+
+        With `bumps_epoch`, the previous transaction's marker has the next transaction's epoch, so it leaves the guard
+        valid. So does a duplicate marker with an older epoch. (Kafka clears the guard then, and rejects the batch.)
         """
-        question = self._expected.setdefault(producer_id, _PendingVerification(epoch, first_sequence, bumps_epoch))
-        if epoch > question.epoch or (epoch == question.epoch and first_sequence < question.first_sequence):
-            question.epoch, question.first_sequence = epoch, first_sequence
-        return question
+        verification = self._verifications.setdefault(
+            producer_id, _PendingVerification(epoch, first_sequence, bumps_epoch)
+        )
+        if epoch > verification.epoch or (epoch == verification.epoch and first_sequence < verification.first_sequence):
+            verification.epoch, verification.first_sequence = epoch, first_sequence
+        return verification
 
-    def complete_verification(self, producer_id: int, token: object) -> bool:
-        """Let a producer begin a transaction; False when a marker has come since `expect` returned this token."""
-        if self._expected.get(producer_id) is not token:
+    def complete_verification(self, producer_id: int, guard: object) -> bool:
+        """Allow the producer to start a transaction. Returns False if a marker has invalidated the guard."""
+        if self._verifications.get(producer_id) is not guard:
             return False
-        self._admitted[producer_id] = None
+        self._verified[producer_id] = None
         return True
 
-    def _forget_question(self, producer_id: int) -> None:
-        self._expected.pop(producer_id, None)
-        self._admitted.pop(producer_id, None)
+    def _clear_verification(self, producer_id: int) -> None:
+        self._verifications.pop(producer_id, None)
+        self._verified.pop(producer_id, None)
 
-    def _check_first(self, header: BatchHeader) -> None:
-        """Refuse a batch of an unknown producer while an earlier one is missing, of which nobody could be asked.
+    def _check_first_sequence(self, header: BatchHeader) -> None:
+        """Reject a new producer's batch if an earlier batch is still waiting for verification.
 
-        That one will come again, and would be taken for a gap then (Kafka: `VerificationStateEntry`).
+        Otherwise the retry of the earlier batch would be rejected as out of order (Kafka: `VerificationStateEntry`).
         """
-        question = self._expected.get(header.producer_id)
-        if question is None:
+        verification = self._verifications.get(header.producer_id)
+        if verification is None:
             return
-        if header.base_sequence > question.first_sequence >= 0:
-            _refuse_sequence(header, f"{question.first_sequence} was sent before and is still missing")
-        if question.bumps_epoch and header.base_sequence > 0:
-            _refuse_sequence(header, "the first batch of an epoch must have sequence 0")
+        if header.base_sequence > verification.first_sequence >= 0:
+            _raise_out_of_order(header, f"{verification.first_sequence} was sent before and is still missing")
+        if verification.bumps_epoch and header.base_sequence > 0:
+            _raise_out_of_order(header, "the first batch of an epoch must have sequence 0")
 
-    def _refuse_unknown(self, header: BatchHeader, state: ProducerState | None) -> None:
+    def _require_ongoing_transaction(self, header: BatchHeader, state: ProducerState | None) -> None:
         if self.has_ongoing_transaction(header.producer_id, header.producer_epoch):
             return
         if state is not None and header.producer_epoch < state.epoch:
-            _refuse_epoch(header.producer_id, header.producer_epoch, state)
+            _raise_invalid_epoch(header.producer_id, header.producer_epoch, state)
         raise KafkaError(
             ErrorCode.INVALID_TXN_STATE, f"producer {header.producer_id} has no ongoing transaction in this partition"
         )
 
 
-def _original(header: BatchHeader, state: ProducerState) -> BatchSequence | None:
-    """Return the batch that a producer sends again, when the log has it."""
+def _find_duplicate(header: BatchHeader, state: ProducerState) -> BatchSequence | None:
+    """Return the retained batch with the same epoch and sequence numbers, if any."""
     if header.producer_epoch != state.epoch or header.base_sequence == NO_SEQUENCE:
         return None
     numbers = (header.base_sequence, header.last_sequence)
     return next((batch for batch in state.batches if (batch.first_sequence, batch.last_sequence) == numbers), None)
 
 
-def _refuse_epoch(producer_id: int, epoch: int, state: ProducerState) -> None:
+def _raise_invalid_epoch(producer_id: int, epoch: int, state: ProducerState) -> None:
     raise KafkaError(
         ErrorCode.INVALID_PRODUCER_EPOCH,
         f"producer {producer_id} has epoch {epoch}, older than the current {state.epoch}",
     )
 
 
-def _refuse_sequence(header: BatchHeader, reason: str) -> None:
+def _raise_out_of_order(header: BatchHeader, reason: str) -> None:
     raise KafkaError(
         ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
         f"producer {header.producer_id} sent a batch with sequence {header.base_sequence}: {reason}",

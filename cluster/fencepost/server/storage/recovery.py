@@ -1,8 +1,13 @@
 """Opens and repairs a log after a shutdown, crash, power loss or corruption (Kafka: `LogLoader`).
 
 Segments that match their checkpoint are trusted; others are scanned and reindexed. Above the recovery point, the log is
-truncated at the first corrupt or discontinuous batch. Below it, records were durable, so damage is reported (`losses`)
-and later records are kept.
+truncated at the first corrupt or discontinuous batch. Below it, records were durable, so corruption is reported as data
+loss (see `losses`) and later records are kept. For a log that ends at 150 with recovery point 100:
+
+    corrupt batch at 120   The log is truncated to 120. This is normal after a power loss.
+    corrupt batch at 40    The log still ends at 150, and `data_loss` starts at 40.
+
+In the first case, `data_loss` is also set if the checkpointed high watermark was above 120.
 """
 
 from __future__ import annotations
@@ -20,7 +25,7 @@ from fencepost.server.storage.epochs import LeaderEpochs
 from fencepost.server.storage.log_checkpoints import (
     TOPIC_FILE,
     LogCheckpoints,
-    read_facts,
+    read_log_checkpoints,
     read_topic_file,
     write_log_start,
 )
@@ -33,13 +38,13 @@ from fencepost.server.storage.swap_files import finish_swaps
 
 
 class RecoveredLog(Struct, frozen=True):
-    """What was found in a log directory; there is at least one segment."""
+    """The state loaded from a log directory. There is always at least one segment."""
 
     segments: list[Segment]
     epochs: LeaderEpochs
     producers: ProducerStates
-    facts: LogCheckpoints
-    """As they were written down: the log start offset and the recovery point may have changed since."""
+    checkpoints: LogCheckpoints
+    """As read from disk. Recovery may have changed the log start offset and the recovery point."""
     log_start_offset: int
     recovery_point: int
     data_loss: DataLoss | None
@@ -48,18 +53,18 @@ class RecoveredLog(Struct, frozen=True):
 def recover_log(
     disk: Disk, directory: str, settings: LogSettings, now_ms: int, high_watermark: int = 0
 ) -> RecoveredLog:
-    """Load a log directory, repairing what is damaged; an empty or missing one becomes an empty log.
+    """Load and repair a log directory. An empty or missing directory becomes an empty log.
 
-    `high_watermark`: all records below were committed once, if the owner knows.
+    `high_watermark` is the last one that the caller knows, or 0. Records missing below it count as data loss.
     """
     if high_watermark == 0 and (unused := _open_unused(disk, directory, settings)):
         return unused
     finish_swaps(disk, directory)
-    facts = read_facts(disk, directory)
+    checkpoints = read_log_checkpoints(disk, directory)
     try:
-        recovered = _recover(disk, directory, settings, facts, high_watermark)
-    except KafkaError:  # a segment is not what was written down of it: nothing of that is believed then
-        recovered = _recover(disk, directory, settings, replace(facts, seals=()), high_watermark)
+        recovered = _recover(disk, directory, settings, checkpoints, high_watermark)
+    except KafkaError:  # a segment contradicts its seal, so distrust all seals and scan every segment
+        recovered = _recover(disk, directory, settings, replace(checkpoints, seals=()), high_watermark)
     recovered.producers.expire(now_ms, settings.producer_expiration_ms)
     return recovered
 
@@ -72,103 +77,108 @@ def _open_unused(disk: Disk, directory: str, settings: LogSettings) -> Recovered
         segment.create()
     elif names != [segment.path.rpartition("/")[2], TOPIC_FILE] or disk.size(segment.path):
         return None
-    facts = LogCheckpoints(topic_id=read_topic_file(disk, directory) if names else None)
-    return RecoveredLog([segment], LeaderEpochs(disk, directory, is_deferred=True), ProducerStates(), facts, 0, 0, None)
+    checkpoints = LogCheckpoints(topic_id=read_topic_file(disk, directory) if names else None)
+    return RecoveredLog(
+        [segment], LeaderEpochs(disk, directory, is_deferred=True), ProducerStates(), checkpoints, 0, 0, None
+    )
 
 
 def _recover(
-    disk: Disk, directory: str, settings: LogSettings, facts: LogCheckpoints, high_watermark: int
+    disk: Disk, directory: str, settings: LogSettings, checkpoints: LogCheckpoints, high_watermark: int
 ) -> RecoveredLog:
     epochs = LeaderEpochs(disk, directory)
-    loading = _SegmentLoader(disk, directory, facts, epochs, settings.index_interval_bytes)
-    segments = loading.load()
-    log_start_offset = _log_start(facts, segments)
+    loader = _SegmentLoader(disk, directory, checkpoints, epochs, settings.index_interval_bytes)
+    segments = loader.load()
+    log_start_offset = _log_start(checkpoints, segments)
     if not segments or segments[-1].next_offset < log_start_offset:
         for segment in segments:
             segment.delete()
         segments = [Segment(disk, directory, log_start_offset, settings.index_interval_bytes)]
         segments[0].create()
     elif segments[0].base_offset > log_start_offset:
-        loading.miss(log_start_offset, segments[0])
+        loader.record_missing(log_start_offset, segments[0])
     if len(segments) > 1 and segments[1].base_offset <= log_start_offset:
-        write_log_start(disk, directory, facts.log_start)  # it may not be durable yet
+        write_log_start(disk, directory, checkpoints.log_start)  # it may not be durable yet
     while len(segments) > 1 and segments[1].base_offset <= log_start_offset:
         segments.pop(0).delete()
     log_end_offset = segments[-1].next_offset
     epochs.truncate_from_end(log_end_offset)
     epochs.truncate_from_start(log_start_offset)
-    if log_end_offset < max(facts.recovery_point, high_watermark):
-        loading.miss(log_end_offset, segments[-1])
-    data_loss = _remember_loss(disk, directory, loading.missing, facts.recovery_point, high_watermark)
+    if log_end_offset < max(checkpoints.recovery_point, high_watermark):
+        loader.record_missing(log_end_offset, segments[-1])
+    data_loss = _persist_loss(disk, directory, loader.missing, checkpoints.recovery_point, high_watermark)
     producers = load_producers(disk, directory, segments)
-    recovery_point = min(facts.recovery_point, log_end_offset)
-    return RecoveredLog(segments, epochs, producers, facts, log_start_offset, recovery_point, data_loss)
+    recovery_point = min(checkpoints.recovery_point, log_end_offset)
+    return RecoveredLog(segments, epochs, producers, checkpoints, log_start_offset, recovery_point, data_loss)
 
 
-def _log_start(facts: LogCheckpoints, segments: Sequence[Segment]) -> int:
-    """Return where the log begins.
+def _log_start(checkpoints: LogCheckpoints, segments: Sequence[Segment]) -> int:
+    """Return the log start offset.
 
-    A file without a checksum is believed when the offset lies in the first segment: the others would have been deleted.
+    A checkpoint without a checksum is trusted only if its offset is in the first segment, because any earlier segment
+    would have been deleted.
     """
-    if not segments or facts.is_start_certain:
-        return facts.log_start.offset
+    if not segments or checkpoints.is_start_verified:
+        return checkpoints.log_start.offset
     first = segments[0]
-    is_likely = first.base_offset <= facts.log_start.offset <= first.next_offset
-    return facts.log_start.offset if is_likely else first.base_offset
+    is_plausible = first.base_offset <= checkpoints.log_start.offset <= first.next_offset
+    return checkpoints.log_start.offset if is_plausible else first.base_offset
 
 
-def _remember_loss(
+def _persist_loss(
     disk: Disk, directory: str, missing: tuple[int, str] | None, recovery_point: int, high_watermark: int
 ) -> DataLoss | None:
-    """Return what the log lacks, with what earlier starts found, and write it down before the promises are changed."""
-    known = read_loss(disk, directory)
+    """Merge a new loss with any recorded one, and persist it before the checkpoints that reveal it are lowered."""
+    previous_loss = read_loss(disk, directory)
     if missing is None:
-        return known
+        return previous_loss
     offset, path = missing
     loss = DataLoss(path, offset, max(recovery_point, high_watermark), was_synced=offset < recovery_point)
-    if known is not None:
+    if previous_loss is not None:
         loss = DataLoss(
-            path if offset < known.offset else known.path,
-            min(offset, known.offset),
-            max(loss.promised_offset, known.promised_offset),
-            loss.was_synced or known.was_synced,
+            path if offset < previous_loss.offset else previous_loss.path,
+            min(offset, previous_loss.offset),
+            max(loss.promised_offset, previous_loss.promised_offset),
+            loss.was_synced or previous_loss.was_synced,
         )
-    if loss != known:
+    if loss != previous_loss:
         write_loss(disk, directory, loss)
     return loss
 
 
 class _SegmentLoader:
-    """The segments of one log directory, loaded or recovered one after the other."""
+    """Loads or recovers the segments of one log directory, in order."""
 
     def __init__(
-        self, disk: Disk, directory: str, facts: LogCheckpoints, epochs: LeaderEpochs, index_interval_bytes: int
+        self, disk: Disk, directory: str, checkpoints: LogCheckpoints, epochs: LeaderEpochs, index_interval_bytes: int
     ) -> None:
         self._disk = disk
         self._directory = directory
-        self._facts = facts
+        self._checkpoints = checkpoints
         self._epochs = epochs
         self._index_interval_bytes = index_interval_bytes
         self.missing: tuple[int, str] | None = None
-        """The first record that was promised and is damaged or gone, and the file where it should be."""
+        """The first durable or committed offset that is corrupt or missing, and the file that should contain it."""
 
-    def miss(self, offset: int, neighbour: Segment) -> None:
-        """Take note of a promised record that is not there: its file is missing, or else it is the neighbour's."""
+    def record_missing(self, offset: int, neighbor: Segment) -> None:
+        """Record a lost offset. It is attributed to the sealed segment that contained it, or else to `neighbor`."""
         if self.missing is None or offset < self.missing[0]:
-            sealed = (seal.base_offset for seal in self._facts.seals if seal.base_offset <= offset < seal.next_offset)
-            self.missing = offset, self._segment(next(sealed, neighbour.base_offset)).path
+            sealed = (
+                seal.base_offset for seal in self._checkpoints.seals if seal.base_offset <= offset < seal.next_offset
+            )
+            self.missing = offset, self._segment(next(sealed, neighbor.base_offset)).path
 
     def load(self) -> list[Segment]:
-        """Return the segments. What lies behind a gap above the recovery point is deleted."""
+        """Return the segments, deleting those after a gap above the recovery point."""
         segments: list[Segment] = []
         base_offsets = _base_offsets(self._disk, self._directory)
         for number, base_offset in enumerate(base_offsets):
             if segments and not self._may_follow(segments[-1], base_offset):
-                for doomed in base_offsets[number:]:
-                    self._segment(doomed).delete()
+                for discarded in base_offsets[number:]:
+                    self._segment(discarded).delete()
                 break
-            following = next(iter(base_offsets[number + 1 :]), None)
-            segments.append(self._load_or_recover(base_offset, following))
+            next_base_offset = next(iter(base_offsets[number + 1 :]), None)
+            segments.append(self._load_or_recover(base_offset, next_base_offset))
         for segment in segments[:-1]:
             segment.write_indexes(is_final=True)
         return segments
@@ -176,37 +186,41 @@ class _SegmentLoader:
     def _may_follow(self, previous: Segment, base_offset: int) -> bool:
         if previous.next_offset == base_offset:
             return True
-        if previous.next_offset > base_offset or base_offset >= self._facts.recovery_point:
+        if previous.next_offset > base_offset or base_offset >= self._checkpoints.recovery_point:
             return False
-        if not self._is_known_gap(previous, base_offset):
-            self.miss(previous.next_offset, previous)
+        if not self._is_accepted_gap(previous, base_offset):
+            self.record_missing(previous.next_offset, previous)
         return True
 
-    def _is_known_gap(self, previous: Segment, base_offset: int) -> bool:
-        """Whether the two were neighbours already when the log was last written down: a loss that was accepted."""
-        sealed = [seal for seal in self._facts.seals if seal.base_offset >= previous.base_offset]
+    def _is_accepted_gap(self, previous: Segment, base_offset: int) -> bool:
+        """Whether the gap between two segments already existed at the last checkpoint, so the loss was accepted."""
+        sealed = [seal for seal in self._checkpoints.seals if seal.base_offset >= previous.base_offset]
         return len(sealed) > 1 and sealed[0] == previous.seal(self._epochs) and sealed[1].base_offset == base_offset
 
-    def _load_or_recover(self, base_offset: int, following: int | None) -> Segment:
+    def _load_or_recover(self, base_offset: int, next_base_offset: int | None) -> Segment:
         segment = self._segment(base_offset)
-        seal = next((seal for seal in self._facts.seals if seal.base_offset == base_offset), None)
-        is_synced = seal is not None and seal.next_offset <= self._facts.recovery_point
-        if seal is not None and is_synced and self._epochs.is_known and segment.load(seal, self._epochs):
+        seal = next((seal for seal in self._checkpoints.seals if seal.base_offset == base_offset), None)
+        is_synced = seal is not None and seal.next_offset <= self._checkpoints.recovery_point
+        if seal is not None and is_synced and self._epochs.is_trusted and segment.load(seal, self._epochs):
             return segment
         if seal is not None and is_synced and seal.size_bytes == self._disk.size(segment.path):
             end = SegmentEnd(seal.next_offset, seal.last_epoch)
         else:
-            end = SegmentEnd(base_offset + RELATIVE_OFFSET_MAX) if following is None else self._end_before(following)
-        has_gaps = self._facts.cleaned_offset is not None
-        found = segment.recover(self._epochs, self._facts.recovery_point, end, has_gaps=has_gaps)
+            end = (
+                SegmentEnd(base_offset + RELATIVE_OFFSET_MAX)
+                if next_base_offset is None
+                else self._end_before(next_base_offset)
+            )
+        has_gaps = self._checkpoints.cleaned_offset is not None
+        found = segment.recover(self._epochs, self._checkpoints.recovery_point, end, has_gaps=has_gaps)
         if not found.has_known_epochs:
             self._epochs.rebuild(base_offset, segment.next_offset, found.epoch_starts)
-        if found.damaged_offset is not None:
-            self.miss(found.damaged_offset, segment)
+        if found.corrupt_offset is not None:
+            self.record_missing(found.corrupt_offset, segment)
         return segment
 
     def _end_before(self, base_offset: int) -> SegmentEnd:
-        """Return what the first batch of the following segment says."""
+        """Return a segment's upper bounds, taken from the first batch of the next segment."""
         head = self._disk.read(self._segment(base_offset).path, 0, HEADER.size)
         return SegmentEnd(base_offset, read_header(head).leader_epoch if len(head) == HEADER.size else None)
 
@@ -215,9 +229,9 @@ class _SegmentLoader:
 
 
 def load_producers(disk: Disk, directory: str, segments: Sequence[Segment]) -> ProducerStates:
-    """Rebuild what the log remembers of producers: the newest sound snapshot, then the batches behind it.
+    """Rebuild the producer state from the latest valid snapshot and the batches after it.
 
-    Where indexes of aborted transactions were lost, the batches are read from there on, and the indexes recreated.
+    If a transaction index was lost, replay starts no later than its segment, and the index is rebuilt.
     """
     log_end_offset = segments[-1].next_offset
     read_from = next((segment.base_offset for segment in segments if segment.aborted.is_lost), log_end_offset)
@@ -230,7 +244,7 @@ def load_producers(disk: Disk, directory: str, segments: Sequence[Segment]) -> P
         if found is not None:
             producers, start_offset = found, offset
             break
-        disk.delete(snapshot_path(directory, offset))  # torn, or of records that are gone
+        disk.delete(snapshot_path(directory, offset))  # torn, or beyond the log end offset
     for segment in segments:
         if segment.next_offset > start_offset:
             position = segment.locate(start_offset) if start_offset > segment.base_offset else 0
@@ -244,7 +258,7 @@ def load_producers(disk: Disk, directory: str, segments: Sequence[Segment]) -> P
 def _replay(producers: ProducerStates, segment: Segment, position: int, header: BatchHeader) -> None:
     try:
         marker = read_marker(segment.read_batch(position, header), 0, header) if header.is_control else None
-    except KafkaError:  # a damaged batch that was left in its place
+    except KafkaError:  # a corrupt batch that recovery left in place
         return
     if marker is None:
         producers.update(header)

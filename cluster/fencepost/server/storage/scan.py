@@ -13,17 +13,17 @@ _BLOCK_BYTES = 1024 * 1024
 
 
 def scan_batches(disk: Disk, path: str) -> Iterator[BatchHeader]:
-    """Yield the headers of the batches from the start of a log file, until one is cut short or fails its checksum."""
-    for header, is_sound in walk_batches(disk, path):
-        if not is_sound:
+    """Yield the batch headers of a log file, up to the first incomplete or corrupt batch."""
+    for header, is_valid in walk_batches(disk, path):
+        if not is_valid:
             return
         yield header
 
 
 def walk_batches(disk: Disk, path: str) -> Iterator[tuple[BatchHeader, bool]]:
-    """Yield every header from the start of a log file, and whether the batch has its checksum.
+    """Yield each batch header of a log file, and whether the batch's checksum is valid.
 
-    Behind one that has not, the next header may be anywhere: it is for the caller to see whether it makes sense.
+    After a corrupt batch, the position of the next header is unreliable, so the caller must check that it is plausible.
     """
     file_bytes = disk.size(path)
     position = 0
@@ -36,7 +36,8 @@ def walk_batches(disk: Disk, path: str) -> Iterator[tuple[BatchHeader, bool]]:
             size_bytes = LENGTH_OFFSET + int.from_bytes(block[start + 8 : start + 12], "big", signed=True)
             if size_bytes < HEADER.size or position + size_bytes > file_bytes:
                 return
-        if len(block) - start < size_bytes:  # the block ends inside this batch: go on with one that starts at it
+        # The batch crosses the end of the block, so read a block that starts at it.
+        if len(block) - start < size_bytes:
             block = memoryview(disk.read(path, position, max(size_bytes, _BLOCK_BYTES)))
             block_start = position
             if len(block) < size_bytes:
@@ -55,7 +56,7 @@ def walk_batches(disk: Disk, path: str) -> Iterator[tuple[BatchHeader, bool]]:
 
 
 def check_batch(batch: Buffer) -> BatchHeader | None:
-    """Return the header of one whole batch; None when the bytes are not that or fail the checksum."""
+    """Return the header of a single complete batch, or None if it is malformed or fails its checksum."""
     try:
         ((_, header),) = check_copied_batches(memoryview(batch))
     except (KafkaError, ValueError):

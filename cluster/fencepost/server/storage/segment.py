@@ -24,27 +24,27 @@ from fencepost.server.storage.transaction_index import TransactionIndex
 NO_TIMESTAMP = -1
 
 RELATIVE_OFFSET_MAX = 2**31 - 1
-_POSITIONS_REMEMBERED = 128
+_POSITION_CACHE_SIZE = 128
 _WALK_BLOCK_BYTES = 8 * 1024
 
 _HEAD = Struct(">qi11xi")
-"""Base offset, length and last offset delta: what it takes to walk from batch to batch."""
+"""Base offset, length and last offset delta: the fields needed to step from one batch to the next."""
 
 
 @dataclass(slots=True)
-class Recovered:
-    """What a scan of a segment found."""
+class ScanResult:
+    """The result of scanning a segment."""
 
     epoch_starts: list[EpochStart] = field(default_factory=list)
     has_known_epochs: bool = True
-    """Whether every batch has the leader epoch that was known."""
+    """Whether every batch's leader epoch matches the leader epoch cache."""
     has_markers: bool = False
-    damaged_offset: int | None = None
-    """The first batch that is in its place but damaged."""
+    corrupt_offset: int | None = None
+    """The offset of the first corrupt batch that was left in place."""
 
 
 class SegmentEnd(NamedTuple):
-    """What is known of the end of a segment from elsewhere: at most this offset and this leader epoch."""
+    """Upper bounds for a segment's end offset and leader epoch, from its seal or from the next segment."""
 
     offset: int
     epoch: int | None = None
@@ -55,7 +55,7 @@ class SegmentEnd(NamedTuple):
 
 
 class Segment:
-    """Batches from `base_offset` up to `next_offset`, in `size_bytes` bytes of file."""
+    """The batches in [`base_offset`, `next_offset`), stored in a file of `size_bytes`."""
 
     def __init__(
         self, disk: Disk, directory: str, base_offset: int, index_interval_bytes: int, suffix: str = ""
@@ -79,12 +79,12 @@ class Segment:
 
     @property
     def paths(self) -> tuple[str, ...]:
-        """The files that hold the segment; an index that has no entry yet has no file."""
+        """The segment's files. An empty index has no file."""
         indexes = (index.path for index in (self._index, self._time_index, self.aborted) if len(index))
         return (self.path, *indexes)
 
     def create(self) -> None:
-        """Make the empty file, so that the base offset is known after a restart."""
+        """Create the empty log file, so that the base offset survives a restart."""
         self._disk.append(self.path, (b"",))
 
     def delete(self) -> None:
@@ -93,14 +93,14 @@ class Segment:
         self._disk.delete(self.path)
 
     def delete_indexes(self) -> None:
-        """Remove the index files: what is in the log file is about to change."""
+        """Delete the index files, before the log file is replaced or deleted."""
         self._disk.delete(self._index.path)
         self._disk.delete(self._time_index.path)
         self.aborted.delete()
 
     @property
     def index_bytes(self) -> int:
-        """The size that the larger of the two index files has or will have."""
+        """The size of the larger index, including unwritten entries."""
         return max(len(self._index) * OFFSET_ENTRY.size, len(self._time_index) * TIME_ENTRY.size)
 
     # Appending
@@ -120,30 +120,30 @@ class Segment:
         )
 
     def age_ms(self, max_timestamp: int) -> int:
-        """How long the segment has been filled when a record of this timestamp comes, by the records' own clock."""
+        """Return the segment's age at `max_timestamp`, measured from the timestamp of its first batch."""
         return max_timestamp - self.first_timestamp if self.first_timestamp > NO_TIMESTAMP else 0
 
     def append(self, chunk: Buffer, headers: Sequence[BatchHeader]) -> None:
-        """Write whole batches, whose headers these are, at the end. Raises DiskError; then nothing was appended."""
+        """Append whole batches with the given headers. Raises DiskError, in which case nothing was appended."""
         if self._is_torn:
-            self._repair()
+            self._truncate_torn_write()
         try:
             self._disk.append(self.path, (chunk,))
         except DiskError:
             self._is_torn = True
-            self._repair()
+            self._truncate_torn_write()
             raise
         for header in headers:
-            self._note(header)
+            self._index_batch(header)
 
-    def _repair(self) -> None:
-        """Cut what a failed write left behind: the next batch must follow the last whole one."""
+    def _truncate_torn_write(self) -> None:
+        """Truncate a partial write, so that the next batch follows the last complete one."""
         if self._disk.size(self.path) > self.size_bytes:
             self._disk.truncate(self.path, self.size_bytes)
         self._is_torn = False
 
-    def _note(self, header: BatchHeader) -> None:
-        """Count a batch that lies at the end of the file, and index it when the interval is over."""
+    def _index_batch(self, header: BatchHeader) -> None:
+        """Account for a batch at the end of the file, adding index entries every `index_interval_bytes`."""
         size_bytes = header.size_bytes
         last_offset = header.base_offset + header.last_offset_delta
         if header.max_timestamp > self.max_timestamp:
@@ -165,19 +165,19 @@ class Segment:
             self._time_index.append(self.max_timestamp, self._max_timestamp_offset - self.base_offset)
 
     def write_indexes(self, is_final: bool) -> None:
-        """Bring the index files up to date; `is_final` adds the largest timestamp, as Kafka does at a roll."""
+        """Write pending index entries. `is_final` first adds the largest timestamp, as Kafka does on a roll."""
         if is_final:
             self._index_timestamp()
         self._index.write_pending()
         self._time_index.write_pending()
 
-    # Finding and reading
+    # Lookups and reads
 
     def read(self, offset: int, max_bytes: int, end_offset: int, at_least_one: bool) -> tuple[bytes, int]:
-        """Return whole batches from the one that holds `offset`, up to the one that holds `end_offset`, exclusive.
+        """Return whole batches from the one containing `offset` up to the one containing `end_offset`, exclusive.
 
-        At most `max_bytes`, except that `at_least_one` returns the first batch however large it is. The second value is
-        the offset of what follows. Nothing is checked but what is needed to find them.
+        Returns at most `max_bytes`, except that `at_least_one` allows an oversized first batch. The second value is the
+        offset after the last batch. Checksums are not verified.
         """
         start = self.locate(offset)
         end = self.size_bytes if end_offset >= self.next_offset else self.locate(end_offset)
@@ -186,7 +186,7 @@ class Segment:
             end, next_offset = self._last_boundary(start, max_bytes, at_least_one)
         if end <= start:
             return b"", offset
-        self._remember(next_offset, end)
+        self._cache_position(next_offset, end)
         content = self._disk.read(self.path, start, end - start)
         if len(content) != end - start:
             missing = end - start - len(content)
@@ -194,7 +194,7 @@ class Segment:
         return content, next_offset
 
     def locate(self, offset: int) -> int:
-        """Return the position of the batch that holds an offset; the end of the file when the offset is later."""
+        """Return the position of the batch that contains an offset, or the file size for a later offset."""
         position = self._positions.get(offset)
         if position is not None:
             return position
@@ -209,17 +209,17 @@ class Segment:
         for found, (base_offset, length, delta) in self._walk(start, _HEAD):
             if base_offset + delta >= offset:
                 return found
-            if base_offset + delta + 1 == offset:  # what follows may be damaged
+            if base_offset + delta + 1 == offset:  # do not read the next header, which may be corrupt
                 return found + length + LENGTH_OFFSET
-        raise self._damaged(f"no batch holds offset {offset}")
+        raise self._corruption_error(f"no batch holds offset {offset}")
 
     def headers(self, position: int) -> Iterator[tuple[int, BatchHeader]]:
-        """Yield position and header of the batches from a batch's position on. Raises KafkaError(CORRUPT_MESSAGE)."""
+        """Yield the position and header of each batch from `position` on. Raises KafkaError(CORRUPT_MESSAGE)."""
         for found, fields in self._walk(position, HEADER):
             yield found, BatchHeader(fields[0], fields[1] + LENGTH_OFFSET, *fields[2:])
 
     def read_batch(self, position: int, header: BatchHeader) -> bytes:
-        """Return one batch."""
+        """Read the batch at `position`."""
         return self._disk.read(self.path, position, header.size_bytes)
 
     def locate_timestamp(self, timestamp: int) -> int:
@@ -250,10 +250,9 @@ class Segment:
         return end, next_offset
 
     def _walk(self, position: int, layout: Struct) -> Iterator[tuple[int, tuple[int, ...]]]:
-        """Go from batch to batch up to the end of the file; yield positions and fields.
+        """Yield the position and header fields of each batch from `position` to the end of the file.
 
-        Only the heads of large batches are read, not what lies between. Raises KafkaError(CORRUPT_MESSAGE) where a head
-        makes no sense.
+        The bodies of large batches are not read. Raises KafkaError(CORRUPT_MESSAGE) at an invalid header.
         """
         block = b""
         block_start = position
@@ -262,23 +261,23 @@ class Segment:
                 block = self._disk.read(self.path, position, _WALK_BLOCK_BYTES)
                 block_start = position
                 if len(block) < layout.size:
-                    raise self._damaged(f"no batch begins at byte {position}")
+                    raise self._corruption_error(f"no batch begins at byte {position}")
             fields = layout.unpack_from(block, position - block_start)
             size_bytes = fields[1] + LENGTH_OFFSET
             if size_bytes < HEADER.size or position + size_bytes > self.size_bytes:
-                raise self._damaged(f"no batch of {size_bytes} bytes begins at byte {position}")
+                raise self._corruption_error(f"no batch of {size_bytes} bytes begins at byte {position}")
             yield position, fields
             position += size_bytes
 
-    def _damaged(self, reason: str) -> KafkaError:
+    def _corruption_error(self, reason: str) -> KafkaError:
         return KafkaError(ErrorCode.CORRUPT_MESSAGE, f"{self.path} is damaged: {reason}")
 
-    def find_damage(self, offset: int, epoch_at: Callable[[int], int], has_gaps: bool) -> int | None:
-        """Return where the damaged batch begins that keeps readers from `offset`; None when all is well there.
+    def find_corruption(self, offset: int, epoch_at: Callable[[int], int], has_gaps: bool) -> int | None:
+        """Return the offset of the corrupt batch that blocks reads of `offset`, or None if there is none.
 
-        Looks at what lies between the index entries before and behind.
+        Only the batches between the surrounding index entries are checked.
         """
-        self._positions.clear()  # they may come from a damaged header
+        self._positions.clear()  # they may have come from a corrupt header
         entry = self._index.floor(offset - self.base_offset) - 1
         position, first_offset = 0, self.base_offset
         if entry >= 0:
@@ -287,43 +286,43 @@ class Segment:
         if entry + 3 < len(self._index):
             end, end_offset = self._index.values[entry + 3], self.base_offset + self._index.keys[entry + 3]
         content = self._disk.read(self.path, position, end - position)
-        sound_bytes = measure_sound(content, first_offset, end_offset, epoch_at, has_gaps=has_gaps)
-        if sound_bytes == end - position:
+        valid_bytes = measure_sound(content, first_offset, end_offset, epoch_at, has_gaps=has_gaps)
+        if valid_bytes == end - position:
             return None
         last = None
-        for _, header in iterate_headers(content[:sound_bytes]):
+        for _, header in iterate_headers(content[:valid_bytes]):
             last = header
         return first_offset if last is None else last.next_offset
 
-    def _remember(self, offset: int, position: int) -> None:
+    def _cache_position(self, offset: int, position: int) -> None:
         positions = self._positions
-        if len(positions) >= _POSITIONS_REMEMBERED:
+        if len(positions) >= _POSITION_CACHE_SIZE:
             del positions[next(iter(positions))]
         positions[offset] = position
 
     # Truncation and recovery
 
     def truncate_to(self, offset: int) -> None:
-        """Cut the batch that holds `offset` and everything after it, in the log and in the indexes."""
+        """Remove the batch that contains `offset` and all later ones, from the log file and the indexes."""
         position = self.locate(offset)
         if position < self.size_bytes:
             self._disk.truncate(self.path, position)
-            self._index.cut_values_from(position)
-            self._time_index.cut_values_from(offset - self.base_offset)
+            self._index.truncate_from_value(position)
+            self._time_index.truncate_from_value(offset - self.base_offset)
             self.aborted.truncate_to(offset)
             self.size_bytes = position
-            self._walk_tail()
+            self._load_tail()
 
     def seal(self, epochs: LeaderEpochs) -> SegmentSeal:
-        """Return what the files are like once everything pending is written."""
+        """Return the segment's current bounds and index checksums, for the checkpoint."""
         last_epoch = epochs.epoch_at(self.next_offset - 1)
         checksums = (self._index.checksum, self._time_index.checksum, self.aborted.checksum)
         return SegmentSeal(self.base_offset, self.next_offset, last_epoch, self.size_bytes, *checksums)
 
     def load(self, seal: SegmentSeal, epochs: LeaderEpochs) -> bool:
-        """Take over the files as they are; False when they are not what was sealed and the log must be scanned.
+        """Load the segment without a scan. Returns False if its files do not match the seal.
 
-        Where the segment ends is the word of its last batch, which is read whole.
+        The end offset comes from the last batch, whose checksum is verified.
         """
         self.size_bytes = self._disk.size(self.path)
         if self.size_bytes != seal.size_bytes or not (
@@ -333,7 +332,7 @@ class Segment:
         ):
             return False
         try:
-            last_position = self._walk_tail()
+            last_position = self._load_tail()
         except KafkaError:
             return False
         if self.next_offset != seal.next_offset:
@@ -343,79 +342,81 @@ class Segment:
         last = check_batch(self._disk.read(self.path, last_position, self.size_bytes - last_position))
         return last is not None and last.leader_epoch == seal.last_epoch == epochs.epoch_at(last.last_offset)
 
-    def recover(self, epochs: LeaderEpochs, synced_offset: int, end: SegmentEnd, *, has_gaps: bool) -> Recovered:
-        """Read every batch, cut the file where it stops making sense, and build the indexes again.
+    def recover(self, epochs: LeaderEpochs, synced_offset: int, end: SegmentEnd, *, has_gaps: bool) -> ScanResult:
+        """Scan every batch, rebuild the indexes, and truncate the file after the last valid batch.
 
-        Offsets must follow one another, without gaps unless compaction leaves some, and leader epochs must not fall:
-        after a loss of power, sound batches of an older history can reappear behind newer ones. A damaged batch below
-        `synced_offset` stays, if what follows it fits: the records behind it were promised, too.
+        Offsets must be contiguous unless the log is compacted, and leader epochs must not decrease: after a power loss,
+        valid batches from before a truncation can reappear after newer ones. A corrupt batch below `synced_offset` is
+        left in place if the next batch is consistent, because the later records were durable too.
         """
         self._index.reset()
         self._time_index.reset()
-        self._forget_batches()
-        found = Recovered()
+        self._reset_state()
+        found = ScanResult()
         last_epoch = epochs.epoch_at(self.base_offset - 1)
-        doubtful: BatchHeader | None = None  # what follows it will tell whether it is damaged
-        is_damaged = False
-        for header, is_sound in walk_batches(self._disk, self.path):
-            if doubtful is not None:
-                if not is_sound or header.leader_epoch < last_epoch or header.base_offset <= self.next_offset:
+        suspect: BatchHeader | None = None  # the next batch decides whether this one is corrupt
+        is_corrupt = False
+        for header, is_valid in walk_batches(self._disk, self.path):
+            if suspect is not None:
+                if not is_valid or header.leader_epoch < last_epoch or header.base_offset <= self.next_offset:
                     break
-                is_damaged = (
-                    is_damaged
-                    or header.leader_epoch < doubtful.leader_epoch
-                    or not _follows(header, doubtful.next_offset, has_gaps)
+                is_corrupt = (
+                    is_corrupt
+                    or header.leader_epoch < suspect.leader_epoch
+                    or not _follows(header, suspect.next_offset, has_gaps)
                 )
-                if not is_damaged:
-                    last_epoch = self._take(doubtful, last_epoch, found)
+                if not is_corrupt:
+                    last_epoch = self._accept_batch(suspect, last_epoch, found)
                 elif header.base_offset <= synced_offset:
-                    self._step_over(doubtful, header.base_offset, found)
+                    self._skip_corrupt_batch(suspect, header.base_offset, found)
                 else:
                     break
-                doubtful = None
-            is_known = header.leader_epoch == epochs.epoch_at(header.last_offset)
-            found.has_known_epochs = found.has_known_epochs and is_known
-            is_usual = header.base_offset == self.next_offset and (is_known or header.leader_epoch == last_epoch)
-            fits = is_sound and _follows(header, self.next_offset, has_gaps) and header.leader_epoch >= last_epoch
-            if fits and is_usual:
-                last_epoch = self._take(header, last_epoch, found)
+                suspect = None
+            is_known_epoch = header.leader_epoch == epochs.epoch_at(header.last_offset)
+            found.has_known_epochs = found.has_known_epochs and is_known_epoch
+            is_expected = header.base_offset == self.next_offset and (
+                is_known_epoch or header.leader_epoch == last_epoch
+            )
+            fits = is_valid and _follows(header, self.next_offset, has_gaps) and header.leader_epoch >= last_epoch
+            if fits and is_expected:
+                last_epoch = self._accept_batch(header, last_epoch, found)
             else:
-                doubtful, is_damaged = header, not fits
-        if doubtful is not None and not is_damaged and end.allows(doubtful):
-            self._take(doubtful, last_epoch, found)
+                suspect, is_corrupt = header, not fits
+        if suspect is not None and not is_corrupt and end.allows(suspect):
+            self._accept_batch(suspect, last_epoch, found)
         self.aborted.reset(found.has_markers)
         if self.size_bytes < self._disk.size(self.path):
             self._disk.truncate(self.path, self.size_bytes)
         return found
 
-    def _take(self, header: BatchHeader, last_epoch: int, found: Recovered) -> int:
-        """Count a batch that was found, and return its leader epoch."""
+    def _accept_batch(self, header: BatchHeader, last_epoch: int, found: ScanResult) -> int:
+        """Index a scanned batch and return its leader epoch."""
         found.has_markers = found.has_markers or header.is_control
         if header.leader_epoch > last_epoch:
             found.epoch_starts.append(EpochStart(header.leader_epoch, self.next_offset))
-        self._note(header)
+        self._index_batch(header)
         return header.leader_epoch
 
-    def _step_over(self, header: BatchHeader, next_offset: int, found: Recovered) -> None:
-        """Leave a damaged batch in its place; the next one has `next_offset`."""
-        if found.damaged_offset is None:
-            found.damaged_offset = self.next_offset
+    def _skip_corrupt_batch(self, header: BatchHeader, next_offset: int, found: ScanResult) -> None:
+        """Leave a corrupt batch in place, and continue at `next_offset`."""
+        if found.corrupt_offset is None:
+            found.corrupt_offset = self.next_offset
         self.size_bytes += header.size_bytes
         self._unindexed_bytes += header.size_bytes
         self.next_offset = next_offset
 
-    def _walk_tail(self) -> int:
-        """Learn from the indexes, and from the batches behind their last entries, what an append would have noted.
+    def _load_tail(self) -> int:
+        """Restore the in-memory state from the indexes and the batches after their last entries.
 
         Returns the position of the last batch.
         """
         size_bytes = self.size_bytes
-        self._forget_batches()
+        self._reset_state()
         if len(self._time_index):
             self.max_timestamp = self._time_index.keys[-1]
             self._max_timestamp_offset = self.base_offset + self._time_index.values[-1]
         start = self._index.values[-1] if len(self._index) else 0
-        self.size_bytes = size_bytes  # the walk reads up to here
+        self.size_bytes = size_bytes  # the limit for `_walk`
         last = start
         for position, header in self.headers(start):
             if header.max_timestamp > self.max_timestamp:
@@ -429,7 +430,7 @@ class Segment:
         self._unindexed_bytes = size_bytes - start
         return last
 
-    def _forget_batches(self) -> None:
+    def _reset_state(self) -> None:
         self.size_bytes = 0
         self.next_offset = self.base_offset
         self.first_timestamp = NO_TIMESTAMP

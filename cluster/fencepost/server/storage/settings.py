@@ -1,4 +1,4 @@
-"""The configs that a log obeys, read once so that an append does not parse text (class LogConfig)."""
+"""A log's configs, parsed once instead of on every append (Kafka: `LogConfig`)."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ _LEVELS = {"gzip": "compression.gzip.level", "lz4": "compression.lz4.level", "zs
 
 
 def _level(configs: Configs, codec: str) -> int | None:
-    """Return the level that belongs to a codec; None for its usual one, which is -1 for gzip."""
+    """Return a codec's compression level, or None for its default (-1 for gzip)."""
     level = configs.integer(_LEVELS[codec]) if codec in _LEVELS else -1
     return None if codec != "zstd" and level == -1 else level
 
 
 class LogSettings(Struct, frozen=True):
-    """Numbers in effect for one log. Sizes in bytes, times in milliseconds."""
+    """The effective configs of one log."""
 
     segment_bytes: int
     roll_ms: int
@@ -34,7 +34,7 @@ class LogSettings(Struct, frozen=True):
     batch_bytes_max: int
     record_rules: RecordRules
     codec: int | None
-    """The topic's own; None keeps what producers chose."""
+    """The topic's compression codec, or None to keep the producer's."""
     codec_level: int | None
     producer_expiration_ms: int
     producer_expiration_interval_ms: int
@@ -44,16 +44,16 @@ class LogSettings(Struct, frozen=True):
     cleaning: CleaningRules
 
     @classmethod
-    @lru_cache(maxsize=64)  # a thousand partitions of one topic have the same
+    @lru_cache(maxsize=64)  # all partitions of a topic share one instance
     def of(cls, configs: Configs) -> LogSettings:
-        """Read the settings out of a broker's configs, on which the topic's own are already laid."""
+        """Parse the broker's configs, with the topic's overrides already applied."""
         is_compacted = "compact" in configs.text("log.cleanup.policy").split(",")
         max_lag_ms = configs.integer("log.cleaner.max.compaction.lag.ms")
         roll_ms = configs.integer("log.roll.ms")
         codec = configs.text("compression.type")
         return cls(
             segment_bytes=configs.integer("log.segment.bytes"),
-            # Only closed segments are compacted: the active one must not keep a record longer than that.
+            # Only closed segments are compacted, so roll in time to meet max.compaction.lag.ms.
             roll_ms=min(roll_ms, max(max_lag_ms, 1)) if is_compacted else roll_ms,
             index_interval_bytes=configs.integer("log.index.interval.bytes"),
             index_bytes_max=configs.integer("log.index.size.max.bytes"),

@@ -21,24 +21,24 @@ _HEAD = Struct(">hIi")
 
 _CHECKED_OFFSET = 6
 _ENTRY = Struct(">qhiqiqiq")
-"""Producer id, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, transaction start."""
+"""Producer ID, epoch, last sequence, last offset, offset delta, timestamp, coordinator epoch, transaction start."""
 
 _NONE = -1
 
 
 def snapshot_path(directory: str, offset: int) -> str:
-    """Return the name of the snapshot taken at an offset."""
+    """Return the path of the snapshot at an offset."""
     return f"{directory}/{offset:020d}.snapshot"
 
 
 def write_snapshot(disk: Disk, directory: str, offset: int, producers: ProducerStates) -> None:
-    """Write what is remembered of the producers whose records lie below `offset`. Not synced."""
+    """Write the producer state as of `offset`, without syncing it."""
     entries = bytearray()
     count = 0
     for producer_id, state in producers:
-        never = BatchSequence(NO_SEQUENCE, NO_SEQUENCE, _NONE, _NONE, state.last_timestamp)
+        no_batch = BatchSequence(NO_SEQUENCE, NO_SEQUENCE, _NONE, _NONE, state.last_timestamp)
         transaction = (state.coordinator_epoch, state.transaction_start)
-        for batch in state.batches or (never,):
+        for batch in state.batches or (no_batch,):
             delta = batch.last_offset - batch.first_offset
             position = (batch.last_sequence, batch.last_offset, delta, batch.timestamp)
             entries += _ENTRY.pack(producer_id, state.epoch, *position, *transaction)
@@ -50,15 +50,15 @@ def write_snapshot(disk: Disk, directory: str, offset: int, producers: ProducerS
 
 
 def read_snapshot(disk: Disk, directory: str, offset: int) -> ProducerStates | None:
-    """Read a snapshot; None when it is damaged."""
+    """Read a snapshot. Returns None if it is corrupt."""
     path = snapshot_path(directory, offset)
     content = disk.read(path, 0, disk.size(path))
     try:
         version, crc, count = _HEAD.unpack_from(content)
     except error:
         return None
-    is_whole = len(content) == _HEAD.size + count * _ENTRY.size
-    if version != _VERSION or not is_whole or crc32c(content[_CHECKED_OFFSET:]) != crc:
+    is_complete = len(content) == _HEAD.size + count * _ENTRY.size
+    if version != _VERSION or not is_complete or crc32c(content[_CHECKED_OFFSET:]) != crc:
         return None
     states: dict[int, ProducerState] = {}
     for entry in _ENTRY.iter_unpack(content[_HEAD.size :]):
@@ -77,7 +77,7 @@ def read_snapshot(disk: Disk, directory: str, offset: int) -> ProducerStates | N
 
 
 def delete_snapshots(disk: Disk, directory: str, keep: Callable[[int], bool]) -> None:
-    """Remove the snapshots whose offset is not worth keeping."""
+    """Delete the snapshots whose offsets do not satisfy `keep`."""
     for offset in list_snapshots(disk, directory):
         if not keep(offset):
             disk.delete(snapshot_path(directory, offset))

@@ -23,9 +23,9 @@ _LOG = ".log"
 
 
 def swap_segments(disk: Disk, sources: Sequence[Segment], cleaned: Segment) -> None:
-    """Let `cleaned`, which is synced under its `.cleaned` name, take the place of `sources`. Raises DiskError."""
+    """Replace `sources` with `cleaned`, which must be synced under its `.cleaned` name. Raises DiskError."""
     path = sources[0].path
-    assert cleaned.path == path + CLEANED, f"{cleaned.path} cannot take the place of {path}"
+    assert cleaned.path == path + CLEANED, f"{cleaned.path} cannot replace {path}"
     disk.rename(cleaned.path, path + SWAP)
     for source in sources:
         source.delete_indexes()
@@ -39,7 +39,7 @@ def swap_segments(disk: Disk, sources: Sequence[Segment], cleaned: Segment) -> N
 
 
 def finish_swaps(disk: Disk, directory: str) -> None:
-    """Bring every swap that a crash interrupted to its end, or undo it. Raises DiskError."""
+    """Complete or roll back every swap that a crash interrupted. Raises DiskError."""
     names = disk.list(directory)
     for name in names:
         if name.endswith(CLEANED):
@@ -73,7 +73,7 @@ def _finish_swap(disk: Disk, directory: str, name: str, names: Sequence[str]) ->
 
 
 def _undo_swap(disk: Disk, directory: str, path: str, names: Sequence[str]) -> None:
-    """The disk has lost what it said was synced: the old segments are all still there."""
+    """Restore the old segments, because the `.swap` file is incomplete even though it was synced."""
     disk.delete(path + SWAP)
     for name in names:
         if name.endswith(_LOG + DELETED):

@@ -11,7 +11,7 @@ from fencepost.server.storage.segment import Segment
 
 
 class TimestampOffset(NamedTuple):
-    """A record: its timestamp in milliseconds since 1970, its offset, the leader epoch of its batch."""
+    """A record's timestamp in epoch milliseconds, its offset, and the leader epoch of its batch."""
 
     timestamp: int
     offset: int
@@ -19,7 +19,7 @@ class TimestampOffset(NamedTuple):
 
 
 def find_batch(segments: Sequence[Segment], timestamp: int, start_offset: int) -> tuple[bytes, BatchHeader] | None:
-    """Return the first batch with records at `start_offset` or later that has one of `timestamp` or later."""
+    """Return the first batch that reaches both `start_offset` and `timestamp`."""
     for segment in segments:
         if segment.max_timestamp < timestamp or segment.next_offset <= start_offset:
             continue
@@ -32,9 +32,9 @@ def find_batch(segments: Sequence[Segment], timestamp: int, start_offset: int) -
 def find_record(
     batch: bytes, header: BatchHeader, timestamp: int, start_offset: int
 ) -> LongWork[TimestampOffset | None]:
-    """Return the first record of a batch at `start_offset` or later whose timestamp is `timestamp` or later.
+    """Return the first record in a batch that is at or after both `start_offset` and `timestamp`.
 
-    Raises KafkaError(CORRUPT_MESSAGE) when the batch cannot be read.
+    Raises KafkaError(CORRUPT_MESSAGE) if the batch cannot be decoded.
     """
     for records in read_in_pieces(batch, 0, header):
         for record in records:
@@ -45,5 +45,5 @@ def find_record(
 
 
 def max_timestamp(segments: Sequence[Segment], start_offset: int) -> int | None:
-    """Return the largest timestamp of a log, None when it is empty."""
+    """Return the largest timestamp in a log, or None if it is empty."""
     return max((segment.max_timestamp for segment in segments if segment.next_offset > start_offset), default=None)

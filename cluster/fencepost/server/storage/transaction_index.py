@@ -16,11 +16,11 @@ from fencepost.base.ports import Disk
 
 _VERSION = 0
 _ENTRY = Struct(">hqqqq")
-"""Version, producer id, first offset, last offset, last stable offset."""
+"""Version, producer ID, first offset, last offset, last stable offset."""
 
 
 class AbortedTransaction(NamedTuple):
-    """From its first record to its marker. `last_stable_offset`: nothing below was undecided when it was aborted."""
+    """The offsets of a transaction's first record and abort marker, and the last stable offset after the abort."""
 
     producer_id: int
     first_offset: int
@@ -29,22 +29,22 @@ class AbortedTransaction(NamedTuple):
 
 
 class TransactionIndex:
-    """The aborted transactions whose markers lie in one segment, in the order of the markers."""
+    """The aborted transactions whose markers are in one segment, in marker order."""
 
     def __init__(self, disk: Disk, path: str) -> None:
         self._disk = disk
         self.path = path
         self.entries: list[AbortedTransaction] = []
         self.is_lost = False
-        """Whether the segment has markers and the entries have to be found in the log again."""
+        """Whether the segment has markers and the index must be rebuilt from the log."""
         self.checksum = 0
-        """Of what is in the file."""
+        """The CRC-32C of the file."""
 
     def __len__(self) -> int:
         return len(self.entries)
 
     def load(self, checksum: int) -> bool:
-        """Read the file; False, with nothing learned, when it has not this checksum."""
+        """Load the file. Returns False, without loading anything, if the checksum does not match."""
         size_bytes = self._disk.size(self.path)
         content = self._disk.read(self.path, 0, size_bytes) if size_bytes else b""
         if crc32c(content) != checksum or len(content) % _ENTRY.size:
@@ -61,7 +61,7 @@ class TransactionIndex:
         self.checksum = crc32c(content, self.checksum)
 
     def truncate_to(self, offset: int) -> None:
-        """Forget what was ended by markers at `offset` and later."""
+        """Remove the transactions whose markers are at or after `offset`."""
         kept = [entry for entry in self.entries if entry.last_offset < offset]
         if len(kept) < len(self.entries):
             self._disk.truncate(self.path, len(kept) * _ENTRY.size)
@@ -69,19 +69,18 @@ class TransactionIndex:
             self.checksum = crc32c(b"".join(_ENTRY.pack(_VERSION, *entry) for entry in kept))
 
     def reset(self, has_markers: bool) -> None:
-        """Forget everything, because the segment was scanned again."""
+        """Clear the index after its segment has been scanned."""
         self._disk.delete(self.path)
         self.entries = []
         self.checksum = 0
         self.is_lost = has_markers
 
     def delete(self) -> None:
-        """Remove the file."""
         self._disk.delete(self.path)
 
 
-class Indexed(Protocol):
-    """A segment, as far as this file has to know it."""
+class IndexedSegment(Protocol):
+    """The properties of a segment that `find_aborted` needs."""
 
     @property
     def next_offset(self) -> int: ...
@@ -89,11 +88,11 @@ class Indexed(Protocol):
     def aborted(self) -> TransactionIndex: ...
 
 
-def find_aborted(segments: Iterable[Indexed], start: int, end: int) -> list[tuple[int, int]]:
-    """Return producer id and first offset of the aborted transactions with records in [start, end), by first offset.
+def find_aborted(segments: Iterable[IndexedSegment], start: int, end: int) -> list[tuple[int, int]]:
+    """Return the producer ID and first offset of each aborted transaction that overlaps [start, end), in offset order.
 
-    Their markers may lie much later, in a later segment. The search ends at an entry that says that nothing below
-    `end` was undecided any more.
+    A marker can be in a much later segment. The search stops at the first entry whose last stable offset is at least
+    `end`, because no later transaction can overlap the range.
     """
     found: list[tuple[int, int]] = []
     for segment in segments:

@@ -1,4 +1,4 @@
-"""A log that holds less than its files promised says so, until its owner has dealt with it."""
+"""A log that is missing durable or committed records reports `data_loss` until the loss is handled."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def closed_log(batch_count: int = 20) -> MemoryDisk:
 
 
 @pytest.mark.parametrize("damage", ["cut", "emptied", "missing"])
-def test_a_log_that_lost_synced_records_says_so_until_it_is_dealt_with(damage: str) -> None:
+def test_loss_of_synced_records_is_reported_until_handled(damage: str) -> None:
     disk = closed_log()
     last = log_files(disk)[-1]
     if damage == "missing":
@@ -34,19 +34,19 @@ def test_a_log_that_lost_synced_records_says_so_until_it_is_dealt_with(damage: s
     assert loss.path.startswith(DIRECTORY) and loss.path in str(loss)
     log.close()
     again = open_log(disk)
-    assert again.data_loss == loss, "a stop before the controller knows does not make it whole"
+    assert again.data_loss == loss, "the loss must survive a restart"
     again.truncate_to_loss()
     assert again.data_loss is None and again.log_end_offset == loss.offset
     assert open_log(disk).data_loss is None
 
 
-def test_a_whole_log_found_nothing_less() -> None:
+def test_intact_log_reports_no_data_loss() -> None:
     disk = closed_log()
     assert open_log(disk).data_loss is None
     assert Log.open(disk, DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=60).data_loss is None
 
 
-def test_committed_records_that_were_never_synced_may_have_gone_with_the_power() -> None:
+def test_power_loss_of_committed_records_is_reported_as_unsynced_loss() -> None:
     disk = MemoryDisk()
     log = open_log(disk)
     fill(log, 2)
@@ -60,6 +60,6 @@ def test_committed_records_that_were_never_synced_may_have_gone_with_the_power()
     assert open_log(disk).data_loss is None
 
 
-def test_a_directory_that_is_gone_is_a_loss_when_the_owner_knows_better() -> None:
+def test_missing_directory_with_checkpointed_high_watermark_is_data_loss() -> None:
     log = Log.open(MemoryDisk(), DIRECTORY, SMALL_SEGMENTS, NOW_MS, high_watermark=7)
     assert log.data_loss is not None and (log.data_loss.offset, log.data_loss.promised_offset) == (0, 7)
