@@ -19,7 +19,7 @@
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_the_last_value, keeps: '\[1\]', instead: one seed}
-- {tests: tests/server/controller/test_controller_in_simulation.py::test_a_deposed_controller, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
+- {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transactions_end, keeps: leader-kill, instead: one fault}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_transaction_coordinator, instead: tests/mutants has similar bugs}
 - {tests: tests/protocol/records/test_record_pieces.py::test_what_is_cut_short, instead: tests/protocol/records/test_record_validation.py}
@@ -33,7 +33,7 @@
 - {tests: tests/testing/test_simulated_application.py::test_a_seed_repeats_in_pytest, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/analysis/report/test_run_folder.py::test_the_report_of_three_thousand, instead: smaller runs in that file}
 - {tests: tests/scenario/run/test_run_command.py::test_exploring_finds_nothing, instead: tests/scenario/explore/test_exploring.py}
-- {tests: tests/server/controller/test_reassignments_in_simulation.py::test_no_acknowledged_record, instead: tests/server/replication has the rules}
+- {tests: tests/server/controller/test_reassignments_in_simulation.py::test_reassignment_with_node_kills_loses_no_acknowledged_record, instead: tests/server/replication has the rules}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_produce, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_fetch, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}

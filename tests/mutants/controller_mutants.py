@@ -13,7 +13,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller import brokers, isr, partition_change
-from fencepost.server.controller.elections import Elected, Election, ElectionState
+from fencepost.server.controller.elections import Election, ElectionResult, ElectionState
 from fencepost.server.controller.leadership import Records
 from fencepost.server.metadata import MetadataImage, PartitionState, merge_change
 from fencepost.server.node.active_controller import ActiveController
@@ -31,19 +31,19 @@ def forget_the_epochs_of_a_proposal(patch: pytest.MonkeyPatch) -> None:
 
 def keep_a_fenced_broker_in_the_isr(patch: pytest.MonkeyPatch) -> None:
     """A fenced broker is not removed from any ISR."""
-    original = brokers.take_broker_out
+    original = brokers.remove_from_isrs
 
     def take_out(image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any) -> Records:
         return original(image, configs, broker_id, *has_lost) if has_lost else ()
 
-    patch.setattr(brokers, "take_broker_out", take_out)
+    patch.setattr(brokers, "remove_from_isrs", take_out)
 
 
 def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:
     """Any running replica can be elected, regardless of `unclean.leader.election.enable`."""
     original = partition_change.elect
 
-    def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
+    def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> ElectionResult:
         return original(electorate, Election.UNCLEAN, may_lead)
 
     patch.setattr(partition_change, "elect", elect)
@@ -61,8 +61,10 @@ def keep_the_leader_epoch(patch: pytest.MonkeyPatch) -> None:
 
 def trust_a_lost_log(patch: pytest.MonkeyPatch) -> None:
     """A broker stays in the ELR after an unclean shutdown (KIP-966)."""
-    original = brokers.take_broker_out
-    patch.setattr(brokers, "take_broker_out", lambda image, configs, broker_id, *_: original(image, configs, broker_id))
+    original = brokers.remove_from_isrs
+    patch.setattr(
+        brokers, "remove_from_isrs", lambda image, configs, broker_id, *_: original(image, configs, broker_id)
+    )
 
 
 def keep_the_elr_for_good(patch: pytest.MonkeyPatch) -> None:
@@ -78,7 +80,7 @@ def keep_the_elr_for_good(patch: pytest.MonkeyPatch) -> None:
 def answer_before_the_quorum_has_it(patch: pytest.MonkeyPatch) -> None:
     """The active controller responds before its records are committed."""
 
-    async def settled(controller: ActiveController, proposal: object) -> None:
+    async def wait_for_commit(controller: ActiveController, proposal: object) -> None:
         return
 
-    patch.setattr(ActiveController, "_settled", settled)
+    patch.setattr(ActiveController, "_wait_for_commit", wait_for_commit)

@@ -1,4 +1,4 @@
-"""Small clusters for the controller tests: images made by real decisions, and the invariants they must keep."""
+"""Small clusters for the controller tests: images built by the real handlers, and their invariants."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller import (
     BrokerSessions,
-    Decision,
+    ControllerResult,
     ReplicaLogs,
     create_topics,
     heartbeat,
@@ -40,14 +40,14 @@ ELR_OFF = configs(eligible_leader_replicas_enable="false")
 def partition(
     replicas: tuple[int, ...], isr: tuple[int, ...], leader: int, elr: tuple[int, ...] = (), **more: object
 ) -> PartitionState:
-    """A partition in a few words."""
+    """Build a PartitionState."""
     nodes = [tuple(NodeId(node) for node in part) for part in (replicas, isr, elr)]
     state = PartitionState(TOPIC_ID, nodes[0], nodes[1], NodeId(leader), eligible_leader_replicas=nodes[2])
     return replace(state, **more)  # type: ignore[arg-type]
 
 
 class SmallCluster:
-    """One image that decisions move forward, one at a time, with a clock and sessions."""
+    """An image, a clock and broker sessions, advanced one controller result at a time."""
 
     def __init__(self, settings: Configs = ELR_ON, seed: int = 1) -> None:
         self.configs = settings
@@ -62,8 +62,8 @@ class SmallCluster:
         if records:
             self.image, _ = apply_batch(self.image, records, self.image.offset + 1, 1)
 
-    def commit(self, decision: Decision[object]) -> object:
-        """Commit a decision and return its reply."""
+    def commit(self, decision: ControllerResult[object]) -> object:
+        """Commit a result and return its response."""
         self.apply(decision.records)
         return decision.reply
 
@@ -75,7 +75,7 @@ class SmallCluster:
         incarnation: int | None = None,
         lost: tuple[rpc.LostLog, ...] = (),
     ) -> int:
-        """A new process of a broker registers, and says which of its logs have `lost` records; return its epoch."""
+        """Register a new incarnation of a broker with the given `lost` logs, and return its epoch."""
         identity = self.rng.getrandbits(128) if incarnation is None else incarnation
         request = rpc.RegisterBrokerRequest(
             cluster_id=CLUSTER_ID,
@@ -90,21 +90,21 @@ class SmallCluster:
         self.sessions.touch(NodeId(broker_id), decision.reply.broker_epoch, self.now_ms)
         return decision.reply.broker_epoch
 
-    def heartbeat(self, broker_id: int, **wishes: bool) -> rpc.BrokerHeartbeatReply:
-        """A broker that knows all metadata sends a heartbeat."""
+    def heartbeat(self, broker_id: int, **flags: bool) -> rpc.BrokerHeartbeatReply:
+        """Send a heartbeat from a broker that is caught up with the metadata."""
         request = rpc.BrokerHeartbeatRequest(
             broker_id=broker_id,
             broker_epoch=self.image.brokers[broker_id].broker_epoch,
             current_metadata_offset=self.image.offset,
-            **wishes,
+            **flags,
         )
         decision, _ = heartbeat(self.image, self.configs, self.sessions, request)
         self.apply(decision.records)
         self.sessions.touch(NodeId(broker_id), request.broker_epoch, self.now_ms, request.current_metadata_offset)
         return decision.reply
 
-    def tell(self, broker_id: int, end_offset: int, last_epoch: int = 0, promised_offset: int = 0) -> None:
-        """A broker says what its log of `orders-0` holds, as it does when it knows of no leader."""
+    def report_log(self, broker_id: int, end_offset: int, last_epoch: int = 0, promised_offset: int = 0) -> None:
+        """Report a broker's log of `orders-0`, as the broker does for a leaderless partition."""
         self.heartbeat(broker_id)
         state = self.partition()
         log = rpc.ReplicaLog(
@@ -116,10 +116,10 @@ class SmallCluster:
         )
         broker_epoch = self.image.brokers[broker_id].broker_epoch
         request = rpc.BrokerHeartbeatRequest(broker_id=broker_id, broker_epoch=broker_epoch, leaderless=[log])
-        self.apply(self.logs.recover(self.image, self.configs, self.logs.hear(request), self.now_ms))
+        self.apply(self.logs.recover(self.image, self.configs, self.logs.record_reports(request), self.now_ms))
 
     def add_brokers(self, *broker_ids: int, racks: Mapping[int, str] | None = None) -> None:
-        """Register brokers and let them in."""
+        """Register and unfence brokers."""
         for broker_id in broker_ids:
             self.register(broker_id, rack=(racks or {}).get(broker_id, ""))
             self.heartbeat(broker_id)
@@ -141,38 +141,39 @@ class SmallCluster:
         self.apply(decision.records)
 
     def partition(self, name: str = "orders", number: int = 0) -> PartitionState:
-        """Return a partition."""
         found = self.image.partition(TopicPartition(name, number))
         assert found is not None
         return found
 
 
 def broken_invariants(image: MetadataImage, settings: Configs) -> list[str]:
-    """Return what `ValidControllerIsrAndElr` and `LeaderInIsr` of the TLA+ models would object to."""
+    """Return the violations of `ValidControllerIsrAndElr` and `LeaderInIsr` from the TLA+ models."""
     found = []
     elr_enabled = settings.flag("eligible.leader.replicas.enable")
-    for where, state in image.partitions():
+    for topic_partition, state in image.partitions():
         isr, elr = state.isr, state.eligible_leader_replicas
-        minimum = topic_settings(image, settings, where.topic).integer("min.insync.replicas")
+        minimum = topic_settings(image, settings, topic_partition.topic).integer("min.insync.replicas")
         fenced = [node for node in isr if node not in image.brokers or image.brokers[node].fenced]
-        claims = {
-            "the leader is in the ISR, or nobody leads": state.leader == NO_NODE or state.leader in isr,
-            "the leader runs, and is not on its way out": state.leader == NO_NODE or image.is_active(state.leader),
+        invariants = {
+            "the leader is in the ISR, or there is no leader": state.leader == NO_NODE or state.leader in isr,
+            "the leader is active": state.leader == NO_NODE or image.is_active(state.leader),
             "ISR and ELR are replicas": all(node in state.replicas for node in (*isr, *elr)),
             "ISR and ELR are disjoint": not set(isr) & set(elr),
-            "nobody is in the ISR twice": len(set(isr)) == len(isr),
-            "an ISR that suffices has no ELR beside it": len(isr) < min(minimum, len(state.replicas)) or not elr,
+            "the ISR has no duplicates": len(set(isr)) == len(isr),
+            "the ELR is empty at the minimum ISR": len(isr) < min(minimum, len(state.replicas)) or not elr,
             "no fenced broker is in the ISR, except the last without ELR": not fenced
             or (not elr_enabled and len(isr) == 1 and state.leader == NO_NODE),
-            "without ELR somebody is always in the ISR": elr_enabled or bool(isr),
+            "without ELR the ISR is never empty": elr_enabled or bool(isr),
             "without the feature there is no ELR": elr_enabled or not elr,
-            "who comes and who goes are replicas, and different ones": set(state.adding_replicas)
+            "adding and removing replicas are disjoint subsets of the replicas": set(state.adding_replicas)
             | set(state.removing_replicas)
             <= set(state.replicas)
             and not set(state.adding_replicas) & set(state.removing_replicas),
-            "a move that has all its replicas in sync is over": not (state.adding_replicas or state.removing_replicas)
+            "a reassignment with all target replicas in sync is complete": not (
+                state.adding_replicas or state.removing_replicas
+            )
             or bool(set(state.replicas) - set(state.removing_replicas) - set(isr)),
-            "somebody is remembered": bool(isr or elr or state.last_known_elr),
+            "a leader candidate is recorded": bool(isr or elr or state.last_known_elr),
         }
-        found += [f"{where}: {claim}: {state}" for claim, holds in claims.items() if not holds]
+        found += [f"{topic_partition}: {invariant}: {state}" for invariant, holds in invariants.items() if not holds]
     return found

@@ -1,4 +1,4 @@
-"""Controllers and bare brokers in the simulation: no replicas and no clients, only what the controller is about."""
+"""Simulated controllers and minimal brokers, without replicas or clients."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ PORT = 9000
 
 
 class BareBroker:
-    """A broker's dealings with the controller."""
+    """The parts of a broker that communicate with the controller."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self.client = ControllerClient(config, runtime, configs)
@@ -32,25 +32,25 @@ class BareBroker:
         self.deltas: list[MetadataDelta] = []
 
     def _check(self, delta: MetadataDelta) -> None:
-        """Deltas join without gaps."""
+        """Check that each delta starts at the previous image."""
         before = self.deltas[-1].image_after if self.deltas else None
         assert before is None or delta.image_before is before
         self.deltas.append(delta)
 
-    async def _let_nobody_in(self) -> None:
-        """There are no clients."""
+    async def _start_no_listeners(self) -> None:
+        """There are no client listeners."""
 
     async def run(self) -> None:
         following = asyncio.create_task(self.follower.run())
         try:
-            await self.lifecycle.run(self._let_nobody_in)
+            await self.lifecycle.run(self._start_no_listeners)
         finally:
             following.cancel()
             await self.client.close()
 
 
 class ControlledCluster:
-    """A quorum c1.. and brokers b1.., each a process on a machine of its own."""
+    """Controllers c1.. and brokers b1.., each a process on its own machine."""
 
     def __init__(self, simulation: Simulation, controllers: int = 3, brokers: int = 3, **properties: str) -> None:
         self.simulation = simulation
@@ -65,7 +65,7 @@ class ControlledCluster:
             self.start(name)
 
     def start(self, name: str) -> None:
-        """Start a node, or start it again."""
+        """Start or restart a node."""
         self.controllers.pop(name, None)
         self.brokers.pop(name, None)
         config = NodeConfig(
@@ -102,7 +102,7 @@ class ControlledCluster:
         self.brokers.pop(name, None)
 
     def isolate(self, *names: str) -> None:
-        """Cut nodes from all others, silently."""
+        """Partition nodes from all others by dropping their packets."""
         others = [other for other in (*self.controllers, *self.brokers) if other not in names]
         rules = [LinkRule(name, other, cut=True) for name in names for other in others]
         rules += [LinkRule(other, name, cut=True) for name in names for other in others]
@@ -114,36 +114,36 @@ class ControlledCluster:
 
     @property
     def active(self) -> str:
-        """The active controller of the highest term; there may be an older one that does not know yet."""
+        """The active controller with the highest term. A deposed one may not have resigned yet."""
         active = [(role.controller.term, name) for name, role in self.controllers.items() if role.controller.term]
         return max(active)[1] if active else ""
 
-    async def until(self, holds: Callable[[], bool], limit_s: float = 20.0) -> None:
-        """Wait in virtual time; fail when it does not come true."""
+    async def until(self, predicate: Callable[[], bool], limit_s: float = 20.0) -> None:
+        """Wait in virtual time until `predicate` is true, and fail on timeout."""
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + limit_s
-        while not holds():
+        while not predicate():
             assert loop.time() < deadline_s, f"not within {limit_s} s"
             await asyncio.sleep(0.01)
 
     async def until_ready(self, *names: str) -> None:
-        """Wait until these brokers (or all) were let in, and a controller is active."""
+        """Wait until the named brokers, or all of them, have been unfenced."""
         wanted = names or self._broker_names
         await self.until(
             lambda: all(name in self.brokers and self.brokers[name].lifecycle.ready.is_set() for name in wanted)
         )
 
     def image(self) -> MetadataImage:
-        """What the active controller has committed."""
+        """Return the active controller's committed image."""
         return self.controllers[self.active].controller.committed
 
     def client(self, name: str) -> ControllerClient:
-        """A client of its own, on a machine of its own."""
+        """Return a new controller client on its own machine."""
         process = self.simulation.machine(name).process or self.simulation.machine(name).start()
         config = NodeConfig(CLUSTER_ID, NodeId(999), name, True, False, name, PORT, self.voters, profile="fast")
         return ControllerClient(config, self.simulation.runtime(process), config.configs())
 
 
 def new_topic(name: str, factor: int = 3, partitions: int = 1) -> rpc.CreateTopicsRequest:
-    """A request for one topic."""
+    """Build a CreateTopics request for one topic."""
     return rpc.CreateTopicsRequest(topics=[rpc.NewTopic(name=name, partitions=partitions, replication_factor=factor)])

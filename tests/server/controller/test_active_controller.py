@@ -1,4 +1,4 @@
-"""The shell above the quorum, step by step: what is answered when, and what a deposed controller forgets."""
+"""ActiveController over a fake quorum: when responses are sent, and what a deposed controller discards."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from fencepost.server.raft import Entry, EntryKind, VoterStatus
 
 
 class Clock:
-    """A clock that the test moves."""
+    """A manually advanced clock."""
 
     now_ms = 1_000
 
@@ -34,7 +34,7 @@ class Clock:
 
 
 class Tracer:
-    """Keeps what it hears."""
+    """Records all events."""
 
     enabled = True
 
@@ -55,7 +55,7 @@ class FakeRuntime:
 
 
 class FakeQuorum:
-    """A quorum that commits when it is told to."""
+    """A quorum that commits only when the test calls `commit`."""
 
     leader_id = NodeId(1)
     term = 1
@@ -65,7 +65,7 @@ class FakeQuorum:
         self.controller = controller
         self.log: list[Entry] = []
         self.commit_index = 0
-        self.takes_proposals = True
+        self.accepts_proposals = True
         self.futures: dict[int, asyncio.Future[int]] = {}
 
     @property
@@ -74,7 +74,7 @@ class FakeQuorum:
 
     def propose(self, data: bytes) -> asyncio.Future[int]:
         future: asyncio.Future[int] = asyncio.get_running_loop().create_future()
-        if not self.takes_proposals:
+        if not self.accepts_proposals:
             future.set_exception(KafkaError(ErrorCode.NOT_CONTROLLER))
             return future
         self.log.append(Entry(len(self.log) + 1, self.term, EntryKind.DATA, data))
@@ -104,7 +104,7 @@ class FakeQuorum:
                 future.set_result(entry.index)
 
     def depose(self, keeps: int = 0) -> None:
-        """Lose leadership; of what was not committed the new leader keeps only the first entries."""
+        """Lose leadership. The new leader keeps only the first `keeps` uncommitted entries."""
         del self.log[self.commit_index + keeps :]
         futures, self.futures = list(self.futures.values()), {}
         for future in futures:
@@ -112,7 +112,7 @@ class FakeQuorum:
         self.controller.on_resigned(self.term)
 
 
-class Stage:
+class Harness:
     """A controller, its quorum and its runtime."""
 
     def __init__(self) -> None:
@@ -139,20 +139,20 @@ class Stage:
         return self.begin(self.controller.decide(lambda image: delete_topics(image, request)))
 
     async def with_broker(self) -> int:
-        """Elect the controller and let broker 7 in; return its epoch."""
+        """Elect the controller, register and unfence broker 7, and return its epoch."""
         self.quorum.elect(1)
         request = rpc.RegisterBrokerRequest(cluster_id=CLUSTER_ID, broker_id=7, incarnation_id=UUID(int=3).bytes)
         registering = self.begin(self.controller.register(request))
         await settle()
         self.quorum.commit()
         epoch = int((await registering).broker_epoch)
-        beating = self.begin(self.controller.heartbeat(self.beat(epoch)))
+        heartbeat = self.begin(self.controller.heartbeat(self.heartbeat_request(epoch)))
         await settle()
         self.quorum.commit()
-        assert not (await beating).is_fenced
+        assert not (await heartbeat).is_fenced
         return epoch
 
-    def beat(self, epoch: int) -> rpc.BrokerHeartbeatRequest:
+    def heartbeat_request(self, epoch: int) -> rpc.BrokerHeartbeatRequest:
         return rpc.BrokerHeartbeatRequest(broker_id=7, broker_epoch=epoch, current_metadata_offset=1_000)
 
 
@@ -161,9 +161,9 @@ async def settle() -> None:
         await asyncio.sleep(0)
 
 
-def play(story: Callable[[Stage], Coroutine[Any, Any, None]]) -> None:
+def run_test(scenario: Callable[[Harness], Coroutine[Any, Any, None]]) -> None:
     async def main() -> None:
-        await story(Stage())
+        await scenario(Harness())
 
     asyncio.run(main())
 
@@ -174,28 +174,28 @@ def code(task: asyncio.Task[Any]) -> ErrorCode:
     return error.code
 
 
-def test_nothing_is_answered_before_it_is_committed() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        creating = stage.create("a")
+def test_response_waits_for_commit() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        creating = harness.create("a")
         await settle()
-        assert not creating.done() and "a" not in stage.controller.committed.topics
-        stage.quorum.commit()
+        assert not creating.done() and "a" not in harness.controller.committed.topics
+        harness.quorum.commit()
         assert (await creating).topics[0].error_code == 0
-        assert "a" in stage.controller.committed.topics
+        assert "a" in harness.controller.committed.topics
 
-    play(story)
+    run_test(scenario)
 
 
-def test_decisions_follow_each_other_without_waiting() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        tasks = [stage.create("a"), stage.delete("a"), stage.create("a")]
+def test_proposals_are_pipelined() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        tasks = [harness.create("a"), harness.delete("a"), harness.create("a")]
         await settle()
-        stage.quorum.commit()
+        harness.quorum.commit()
         assert [task.result().topics[0].error_code for task in await done(tasks)] == [0, 0, 0]
 
-    play(story)
+    run_test(scenario)
 
 
 async def done(tasks: list[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
@@ -203,109 +203,109 @@ async def done(tasks: list[asyncio.Task[Any]]) -> list[asyncio.Task[Any]]:
     return tasks
 
 
-def test_an_answer_that_rests_on_something_uncommitted_waits_for_it_or_falls_with_it() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        first, second = stage.create("a"), stage.create("a")
+def test_response_based_on_uncommitted_state_waits_and_fails_with_it() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        first, second = harness.create("a"), harness.create("a")
         await settle()
-        assert not second.done(), "that the topic exists is not true yet"
-        stage.quorum.commit()
+        assert not second.done(), "the topic's creation is not committed yet"
+        harness.quorum.commit()
         await done([first, second])
         assert second.result().topics[0].error_code == ErrorCode.TOPIC_ALREADY_EXISTS
-        third, fourth = stage.create("b"), stage.create("b")
+        third, fourth = harness.create("b"), harness.create("b")
         await settle()
-        stage.quorum.depose()
+        harness.quorum.depose()
         await done([third, fourth])
         assert code(third) is code(fourth) is ErrorCode.NOT_CONTROLLER
 
-    play(story)
+    run_test(scenario)
 
 
 @pytest.mark.parametrize("keeps", [0, 1])
-def test_a_deposed_controller_forgets_what_was_not_committed_and_answers_not_controller(keeps: int) -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        committed = stage.create("a")
+def test_deposed_controller_discards_uncommitted_state_and_returns_not_controller(keeps: int) -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        committed = harness.create("a")
         await settle()
-        stage.quorum.commit()
-        pending = stage.create("b")
+        harness.quorum.commit()
+        pending = harness.create("b")
         await settle()
-        stage.quorum.depose(keeps)
+        harness.quorum.depose(keeps)
         await done([committed, pending])
         assert committed.result().topics[0].error_code == 0
         assert code(pending) is ErrorCode.NOT_CONTROLLER
-        refused = stage.create("c")
-        await done([refused])
-        assert code(refused) is ErrorCode.NOT_CONTROLLER
-        stage.quorum.elect(2)
-        assert list(stage.controller.committed.topics) == ["a", "b"][: 1 + keeps]
-        again = stage.create("b")
+        rejected = harness.create("c")
+        await done([rejected])
+        assert code(rejected) is ErrorCode.NOT_CONTROLLER
+        harness.quorum.elect(2)
+        assert list(harness.controller.committed.topics) == ["a", "b"][: 1 + keeps]
+        again = harness.create("b")
         await settle()
-        stage.quorum.commit()
+        harness.quorum.commit()
         expected = ErrorCode.TOPIC_ALREADY_EXISTS if keeps else ErrorCode.NONE
         assert (await again).topics[0].error_code == expected
 
-    play(story)
+    run_test(scenario)
 
 
-def test_a_client_that_gives_up_takes_nobody_with_it() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        first, second = stage.create("a"), stage.create("a")
+def test_cancelled_request_does_not_affect_other_requests() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        first, second = harness.create("a"), harness.create("a")
         await settle()
         first.cancel()
         await settle()
-        stage.quorum.commit()
+        harness.quorum.commit()
         assert (await second).topics[0].error_code == ErrorCode.TOPIC_ALREADY_EXISTS
 
-    play(story)
+    run_test(scenario)
 
 
-def test_silence_is_fenced_but_not_the_silence_of_a_controller_that_slept() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        timeout_ms = stage.configs.integer("broker.session.timeout.ms")
-        woken_ms = stage.runtime.clock.now_ms + timeout_ms
-        stage.runtime.clock.now_ms = woken_ms + timeout_ms
-        stage.controller._fence_overdue(woken_ms)
-        assert stage.quorum.last_index == stage.quorum.commit_index, "it slept: everybody gets a new session"
-        stage.runtime.clock.now_ms += timeout_ms
-        stage.controller._fence_overdue(stage.runtime.clock.now_ms)
-        stage.quorum.commit()
-        assert stage.controller.committed.brokers[7].fenced
+def test_expired_session_is_fenced_unless_controller_was_paused() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        timeout_ms = harness.configs.integer("broker.session.timeout.ms")
+        woken_ms = harness.runtime.clock.now_ms + timeout_ms
+        harness.runtime.clock.now_ms = woken_ms + timeout_ms
+        harness.controller._fence_expired(woken_ms)
+        assert harness.quorum.last_index == harness.quorum.commit_index, "a pause renews all sessions"
+        harness.runtime.clock.now_ms += timeout_ms
+        harness.controller._fence_expired(harness.runtime.clock.now_ms)
+        harness.quorum.commit()
+        assert harness.controller.committed.brokers[7].fenced
 
-    play(story)
+    run_test(scenario)
 
 
-def test_a_quorum_that_takes_no_proposals_for_a_moment_is_asked_again_and_not_without_pause() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        stage.quorum.takes_proposals = False
-        stage.runtime.clock.now_ms += stage.configs.integer("broker.session.timeout.ms")
-        stage.controller._fence_overdue(stage.runtime.clock.now_ms)
-        assert not stage.controller.committed.brokers[7].fenced
-        timer = stage.controller._fencing_timer
+def test_rejected_fencing_proposal_is_retried_after_a_delay() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        harness.quorum.accepts_proposals = False
+        harness.runtime.clock.now_ms += harness.configs.integer("broker.session.timeout.ms")
+        harness.controller._fence_expired(harness.runtime.clock.now_ms)
+        assert not harness.controller.committed.brokers[7].fenced
+        timer = harness.controller._fencing_timer
         assert timer is not None and timer.when() > asyncio.get_running_loop().time()
 
-    play(story)
+    run_test(scenario)
 
 
-def test_the_trace_tells_when_a_controller_came_and_went_and_what_it_learned() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        stage.quorum.depose()
-        kinds = [event.kind for event in stage.runtime.tracer.events]
+def test_trace_has_activation_broker_changes_and_resignation() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        harness.quorum.depose()
+        kinds = [event.kind for event in harness.runtime.tracer.events]
         assert kinds == ["ControllerActivated", "BrokerStateChanged", "BrokerStateChanged", "ControllerResigned"]
 
-    play(story)
+    run_test(scenario)
 
 
-def test_a_snapshot_brings_a_voter_to_where_the_others_are() -> None:
-    async def story(stage: Stage) -> None:
-        await stage.with_broker()
-        other = Stage()
-        image = stage.controller.committed
-        other.controller.on_snapshot(stage.controller.take_snapshot(), image.offset, image.epoch)
+def test_snapshot_restores_committed_image() -> None:
+    async def scenario(harness: Harness) -> None:
+        await harness.with_broker()
+        other = Harness()
+        image = harness.controller.committed
+        other.controller.on_snapshot(harness.controller.take_snapshot(), image.offset, image.epoch)
         assert other.controller.committed == image
 
-    play(story)
+    run_test(scenario)

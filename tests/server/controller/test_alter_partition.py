@@ -1,4 +1,4 @@
-"""AlterPartition is believed only when it speaks for the present (KIP-497, KIP-841, KIP-903)."""
+"""AlterPartition is accepted only with current epochs (KIP-497, KIP-841, KIP-903)."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def three_brokers() -> SmallCluster:
 
 
 def proposal(cluster: SmallCluster, isr: tuple[int, ...], **changes: object) -> rpc.AlterPartitionRequest:
-    """What the leader sends when it knows the present; `changes` make it wrong."""
+    """Build a valid request from the current leader, then apply `changes` to it."""
     state = cluster.partition()
     brokers = cluster.image.brokers
     data: dict[str, object] = {
@@ -38,16 +38,16 @@ def proposal(cluster: SmallCluster, isr: tuple[int, ...], **changes: object) -> 
     )
 
 
-def answer(cluster: SmallCluster, request: rpc.AlterPartitionRequest) -> rpc.AlterPartitionResult:
+def send(cluster: SmallCluster, request: rpc.AlterPartitionRequest) -> rpc.AlterPartitionResult:
     decision = alter_partitions(cluster.image, cluster.configs, request)
     cluster.apply(decision.records)
     return decision.reply.partitions[0]
 
 
-def test_a_leader_may_shrink_and_expand_its_isr() -> None:
+def test_leader_can_shrink_and_expand_isr() -> None:
     cluster = three_brokers()
     for isr in ((1, 2), (1,), (1, 2, 3)):
-        result = answer(cluster, proposal(cluster, isr))
+        result = send(cluster, proposal(cluster, isr))
         assert result.error_code == ErrorCode.NONE
         assert tuple(result.isr) == isr == cluster.partition().isr
         assert result.partition_epoch == cluster.partition().partition_epoch
@@ -72,45 +72,45 @@ def test_a_leader_may_shrink_and_expand_its_isr() -> None:
         ({"leader_recovery_state": 5}, ErrorCode.INVALID_REQUEST),
     ],
 )
-def test_what_does_not_fit_is_refused_as_in_kafka(changes: dict[str, object], error: ErrorCode) -> None:
+def test_invalid_request_gets_same_error_as_kafka(changes: dict[str, object], error: ErrorCode) -> None:
     cluster = three_brokers()
-    cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(1)))  # 2 leads under epoch 1
+    cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(1)))  # broker 2 leads in epoch 1
     before = cluster.image
-    assert answer(cluster, proposal(cluster, (2,), **changes)).error_code == error
+    assert send(cluster, proposal(cluster, (2,), **changes)).error_code == error
     assert cluster.image is before
 
 
-def test_of_two_proposals_from_one_state_only_the_first_counts() -> None:
+def test_second_proposal_from_same_partition_epoch_gets_invalid_update_version() -> None:
     cluster = three_brokers()
     first, second = proposal(cluster, (1, 2)), proposal(cluster, (1, 3))
-    assert answer(cluster, first).error_code == ErrorCode.NONE
-    assert answer(cluster, second).error_code == ErrorCode.INVALID_UPDATE_VERSION
+    assert send(cluster, first).error_code == ErrorCode.NONE
+    assert send(cluster, second).error_code == ErrorCode.INVALID_UPDATE_VERSION
 
 
-def test_a_fenced_or_restarted_follower_is_not_let_into_the_isr() -> None:
+def test_fenced_or_restarted_follower_gets_ineligible_replica() -> None:
     cluster = three_brokers()
     request = proposal(cluster, (1, 2, 3))
     cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(3)))
     request.partitions[0].partition_epoch = cluster.partition().partition_epoch
-    assert answer(cluster, request).error_code == ErrorCode.INELIGIBLE_REPLICA  # fenced
+    assert send(cluster, request).error_code == ErrorCode.INELIGIBLE_REPLICA  # fenced
     cluster.now_ms += 10_000
     cluster.register(3)
     cluster.heartbeat(3)
     request.broker_epoch = cluster.image.brokers[1].broker_epoch
-    assert answer(cluster, request).error_code == ErrorCode.INELIGIBLE_REPLICA  # another process (KIP-903)
-    assert answer(cluster, proposal(cluster, (1, 2, 3))).error_code == ErrorCode.NONE
+    assert send(cluster, request).error_code == ErrorCode.INELIGIBLE_REPLICA  # new incarnation (KIP-903)
+    assert send(cluster, proposal(cluster, (1, 2, 3))).error_code == ErrorCode.NONE
 
 
-def test_an_earlier_process_of_the_leader_is_not_heard() -> None:
+def test_request_from_previous_incarnation_gets_stale_broker_epoch() -> None:
     cluster = three_brokers()
     request = proposal(cluster, (1,))
     request.broker_epoch -= 1
-    with pytest.raises(KafkaError) as refusal:
+    with pytest.raises(KafkaError) as raised:
         alter_partitions(cluster.image, cluster.configs, request)
-    assert refusal.value.code is ErrorCode.STALE_BROKER_EPOCH
+    assert raised.value.code is ErrorCode.STALE_BROKER_EPOCH
 
 
-def test_one_request_changes_a_partition_once() -> None:
+def test_duplicate_partition_in_request_gets_invalid_request() -> None:
     cluster = three_brokers()
     request = proposal(cluster, (1, 2))
     request.partitions.append(request.partitions[0])
@@ -119,11 +119,11 @@ def test_one_request_changes_a_partition_once() -> None:
     assert len(decision.records) == 1
 
 
-def test_below_the_minimum_a_shrunk_follower_is_eligible_until_the_isr_suffices() -> None:
+def test_follower_removed_below_min_isr_stays_in_elr_until_isr_recovers() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.create("orders", (1, 2), min_insync_replicas="2")
-    answer(cluster, proposal(cluster, (1,)))
+    send(cluster, proposal(cluster, (1,)))
     assert cluster.partition().eligible_leader_replicas == (2,)
-    answer(cluster, proposal(cluster, (1, 2)))
+    send(cluster, proposal(cluster, (1, 2)))
     assert cluster.partition().eligible_leader_replicas == ()

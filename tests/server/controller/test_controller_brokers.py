@@ -16,7 +16,7 @@ def fence(cluster: SmallCluster, broker_id: int) -> None:
     cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(broker_id)))
 
 
-def test_broker_epochs_are_offsets_of_their_records_and_only_rise() -> None:
+def test_broker_epoch_is_offset_of_registration_record() -> None:
     cluster = SmallCluster()
     epochs = [cluster.register(broker_id) for broker_id in (1, 2, 3)]
     assert epochs == [1, 2, 3]
@@ -24,7 +24,7 @@ def test_broker_epochs_are_offsets_of_their_records_and_only_rise() -> None:
     assert cluster.register(1) == 4
 
 
-def test_a_new_broker_is_fenced_until_it_has_seen_its_own_registration() -> None:
+def test_new_broker_stays_fenced_until_it_replays_its_registration() -> None:
     cluster = SmallCluster()
     epoch = cluster.register(1)
     request = rpc.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=epoch - 1)
@@ -34,13 +34,13 @@ def test_a_new_broker_is_fenced_until_it_has_seen_its_own_registration() -> None
     assert cluster.image.is_active(1)
 
 
-@pytest.mark.parametrize("is_remembered", [True, False], ids=["by who fenced it", "by a later controller"])
-def test_a_broker_that_was_fenced_is_let_in_only_when_it_knows_that_it_was(is_remembered: bool) -> None:
+@pytest.mark.parametrize("is_same_controller", [True, False], ids=["same controller", "new controller"])
+def test_fenced_broker_is_unfenced_only_after_replaying_its_fencing(is_same_controller: bool) -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     known = cluster.image.offset
     fence(cluster, 1)
-    if is_remembered:
+    if is_same_controller:
         cluster.sessions.fence(NodeId(1), cluster.image.offset)
     else:
         cluster.sessions.restart(cluster.image, cluster.now_ms)
@@ -52,18 +52,18 @@ def test_a_broker_that_was_fenced_is_let_in_only_when_it_knows_that_it_was(is_re
     assert not cluster.heartbeat(1).is_fenced
 
 
-def test_a_second_process_waits_for_the_session_of_the_first() -> None:
+def test_new_incarnation_is_rejected_until_previous_session_expires() -> None:
     cluster = SmallCluster()
     cluster.register(1, incarnation=11)
     cluster.now_ms = SESSION_MS - 1
-    with pytest.raises(KafkaError) as refusal:
+    with pytest.raises(KafkaError) as raised:
         cluster.register(1, incarnation=12)
-    assert refusal.value.code is ErrorCode.DUPLICATE_BROKER_REGISTRATION
+    assert raised.value.code is ErrorCode.DUPLICATE_BROKER_REGISTRATION
     cluster.now_ms = SESSION_MS
     assert cluster.register(1, incarnation=12) == 2
 
 
-def test_the_same_process_may_register_again_and_stays_as_it_was() -> None:
+def test_same_incarnation_can_register_again_and_stays_unfenced() -> None:
     cluster = SmallCluster()
     cluster.register(1, incarnation=11)
     cluster.heartbeat(1)
@@ -71,15 +71,15 @@ def test_the_same_process_may_register_again_and_stays_as_it_was() -> None:
     assert not cluster.image.brokers[1].fenced and cluster.image.brokers[1].broker_epoch == epoch
 
 
-def test_a_broker_of_another_cluster_is_refused() -> None:
+def test_broker_of_another_cluster_gets_inconsistent_cluster_id() -> None:
     cluster = SmallCluster()
     request = rpc.RegisterBrokerRequest(cluster_id="elsewhere", broker_id=1, incarnation_id=bytes(16))
-    with pytest.raises(KafkaError, match=f"elsewhere.*{CLUSTER_ID}") as refusal:
+    with pytest.raises(KafkaError, match=f"elsewhere.*{CLUSTER_ID}") as raised:
         register_broker(cluster.image, cluster.configs, cluster.sessions, request, 0)
-    assert refusal.value.code is ErrorCode.INCONSISTENT_CLUSTER_ID
+    assert raised.value.code is ErrorCode.INCONSISTENT_CLUSTER_ID
 
 
-def test_heartbeats_of_an_earlier_registration_are_stale() -> None:
+def test_heartbeat_with_stale_epoch_or_unknown_broker_is_rejected() -> None:
     cluster = SmallCluster()
     cluster.register(1, incarnation=11)
     stale = cluster.image.brokers[1]
@@ -89,12 +89,12 @@ def test_heartbeats_of_an_earlier_registration_are_stale() -> None:
         (9, 1, ErrorCode.BROKER_ID_NOT_REGISTERED),
     ):
         request = rpc.BrokerHeartbeatRequest(broker_id=broker_id, broker_epoch=epoch)
-        with pytest.raises(KafkaError) as refusal:
+        with pytest.raises(KafkaError) as raised:
             heartbeat(cluster.image, cluster.configs, cluster.sessions, request)
-        assert refusal.value.code is code
+        assert raised.value.code is code
 
 
-def test_fencing_a_leader_elects_another_and_raises_its_epoch() -> None:
+def test_fencing_leader_elects_new_leader_and_bumps_leader_epoch() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3))
@@ -103,8 +103,8 @@ def test_fencing_a_leader_elects_another_and_raises_its_epoch() -> None:
     assert (state.leader, state.isr, state.leader_epoch, state.partition_epoch) == (2, (2, 3), 1, 1)
 
 
-def test_fencing_a_follower_is_no_new_leader_epoch() -> None:
-    """Kafka 3.6 and later: a smaller ISR raises the partition epoch only."""
+def test_fencing_follower_does_not_bump_leader_epoch() -> None:
+    """Since Kafka 3.6, an ISR shrink bumps only the partition epoch."""
     cluster = SmallCluster()
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3))
@@ -113,7 +113,7 @@ def test_fencing_a_follower_is_no_new_leader_epoch() -> None:
     assert (state.leader, state.isr, state.leader_epoch, state.partition_epoch) == (1, (1, 2), 0, 1)
 
 
-def test_below_the_minimum_whoever_leaves_the_isr_stays_eligible() -> None:
+def test_replica_leaving_isr_below_min_isr_joins_elr() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3), min_insync_replicas="2")
@@ -128,7 +128,7 @@ def test_below_the_minimum_whoever_leaves_the_isr_stays_eligible() -> None:
     assert (state.leader, state.isr, state.eligible_leader_replicas) == (2, (2,), (1,))
 
 
-def test_without_elr_the_last_of_the_isr_stays_in_it_and_may_return() -> None:
+def test_without_elr_last_isr_member_stays_in_isr_and_is_reelected() -> None:
     cluster = SmallCluster(ELR_OFF)
     cluster.add_brokers(1, 2)
     cluster.create("orders", (1, 2))
@@ -147,7 +147,7 @@ def crash_and_return(cluster: SmallCluster, broker_id: int, previous_epoch: int 
     cluster.register(broker_id, previous_epoch)
 
 
-def test_an_unclean_stop_costs_the_place_in_the_elr_and_a_clean_one_does_not() -> None:
+def test_only_unclean_shutdown_removes_broker_from_elr() -> None:
     for is_clean in (True, False):
         cluster = SmallCluster()
         cluster.add_brokers(1, 2, 3)
@@ -158,25 +158,25 @@ def test_an_unclean_stop_costs_the_place_in_the_elr_and_a_clean_one_does_not() -
         assert broken_invariants(cluster.image, cluster.configs) == []
 
 
-def test_unclean_election_happens_only_where_it_is_configured() -> None:
+def test_unclean_election_happens_only_for_topics_that_enable_it() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.create("safe", (1, 2))
-    cluster.create("daring", (1, 2), unclean_leader_election_enable="true")
+    cluster.create("unclean", (1, 2), unclean_leader_election_enable="true")
     fence(cluster, 2)
     fence(cluster, 1)
     cluster.heartbeat(2)
     assert cluster.partition("safe").leader == NO_NODE
-    daring = cluster.partition("daring")
-    assert (daring.leader, daring.isr, daring.leader_recovery_state) == (2, (2,), RECOVERING)
+    unclean = cluster.partition("unclean")
+    assert (unclean.leader, unclean.isr, unclean.leader_recovery_state) == (2, (2,), RECOVERING)
 
 
-def test_a_controlled_shutdown_hands_over_before_it_is_granted() -> None:
+def test_controlled_shutdown_is_approved_after_leadership_moves() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3))
     reply = cluster.heartbeat(1, want_shut_down=True)
-    cluster.sessions.leave(NodeId(1), cluster.image.offset)
+    cluster.sessions.begin_shutdown(NodeId(1), cluster.image.offset)
     assert not reply.should_shut_down and not reply.is_fenced
     assert cluster.partition().leader == 2 and 1 not in cluster.partition().isr
     assert not cluster.heartbeat(1, want_shut_down=True).should_shut_down, "2 does not know yet that it leads"
@@ -188,7 +188,7 @@ def test_a_controlled_shutdown_hands_over_before_it_is_granted() -> None:
     assert registration.fenced and not registration.in_controlled_shutdown
 
 
-def test_a_broker_that_leads_nothing_may_stop_at_once() -> None:
+def test_broker_without_leaderships_shuts_down_immediately() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.create("orders", (1, 2))
@@ -196,7 +196,7 @@ def test_a_broker_that_leads_nothing_may_stop_at_once() -> None:
     assert cluster.partition().isr == (1,)
 
 
-def test_an_unregistered_broker_is_forgotten_everywhere() -> None:
+def test_unregistered_broker_is_removed_from_image_and_elr() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.create("orders", (1, 2), min_insync_replicas="2")
@@ -206,7 +206,7 @@ def test_an_unregistered_broker_is_forgotten_everywhere() -> None:
     assert cluster.partition().eligible_leader_replicas == ()
 
 
-def test_sessions_end_in_the_order_of_their_last_contact() -> None:
+def test_sessions_expire_in_order_of_last_contact() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.now_ms = 400
@@ -217,7 +217,7 @@ def test_sessions_end_in_the_order_of_their_last_contact() -> None:
     assert cluster.sessions.expired(cluster.image, 400 + SESSION_MS) == (1, 2)
 
 
-def test_a_new_controller_gives_everybody_a_whole_session() -> None:
+def test_new_controller_gives_every_broker_a_full_session() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     cluster.sessions.restart(cluster.image, 5000)
@@ -225,10 +225,10 @@ def test_a_new_controller_gives_everybody_a_whole_session() -> None:
     assert cluster.sessions.expired(cluster.image, 5000 + SESSION_MS) == (1, 2)
 
 
-def test_the_number_of_brokers_is_limited() -> None:
+def test_registration_beyond_broker_limit_is_rejected() -> None:
     cluster = SmallCluster(configs())
     for broker_id in range(64):
         cluster.register(broker_id)
-    with pytest.raises(KafkaError) as refusal:
+    with pytest.raises(KafkaError) as raised:
         cluster.register(64)
-    assert refusal.value.code is ErrorCode.INVALID_REGISTRATION
+    assert raised.value.code is ErrorCode.INVALID_REGISTRATION

@@ -1,4 +1,4 @@
-"""Configs change at run time, with what they mean for partitions at once; elections and producer ids on request."""
+"""Dynamic config changes and their effect on partitions, ElectLeaders, and AllocateProducerIds."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def two_brokers() -> SmallCluster:
     return cluster
 
 
-def answer(
+def alter_result(
     cluster: SmallCluster, resource: tuple[int, str], name: str, operation: int, value: str | None = None
 ) -> rpc.AlterConfigsResult:
     change = rpc.AlterConfig(name=name, operation=operation, value=value)
@@ -51,7 +51,7 @@ def answer(
 def alter(
     cluster: SmallCluster, resource: tuple[int, str], name: str, operation: int, value: str | None = None
 ) -> ErrorCode:
-    return ErrorCode(answer(cluster, resource, name, operation, value).error_code)
+    return ErrorCode(alter_result(cluster, resource, name, operation, value).error_code)
 
 
 @pytest.mark.parametrize(
@@ -76,13 +76,13 @@ def alter(
         ("1", "listeners", "INVALID_REQUEST", "listeners cannot be set for the whole cluster: it is set for each node"),
     ],
 )
-def test_why_a_brokers_config_is_not_changed_is_said(broker: str, name: str, error: str, reason: str) -> None:
-    result = answer(two_brokers(), (BROKER_RESOURCE, broker), name, SET, "2")
+def test_rejected_broker_config_has_error_message_with_reason(broker: str, name: str, error: str, reason: str) -> None:
+    result = alter_result(two_brokers(), (BROKER_RESOURCE, broker), name, SET, "2")
     assert result.error_code == ErrorCode[error]
     assert result.error_message.startswith(reason)
 
 
-def test_threads_that_compact_have_memory() -> None:
+def test_each_cleaner_thread_needs_enough_dedupe_buffer() -> None:
     cluster = two_brokers()
     brokers = (BROKER_RESOURCE, "")
     assert alter(cluster, brokers, "log.cleaner.dedupe.buffer.size", SET, str(2 << 20)) is ErrorCode.NONE
@@ -91,24 +91,24 @@ def test_threads_that_compact_have_memory() -> None:
     assert alter(cluster, brokers, "log.cleaner.threads", SET, "2") is ErrorCode.NONE
 
 
-def test_threads_are_doubled_and_halved_from_what_they_are_now() -> None:
+def test_thread_count_can_at_most_double_or_halve() -> None:
     cluster = two_brokers()
-    everybody, one = (BROKER_RESOURCE, ""), (BROKER_RESOURCE, "1")
+    all_brokers, one = (BROKER_RESOURCE, ""), (BROKER_RESOURCE, "1")
     for threads in ("16", "32"):
-        assert alter(cluster, everybody, "num.io.threads", SET, threads) is ErrorCode.NONE
-    assert alter(cluster, everybody, "num.io.threads", SET, "8") is ErrorCode.INVALID_REQUEST
+        assert alter(cluster, all_brokers, "num.io.threads", SET, threads) is ErrorCode.NONE
+    assert alter(cluster, all_brokers, "num.io.threads", SET, "8") is ErrorCode.INVALID_REQUEST
     assert alter(cluster, one, "num.io.threads", SET, "64") is ErrorCode.NONE
     assert alter(cluster, one, "num.io.threads", SET, "128") is ErrorCode.NONE
     assert alter(cluster, one, "num.io.threads", DELETE) is ErrorCode.INVALID_REQUEST, "it would be 32 again"
 
 
-def test_brokers_keep_configs_that_only_classes_added_to_them_would_read() -> None:
+def test_unknown_broker_config_is_stored_for_plugins() -> None:
     cluster = two_brokers()
     assert alter(cluster, (BROKER_RESOURCE, "1"), "shop.plugin.url", SET, "x") is ErrorCode.NONE
     assert cluster.image.broker_configs(1) == {"shop.plugin.url": "x"}
 
 
-def test_topic_configs_are_set_appended_to_subtracted_from_and_deleted() -> None:
+def test_topic_config_supports_set_append_subtract_and_delete() -> None:
     cluster = two_brokers()
     steps = (
         ("retention.ms", SET, "5", {"retention.ms": "5"}),
@@ -124,7 +124,7 @@ def test_topic_configs_are_set_appended_to_subtracted_from_and_deleted() -> None
         assert cluster.image.topic_configs("orders") == expected
 
 
-def test_a_group_has_configs_of_its_own_within_the_coordinators_bounds() -> None:
+def test_group_config_must_be_within_broker_bounds() -> None:
     cluster = two_brokers()
     group, name = (GROUP_RESOURCE, "readers"), "consumer.session.timeout.ms"
     assert alter(cluster, group, name, SET, "50000") is ErrorCode.NONE
@@ -135,7 +135,7 @@ def test_a_group_has_configs_of_its_own_within_the_coordinators_bounds() -> None
     assert alter(cluster, (GROUP_RESOURCE, ""), name, SET, "50000") is ErrorCode.INVALID_REQUEST
 
 
-def test_configs_that_contradict_each_other_are_refused() -> None:
+def test_conflicting_configs_are_rejected() -> None:
     cluster = two_brokers()
     assert alter(cluster, ORDERS_TOPIC, "max.compaction.lag.ms", SET, "5") is ErrorCode.NONE
     assert alter(cluster, ORDERS_TOPIC, "min.compaction.lag.ms", SET, "6") is ErrorCode.INVALID_CONFIG
@@ -146,7 +146,7 @@ def test_configs_that_contradict_each_other_are_refused() -> None:
     assert alter(cluster, readers, "consumer.session.timeout.ms", SET, "5001") is ErrorCode.NONE
 
 
-def test_a_topic_falls_back_to_what_was_set_on_all_brokers_then_to_the_static_configs() -> None:
+def test_topic_config_falls_back_to_cluster_default_then_static_config() -> None:
     cluster = two_brokers()
 
     def retention() -> int:
@@ -189,7 +189,7 @@ def test_a_topic_falls_back_to_what_was_set_on_all_brokers_then_to_the_static_co
         ((3, ""), "anything", SET, "2", ErrorCode.INVALID_REQUEST),
     ],
 )
-def test_what_does_not_fit_is_refused(
+def test_invalid_config_change_is_rejected(
     resource: tuple[int, str], name: str, operation: int, value: str | None, error: ErrorCode
 ) -> None:
     cluster = two_brokers()
@@ -220,20 +220,20 @@ def test_what_does_not_fit_is_refused(
         ((CLIENT_METRICS_RESOURCE, "java"), "match", "client_software_name=apache-kafka-java,client_id=b.*"),
     ],
 )
-def test_what_kafka_takes_is_taken(resource: tuple[int, str], name: str, value: str) -> None:
+def test_config_that_kafka_accepts_is_accepted(resource: tuple[int, str], name: str, value: str) -> None:
     cluster = two_brokers()
     assert alter(cluster, resource, name, SET, value) is ErrorCode.NONE
     assert cluster.image.configs[resource] == {name: value}
 
 
-def test_a_value_that_an_older_release_took_stays_and_does_not_stand_in_the_way() -> None:
+def test_invalid_value_from_older_release_does_not_block_other_changes() -> None:
     cluster = two_brokers()
     cluster.apply((config_record(TOPIC_RESOURCE, "orders", "segment.bytes", "1024"),))
     assert alter(cluster, ORDERS_TOPIC, "retention.ms", SET, "5") is ErrorCode.NONE
     assert topic_settings(cluster.image, cluster.configs, "orders").integer("log.segment.bytes") == 1024
 
 
-def test_any_change_of_the_minimum_clears_the_elr_and_the_one_of_all_brokers_stays() -> None:
+def test_min_isr_change_clears_elr_and_cluster_default_cannot_be_deleted() -> None:
     for resource in (ORDERS_TOPIC, ALL_BROKERS):
         for minimum in ("1", "3"):
             cluster = two_brokers()
@@ -257,7 +257,7 @@ def elect(cluster: SmallCluster, election_type: int, **more: object) -> rpc.Elec
 ORDERS = [rpc.TopicPartitionName(topic="orders", partition=0)]
 
 
-def test_leadership_goes_back_to_the_preferred_replica_once_it_is_in_sync() -> None:
+def test_preferred_election_succeeds_once_preferred_replica_is_in_isr() -> None:
     cluster = two_brokers()
     assert elect(cluster, 0, partitions=ORDERS).partitions[0].error_code == ErrorCode.ELECTION_NOT_NEEDED
     assert not elect(cluster, 0, all_partitions=True).partitions
@@ -282,7 +282,7 @@ def test_leadership_goes_back_to_the_preferred_replica_once_it_is_in_sync() -> N
     assert (cluster.partition().leader, cluster.partition().leader_epoch) == (1, 2)
 
 
-def test_an_unclean_election_on_request_needs_a_partition_without_leader_and_a_running_replica() -> None:
+def test_unclean_election_requires_leaderless_partition_and_active_replica() -> None:
     cluster = two_brokers()
     assert elect(cluster, 1, partitions=ORDERS).partitions[0].error_code == ErrorCode.ELECTION_NOT_NEEDED
     for broker_id in (2, 1):
@@ -294,14 +294,14 @@ def test_an_unclean_election_on_request_needs_a_partition_without_leader_and_a_r
     assert cluster.partition().leader == 2
 
 
-def test_elections_that_make_no_sense_are_refused() -> None:
+def test_election_with_unknown_partition_or_type_is_rejected() -> None:
     cluster = two_brokers()
     nowhere = [rpc.TopicPartitionName(topic="orders", partition=5)]
     assert elect(cluster, 0, partitions=nowhere).partitions[0].error_code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
     assert elect(cluster, 7, partitions=ORDERS).partitions[0].error_code == ErrorCode.INVALID_REQUEST
 
 
-def test_producer_ids_come_in_blocks_and_are_never_given_twice() -> None:
+def test_producer_id_blocks_do_not_overlap() -> None:
     cluster = two_brokers()
     starts = []
     for broker_id in (1, 2, 1):
@@ -312,6 +312,6 @@ def test_producer_ids_come_in_blocks_and_are_never_given_twice() -> None:
         cluster.apply(decision.records)
         starts.append((decision.reply.producer_id_start, decision.reply.producer_id_len))
     assert starts == [(0, 1000), (1000, 1000), (2000, 1000)]
-    with pytest.raises(KafkaError) as refusal:
+    with pytest.raises(KafkaError) as raised:
         allocate_producer_ids(cluster.image, rpc.AllocateProducerIdsRequest(broker_id=1, broker_epoch=99))
-    assert refusal.value.code is ErrorCode.STALE_BROKER_EPOCH
+    assert raised.value.code is ErrorCode.STALE_BROKER_EPOCH

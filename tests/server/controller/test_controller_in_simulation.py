@@ -1,4 +1,4 @@
-"""The controller and its brokers, running: elections, cuts, crashes and clean stops, in virtual time."""
+"""Controllers and brokers in the simulator: elections, network partitions, crashes and clean shutdowns."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ from fencepost.server.node.broker_lifecycle import CLEAN_SHUTDOWN_FILE
 ORDERS = TopicPartition("orders", 0)
 
 
-def simulate(story: Callable[[ControlledCluster], Awaitable[None]], seed: int = 1, **properties: str) -> None:
+def simulate(scenario: Callable[[ControlledCluster], Awaitable[None]], seed: int = 1, **properties: str) -> None:
     async def main(simulation: Simulation) -> None:
-        await story(ControlledCluster(simulation, **properties))
+        await scenario(ControlledCluster(simulation, **properties))
 
     result = run_simulation(main, seed, virtual_time_limit_s=120)
     assert result.errors == ()
 
 
-def test_brokers_register_and_are_let_in_within_a_second() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_brokers_register_and_are_unfenced_within_a_second() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         image = cluster.image()
         assert [broker.fenced for broker in image.brokers.values()] == [False] * 3
@@ -37,11 +37,11 @@ def test_brokers_register_and_are_let_in_within_a_second() -> None:
         ready = [traced for traced in cluster.simulation.trace.events if isinstance(traced.event, NodeReady)]
         assert len(ready) == 3 and max(traced.time_us for traced in ready) < 1_000_000
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_every_broker_gets_every_change() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_metadata_change_reaches_every_broker() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         reply = await cluster.brokers["b1"].client.call("CreateTopics", new_topic("orders"), timeout_ms=1000)
         assert reply.topics[0].error_code == ErrorCode.NONE
@@ -49,11 +49,11 @@ def test_every_broker_gets_every_change() -> None:
             assert await broker.follower.when(lambda image: image.partition(ORDERS) is not None, 1000)
             assert broker.follower.active_controller == cluster.controllers[cluster.active].controller.node_id
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_a_killed_leader_is_fenced_after_its_session_and_joins_again() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_killed_leader_is_fenced_after_session_timeout_and_registers_again() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         await cluster.brokers["b1"].client.call("CreateTopics", new_topic("orders"), timeout_ms=1000)
         leader = cluster.image().topics["orders"].partitions[0].leader
@@ -68,11 +68,11 @@ def test_a_killed_leader_is_fenced_after_its_session_and_joins_again() -> None:
         await cluster.until_ready(f"b{leader}")
         assert cluster.image().brokers[leader].broker_epoch > epoch
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_a_broker_restarted_at_once_waits_for_its_own_old_session() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_immediately_restarted_broker_waits_for_previous_session() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         before = cluster.image().brokers[1]
         cluster.kill("b1")
@@ -81,12 +81,12 @@ def test_a_broker_restarted_at_once_waits_for_its_own_old_session() -> None:
         after = cluster.image().brokers[1]
         assert after.incarnation_id != before.incarnation_id and after.broker_epoch > before.broker_epoch
 
-    simulate(story)
+    simulate(scenario)
 
 
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
-def test_brokers_find_the_next_controller(fault: str) -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_brokers_find_new_controller_after_failover(fault: str) -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         old = cluster.active
         if fault == "kill":
@@ -98,23 +98,23 @@ def test_brokers_find_the_next_controller(fault: str) -> None:
         assert reply.topics[0].error_code == ErrorCode.NONE
         for broker in cluster.brokers.values():
             assert await broker.follower.when(lambda image: image.partition(ORDERS) is not None, 5000)
-        assert not [broker for broker in cluster.image().brokers.values() if broker.fenced], "nobody was late"
+        assert not [broker for broker in cluster.image().brokers.values() if broker.fenced], "no session expired"
         if fault == "isolate":
             stale = cluster.controllers[old].controller
             await cluster.until(lambda: stale.term is None)
             cluster.heal(old)
             await cluster.until(lambda: "orders" in stale.committed.topics)
 
-    simulate(story)
+    simulate(scenario)
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_a_deposed_controller_loses_nothing_that_it_had_answered(seed: int) -> None:
-    """Topics are created all the while active controllers are cut off or killed; what was answered stays."""
+def test_controller_failover_loses_no_acknowledged_change(seed: int) -> None:
+    """Topics are created continuously while active controllers are isolated or killed."""
 
-    async def story(cluster: ControlledCluster) -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
-        answered: list[str] = []
+        acknowledged: list[str] = []
         is_over = False
 
         async def create_topics(name: str) -> None:
@@ -128,7 +128,7 @@ def test_a_deposed_controller_loses_nothing_that_it_had_answered(seed: int) -> N
                 except KafkaError:
                     continue
                 if reply.status.error_code == ErrorCode.NONE and reply.topics[0].error_code == ErrorCode.NONE:
-                    answered.append(topic)
+                    acknowledged.append(topic)
                 await asyncio.sleep(0.02)
             await client.close()
 
@@ -152,18 +152,18 @@ def test_a_deposed_controller_loses_nothing_that_it_had_answered(seed: int) -> N
         final = cluster.client("p9")
         assert (await final.call("CreateTopics", new_topic("last", factor=1), timeout_ms=10_000)).topics
         await cluster.until(lambda: bool(cluster.active) and "last" in cluster.image().topics)
-        assert len(answered) > 20
-        assert [topic for topic in answered if topic not in cluster.image().topics] == []
+        assert len(acknowledged) > 20
+        assert [topic for topic in acknowledged if topic not in cluster.image().topics] == []
         for broker in cluster.brokers.values():
             assert await broker.follower.when(lambda image: "last" in image.topics, 5000)
-            assert [topic for topic in answered if topic not in broker.follower.image.topics] == []
+            assert [topic for topic in acknowledged if topic not in broker.follower.image.topics] == []
         await final.close()
 
-    simulate(story, seed)
+    simulate(scenario, seed)
 
 
-def test_a_clean_stop_is_quick_known_to_all_and_remembered() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_controlled_shutdown_moves_leadership_and_writes_clean_shutdown_file() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         await cluster.brokers["b1"].client.call("CreateTopics", new_topic("orders"), timeout_ms=1000)
         leader = cluster.image().topics["orders"].partitions[0].leader
@@ -171,7 +171,7 @@ def test_a_clean_stop_is_quick_known_to_all_and_remembered() -> None:
         lifecycle = cluster.brokers[name].lifecycle
         began_s = asyncio.get_running_loop().time()
         assert await lifecycle.controlled_shutdown()
-        assert asyncio.get_running_loop().time() - began_s < 0.9, "no session has to run out"
+        assert asyncio.get_running_loop().time() - began_s < 0.9, "it does not wait for a session timeout"
         lifecycle.mark_clean_shutdown()
         disk = cluster.simulation.machine(name).disk
         assert disk.read(CLEAN_SHUTDOWN_FILE, 0, 99) == str(lifecycle.broker_epoch).encode()
@@ -183,21 +183,21 @@ def test_a_clean_stop_is_quick_known_to_all_and_remembered() -> None:
         assert not disk.exists(CLEAN_SHUTDOWN_FILE)
         assert asyncio.get_running_loop().time() - began_s < 1.5
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_a_shutdown_without_a_controller_is_bounded_and_not_called_clean() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_controlled_shutdown_without_controller_times_out() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         for name in list(cluster.controllers):
             cluster.kill(name)
         assert not await cluster.brokers["b1"].lifecycle.controlled_shutdown()
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_a_paused_broker_is_fenced_and_let_in_again_under_its_old_epoch() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_paused_broker_is_fenced_then_unfenced_with_same_epoch() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         process = cluster.simulation.machine("b2").process
         assert process is not None
@@ -207,67 +207,67 @@ def test_a_paused_broker_is_fenced_and_let_in_again_under_its_old_epoch() -> Non
         fenced_offset = cluster.image().offset
         process.resume()
         while cluster.image().brokers[2].fenced:
-            knows = cluster.brokers["b2"].follower.image.offset >= fenced_offset
+            has_replayed_fencing = cluster.brokers["b2"].follower.image.offset >= fenced_offset
             await asyncio.sleep(0.001)
-        assert knows, "or it would serve on as if nobody had taken over"
+        assert has_replayed_fencing, "otherwise it would keep serving as a stale leader"
         assert cluster.image().brokers[2].broker_epoch == epoch
 
-    simulate(story)
+    simulate(scenario)
 
 
 @pytest.mark.parametrize("how", ["cut off", "paused"])
-def test_a_broker_knows_that_others_may_have_taken_over_before_they_can(how: str) -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_broker_detects_possible_fencing_before_controller_fences_it(how: str) -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         lifecycle = cluster.brokers["b2"].lifecycle
         process = cluster.simulation.machine("b2").process
         assert process is not None
         for _ in range(100):
             await asyncio.sleep(0.01)
-            assert not lifecycle.may_be_replaced(), "it is heard, and answered"
+            assert not lifecycle.may_be_fenced(), "its heartbeats succeed"
         if how == "paused":
             process.pause()
         else:
             cluster.isolate("b2")
         while not cluster.image().brokers[2].fenced:
-            was_sure = not lifecycle.may_be_replaced()
+            was_session_valid = not lifecycle.may_be_fenced()
             await asyncio.sleep(0.001)
-        assert not was_sure, "to the millisecond"
-        assert lifecycle.may_be_replaced()
+        assert not was_session_valid, "to the millisecond"
+        assert lifecycle.may_be_fenced()
         await asyncio.sleep(1)
-        assert lifecycle.may_be_replaced(), "until it is let in again"
-        assert how == "paused" or not await lifecycle.heard_again(500)
+        assert lifecycle.may_be_fenced(), "until it is unfenced"
+        assert how == "paused" or not await lifecycle.wait_for_heartbeat(500)
         if how == "paused":
             process.resume()
         else:
             cluster.heal("b2")
         await cluster.until(lambda: not cluster.image().brokers[2].fenced)
-        assert await lifecycle.heard_again(1000)
-        assert not lifecycle.may_be_replaced()
+        assert await lifecycle.wait_for_heartbeat(1000)
+        assert not lifecycle.may_be_fenced()
 
-    simulate(story)
+    simulate(scenario)
 
 
 @pytest.mark.parametrize("later_ms", range(0, 200, 40))
-def test_the_word_of_a_deposed_controller_does_not_keep_a_broker_sure(later_ms: int) -> None:
-    """Both are cut off from the majority, and hear each other until CheckQuorum ends it."""
+def test_heartbeat_to_deposed_controller_does_not_extend_session(later_ms: int) -> None:
+    """Both are partitioned from the majority, and exchange heartbeats until CheckQuorum deposes the controller."""
 
-    async def story(cluster: ControlledCluster) -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         await asyncio.sleep(later_ms / 1000)
         old, lifecycle = cluster.active, cluster.brokers["b1"].lifecycle
         cluster.isolate(old, "b1")
         await cluster.until(lambda: cluster.active not in ("", old))
         while not cluster.image().brokers[1].fenced:
-            was_sure = not lifecycle.may_be_replaced()
+            was_session_valid = not lifecycle.may_be_fenced()
             await asyncio.sleep(0.001)
-        assert not was_sure
+        assert not was_session_valid
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_a_follower_that_fell_behind_a_snapshot_gets_the_snapshot() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_broker_behind_log_start_receives_snapshot() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready("b1", "b2", "b3")
         cluster.kill("b3")
         for number in range(30):
@@ -279,11 +279,11 @@ def test_a_follower_that_fell_behind_a_snapshot_gets_the_snapshot() -> None:
         assert await broker.follower.when(lambda image: "t29" in image.topics, 5000)
         assert broker.follower.image.topics == cluster.image().topics
 
-    simulate(story, metadata_log_max_record_bytes_between_snapshots="2000")
+    simulate(scenario, metadata_log_max_record_bytes_between_snapshots="2000")
 
 
-def test_leadership_returns_to_the_preferred_replica_from_time_to_time() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_auto_leader_rebalance_restores_preferred_leader() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         activations = [
             traced for traced in cluster.simulation.trace.events if isinstance(traced.event, ControllerActivated)
@@ -300,11 +300,11 @@ def test_leadership_returns_to_the_preferred_replica_from_time_to_time() -> None
         assert cluster.image().topics["orders"].partitions[0].leader != state.leader
         await cluster.until(lambda: cluster.image().topics["orders"].partitions[0].leader == state.leader)
 
-    simulate(story, leader_imbalance_check_interval_seconds="5")
+    simulate(scenario, leader_imbalance_check_interval_seconds="5")
 
 
-def test_unclean_elections_that_are_switched_on_act_within_their_interval() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_enabling_unclean_election_takes_effect_within_interval() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         client = cluster.brokers["b1"].client
         await client.call("CreateTopics", new_topic("orders", factor=2), timeout_ms=1000)
@@ -321,11 +321,11 @@ def test_unclean_elections_that_are_switched_on_act_within_their_interval() -> N
         await cluster.brokers[f"b{follower}"].client.call("IncrementalAlterConfigs", request, timeout_ms=1000)
         await cluster.until(lambda: cluster.image().topics["orders"].partitions[0].leader == follower, limit_s=5)
 
-    simulate(story, unclean_leader_election_interval_ms="4000")
+    simulate(scenario, unclean_leader_election_interval_ms="4000")
 
 
 async def alter_isr(cluster: ControlledCluster, isr: tuple[int, ...]) -> None:
-    """Say what the leader would say when all followers have caught up."""
+    """Send the AlterPartition request that the leader would send once all followers have caught up."""
     image = cluster.image()
     state = image.topics["orders"].partitions[0]
     request = rpc.AlterPartitionRequest(
@@ -346,8 +346,8 @@ async def alter_isr(cluster: ControlledCluster, isr: tuple[int, ...]) -> None:
     assert reply.partitions[0].error_code == ErrorCode.NONE
 
 
-def test_a_broker_says_so_when_the_controllers_have_forgotten_what_it_knows(caplog: pytest.LogCaptureFixture) -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_broker_logs_error_when_controllers_lose_metadata(caplog: pytest.LogCaptureFixture) -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         for number in range(10):
             await cluster.brokers["b1"].client.call("CreateTopics", new_topic(f"t{number}"), timeout_ms=1000)
@@ -359,28 +359,28 @@ def test_a_broker_says_so_when_the_controllers_have_forgotten_what_it_knows(capl
         await cluster.until(lambda: len(caplog.records) >= 3)
         assert "most controllers lost __cluster_metadata-0" in caplog.text
 
-    simulate(story)
+    simulate(scenario)
 
 
-def test_the_active_controller_describes_the_quorum_with_offsets_and_times_of_day() -> None:
-    async def story(cluster: ControlledCluster) -> None:
+def test_describe_quorum_reports_offsets_and_wall_clock_times() -> None:
+    async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
         await cluster.brokers["b1"].client.call("CreateTopics", new_topic("orders"), timeout_ms=1000)
         await asyncio.sleep(1)
         role = cluster.controllers[cluster.active]
-        passive = next(name for name in cluster.controllers if name != cluster.active)
-        cluster.kill(passive)
+        standby = next(name for name in cluster.controllers if name != cluster.active)
+        cluster.kill(standby)
         await asyncio.sleep(0.3)
-        world_ms = cluster.simulation.runtime(cluster.simulation.machine("b1").process).clock.wall_ms()  # type: ignore[arg-type]
+        wall_ms = cluster.simulation.runtime(cluster.simulation.machine("b1").process).clock.wall_ms()  # type: ignore[arg-type]
         reply = await cluster.brokers["b1"].client.call("DescribeQuorum", rpc.DescribeQuorumRequest(), timeout_ms=1000)
         assert reply.status.leader_id == role.controller.node_id
         assert reply.high_watermark == role.controller.committed.offset + 1
-        behind = {voter.replica_id: world_ms - voter.last_caught_up_timestamp_ms for voter in reply.voters}
-        gone = int(passive[1:]) + 100
+        behind = {voter.replica_id: wall_ms - voter.last_caught_up_timestamp_ms for voter in reply.voters}
+        gone = int(standby[1:]) + 100
         assert sorted(behind) == [101, 102, 103] and behind[gone] >= 250
         assert all(-50 <= late_ms < 200 for node, late_ms in behind.items() if node != gone)
         assert all(voter.log_end_offset == reply.high_watermark for voter in reply.voters)
         assert [observer.replica_id for observer in reply.observers] == [1, 2, 3]
         assert [(node.node_id, node.rpc.host) for node in reply.nodes] == [(101, "c1"), (102, "c2"), (103, "c3")]
 
-    simulate(story)
+    simulate(scenario)

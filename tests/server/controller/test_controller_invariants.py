@@ -1,7 +1,7 @@
-"""Whatever happens to brokers, in whatever order, the decisions keep the invariants of the TLA+ models of KIP-966.
+"""The controller preserves the invariants of the KIP-966 TLA+ models under any order of events.
 
-A random walk over everything a cluster can ask of its controller, with the invariants checked after every step,
-and planted bugs that they must catch.
+A random walk over broker and operator requests checks the invariants after every step. Planted bugs show that the
+checks can fail.
 """
 
 from __future__ import annotations
@@ -43,16 +43,16 @@ class Walk:
         self.cluster.create("d", (1, 2, 3), unclean_leader_election_enable="true", min_insync_replicas="2")
 
     def step(self) -> str:
-        """Let one thing happen; return its name."""
+        """Run one random event and return its name."""
         events = (
             self.fence,
-            self.let_in,
+            self.unfence,
             self.restart,
             self.shut_down,
             self.propose,
             self.propose,
-            self.ask,
-            self.move,
+            self.admin_request,
+            self.reassign,
         )
         event = self.rng.choice(events)
         event()
@@ -63,7 +63,7 @@ class Walk:
         if not self.cluster.image.brokers[broker_id].fenced:
             self.cluster.apply(fence_broker(self.cluster.image, self.cluster.configs, broker_id))
 
-    def let_in(self) -> None:
+    def unfence(self) -> None:
         self.cluster.heartbeat(self.rng.choice(BROKERS))
 
     def restart(self) -> None:
@@ -73,21 +73,21 @@ class Walk:
         try:
             self.cluster.register(broker_id, self.rng.choice((epoch, -1)))
         except KafkaError:
-            return  # the earlier process may still be alive
+            return  # the previous incarnation's session is still valid
 
     def shut_down(self) -> None:
         self.cluster.heartbeat(self.rng.choice(BROKERS), want_shut_down=True)
 
     def propose(self) -> None:
-        """A leader proposes some ISR, of whoever it believes to be running."""
+        """Propose a random ISR from the leader, sometimes with stale broker epochs."""
         image = self.cluster.image
-        where, state = self.rng.choice(list(image.partitions()))
+        topic_partition, state = self.rng.choice(list(image.partitions()))
         if state.leader == NO_NODE:
             return
         isr = [node for node in state.replicas if node == state.leader or self.rng.random() < 0.5]
         change = rpc.AlterPartitionData(
             topic_id=state.topic_id.bytes,
-            partition=where.partition,
+            partition=topic_partition.partition,
             leader_epoch=state.leader_epoch,
             partition_epoch=state.partition_epoch,
             new_isr=[
@@ -102,22 +102,24 @@ class Walk:
         )
         self.cluster.commit(alter_partitions(image, self.cluster.configs, request))
 
-    def move(self) -> None:
-        """An operator moves a partition's replicas, or takes the move back."""
-        where, _ = self.rng.choice(list(self.cluster.image.partitions()))
+    def reassign(self) -> None:
+        """Start or cancel a reassignment."""
+        topic_partition, _ = self.rng.choice(list(self.cluster.image.partitions()))
         target = pb.Replicas(ids=self.rng.sample(BROKERS, self.rng.randint(1, 4)))
         request = rpc.AlterPartitionReassignmentsRequest(
             partitions=[
                 rpc.PartitionReassignment(
-                    topic=where.topic, partition=where.partition, target=self.rng.choice((target, target, None))
+                    topic=topic_partition.topic,
+                    partition=topic_partition.partition,
+                    target=self.rng.choice((target, target, None)),
                 )
             ],
             allow_replication_factor_change=True,
         )
         self.cluster.commit(alter_partition_reassignments(self.cluster.image, self.cluster.configs, request))
 
-    def ask(self) -> None:
-        """An operator wants another election, or another minimum."""
+    def admin_request(self) -> None:
+        """Request an election, or change `min.insync.replicas`."""
         image, settings = self.cluster.image, self.cluster.configs
         choice = self.rng.randrange(0, 3)
         if choice == 0:
@@ -137,7 +139,7 @@ class Walk:
 
 @pytest.mark.parametrize("settings", [ELR_ON, ELR_OFF], ids=["with-elr", "without-elr"])
 @pytest.mark.parametrize("seed", range(15))
-def test_no_order_of_events_breaks_an_invariant(settings: Configs, seed: int) -> None:
+def test_random_events_preserve_invariants(settings: Configs, seed: int) -> None:
     walk = Walk(settings, seed)
     epochs: dict[object, tuple[int, int]] = {}
     history: list[str] = []
@@ -145,16 +147,16 @@ def test_no_order_of_events_breaks_an_invariant(settings: Configs, seed: int) ->
         history.append(walk.step())
         image = walk.cluster.image
         assert broken_invariants(image, settings) == [], history
-        for where, state in image.partitions():
-            before = epochs.get(where, (0, 0))
+        for topic_partition, state in image.partitions():
+            before = epochs.get(topic_partition, (0, 0))
             assert (state.leader_epoch, state.partition_epoch) >= before
             assert state.partition_epoch > before[1] or state.leader_epoch == before[0]
-            epochs[where] = (state.leader_epoch, state.partition_epoch)
+            epochs[topic_partition] = (state.leader_epoch, state.partition_epoch)
     image = walk.cluster.image
     assert read_snapshot(write_snapshot(image), image.offset, image.epoch) == image
 
 
-def test_the_same_seed_makes_the_same_decisions() -> None:
+def test_same_seed_gives_same_image() -> None:
     images = []
     for _ in range(2):
         walk = Walk(ELR_ON, 99)
@@ -169,15 +171,15 @@ def test_the_same_seed_makes_the_same_decisions() -> None:
     [
         ({"leader": NodeId(2), "isr": (NodeId(1),)}, "the leader is in the ISR"),
         ({"isr": (NodeId(1), NodeId(9))}, "ISR and ELR are replicas"),
-        ({"isr": (NodeId(1), NodeId(1))}, "nobody is in the ISR twice"),
+        ({"isr": (NodeId(1), NodeId(1))}, "the ISR has no duplicates"),
         ({"eligible_leader_replicas": (NodeId(1),)}, "disjoint"),
-        ({"isr": (NodeId(1), NodeId(2)), "eligible_leader_replicas": (NodeId(3),)}, "suffices"),
-        ({"isr": (), "leader": NO_NODE}, "somebody is remembered"),
-        ({"adding_replicas": (NodeId(4),)}, "who comes and who goes"),
-        ({"adding_replicas": (NodeId(3),)}, "is over"),
+        ({"isr": (NodeId(1), NodeId(2)), "eligible_leader_replicas": (NodeId(3),)}, "minimum ISR"),
+        ({"isr": (), "leader": NO_NODE}, "a leader candidate is recorded"),
+        ({"adding_replicas": (NodeId(4),)}, "adding and removing replicas"),
+        ({"adding_replicas": (NodeId(3),)}, "is complete"),
     ],
 )
-def test_a_planted_bug_is_seen(damage: dict[str, object], claim: str) -> None:
+def test_invariants_detect_planted_bug(damage: dict[str, object], claim: str) -> None:
     cluster = SmallCluster(ELR_ON)
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3), min_insync_replicas="2")
@@ -186,14 +188,14 @@ def test_a_planted_bug_is_seen(damage: dict[str, object], claim: str) -> None:
     assert [line for line in broken_invariants(image, ELR_ON) if claim in line]
 
 
-def test_a_fenced_leader_is_seen() -> None:
+def test_invariants_detect_fenced_leader() -> None:
     cluster = SmallCluster(ELR_ON)
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3))
     before = cluster.partition()
     cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(1)))
     broken = broken_invariants(with_partition(cluster.image, before), ELR_ON)
-    assert len(broken) == 2  # it leads, and it is in the ISR
+    assert len(broken) == 2  # it is both the leader and an ISR member
 
 
 def with_partition(image: MetadataImage, state: object) -> MetadataImage:

@@ -1,4 +1,4 @@
-"""Topics are created, grown and deleted, with Kafka's answers to what does not fit."""
+"""CreateTopics, CreatePartitions and DeleteTopics, with Kafka's error codes for invalid requests."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def assigned(*replicas: tuple[int, ...], first: int = 0) -> list[rpc.ManualAssig
     return [rpc.ManualAssignment(partition=number, replicas=nodes) for number, nodes in enumerate(replicas, first)]
 
 
-def test_a_topic_is_created_with_leaders_and_full_isrs() -> None:
+def test_new_topic_has_leaders_and_full_isrs() -> None:
     cluster = two_brokers()
     [result] = create(cluster, topic(partitions=4, factor=2))
     assert (result.error_code, result.partitions, result.replication_factor) == (0, 4, 2)
@@ -43,14 +43,14 @@ def test_a_topic_is_created_with_leaders_and_full_isrs() -> None:
         assert state.isr == state.replicas and state.leader == state.replicas[0] and state.leader_epoch == 0
 
 
-def test_counts_that_are_not_given_come_from_the_configs() -> None:
+def test_partition_count_and_replication_factor_default_to_configs() -> None:
     cluster = SmallCluster(configs(num_partitions="3", default_replication_factor="2"))
     cluster.add_brokers(1, 2)
     [result] = create(cluster, topic(partitions=-1, factor=-1))
     assert (result.partitions, result.replication_factor) == (3, 2)
 
 
-def test_a_fenced_replica_is_not_in_the_first_isr() -> None:
+def test_fenced_replica_is_not_in_initial_isr() -> None:
     cluster = two_brokers()
     cluster.register(3)
     create(cluster, topic(partitions=-1, factor=-1, assignments=assigned((3, 1))))
@@ -85,30 +85,30 @@ def test_a_fenced_replica_is_not_in_the_first_isr() -> None:
         (topic(partitions=-1, factor=-1, assignments=assigned((3,))), ErrorCode.INVALID_REPLICA_ASSIGNMENT),
     ],
 )
-def test_a_topic_that_does_not_fit_is_refused_and_the_others_are_not(wanted: rpc.NewTopic, error: ErrorCode) -> None:
+def test_invalid_topic_is_rejected_without_affecting_others(wanted: rpc.NewTopic, error: ErrorCode) -> None:
     cluster = two_brokers()
     cluster.register(3)  # fenced
     create(cluster, topic("here.it.is"))
-    refused, created = create(cluster, wanted, topic("other"))
-    assert ErrorCode(refused.error_code) is error, refused.error_message
-    assert refused.error_message
+    rejected, created = create(cluster, wanted, topic("other"))
+    assert ErrorCode(rejected.error_code) is error, rejected.error_message
+    assert rejected.error_message
     assert created.error_code == 0 and "other" in cluster.image.topics
 
 
-def test_a_name_may_be_asked_for_once_in_a_request() -> None:
+def test_duplicate_topic_name_gets_invalid_request() -> None:
     cluster = two_brokers()
     results = create(cluster, topic("a"), topic("a"))
     assert [result.error_code for result in results] == [ErrorCode.INVALID_REQUEST]
     assert not cluster.image.topics
 
 
-def test_validation_writes_nothing() -> None:
+def test_validate_only_creates_nothing() -> None:
     cluster = two_brokers()
     assert create(cluster, topic(), validate_only=True)[0].error_code == 0
     assert not cluster.image.topics
 
 
-def test_a_topic_that_comes_again_has_another_id_and_none_of_the_old_configs() -> None:
+def test_recreated_topic_has_new_id_and_no_old_configs() -> None:
     cluster = two_brokers()
     wanted = topic(configs=[rpc.ConfigEntry(name="retention.ms", value="5")])
     create(cluster, wanted)
@@ -121,7 +121,7 @@ def test_a_topic_that_comes_again_has_another_id_and_none_of_the_old_configs() -
     assert cluster.image.topics["orders"].topic_id != old and not cluster.image.topic_configs("orders")
 
 
-def test_topics_are_deleted_by_name_or_id_and_stay_when_they_are_named_twice() -> None:
+def test_delete_topics_by_name_or_id_rejects_duplicates() -> None:
     cluster = two_brokers()
     create(cluster, topic("a"), topic("b"), topic("d"))
     topic_id = cluster.image.topics["b"].topic_id.bytes
@@ -151,18 +151,18 @@ def test_topics_are_deleted_by_name_or_id_and_stay_when_they_are_named_twice() -
     assert list(cluster.image.topics) == ["b"]
 
 
-def grow(cluster: SmallCluster, **wanted: object) -> rpc.TopicResult:
+def add_partitions(cluster: SmallCluster, **wanted: object) -> rpc.TopicResult:
     request = rpc.CreatePartitionsRequest(topics=[rpc.NewPartitions(**wanted)])  # type: ignore[arg-type]
     decision = create_partitions(cluster.image, request, cluster.rng)
     cluster.apply(decision.records)
     return decision.reply.topics[0]
 
 
-def test_a_topic_grows_with_its_own_replication_factor() -> None:
+def test_new_partitions_use_existing_replication_factor() -> None:
     cluster = two_brokers()
     create(cluster, topic(partitions=1, factor=2))
-    assert grow(cluster, name="orders", count=3).error_code == 0
-    assert grow(cluster, name="orders", count=4, assignments=assigned((2, 1))).error_code == 0
+    assert add_partitions(cluster, name="orders", count=3).error_code == 0
+    assert add_partitions(cluster, name="orders", count=4, assignments=assigned((2, 1))).error_code == 0
     states = cluster.image.topics["orders"].partitions
     assert [len(state.replicas) for state in states] == [2, 2, 2, 2] and states[3].leader == 2
 
@@ -178,8 +178,8 @@ def test_a_topic_grows_with_its_own_replication_factor() -> None:
         ({"name": "orders", "count": 3, "assignments": assigned((1, 2))}, ErrorCode.INVALID_REPLICA_ASSIGNMENT),
     ],
 )
-def test_growth_that_does_not_fit_is_refused(wanted: dict[str, object], error: ErrorCode) -> None:
+def test_invalid_create_partitions_is_rejected(wanted: dict[str, object], error: ErrorCode) -> None:
     cluster = two_brokers()
     create(cluster, topic(partitions=2))
-    assert ErrorCode(grow(cluster, **wanted).error_code) is error
+    assert ErrorCode(add_partitions(cluster, **wanted).error_code) is error
     assert len(cluster.image.topics["orders"].partitions) == 2

@@ -20,8 +20,8 @@ def subsets(nodes: Nodes) -> Iterator[Nodes]:
     return (part for size in range(len(nodes) + 1) for part in combinations(nodes, size))
 
 
-def electorates() -> Iterator[tuple[ElectionState, Nodes]]:
-    """Every ISR, disjoint ELR, leader, last leader, and set of running brokers."""
+def election_states() -> Iterator[tuple[ElectionState, Nodes]]:
+    """Yield every combination of ISR, disjoint ELR, leader, last known leader and active brokers."""
     for isr in subsets(REPLICAS):
         for elr in subsets(tuple(node for node in REPLICAS if node not in isr)):
             for leader in (NO_NODE, *isr):
@@ -30,45 +30,45 @@ def electorates() -> Iterator[tuple[ElectionState, Nodes]]:
                         yield ElectionState(REPLICAS, isr, elr, last_known, leader), running
 
 
-def test_a_clean_leader_runs_and_is_in_the_isr_or_when_that_is_empty_in_the_elr() -> None:
-    for electorate, running in electorates():
+def test_clean_leader_is_active_and_from_isr_or_else_elr() -> None:
+    for state, running in election_states():
         for election in Election:
-            elected = elect(electorate, election, running.__contains__)
+            elected = elect(state, election, running.__contains__)
             if elected.leader != NO_NODE:
                 assert elected.leader in running
-                assert elected.is_unclean or elected.leader in (electorate.isr or electorate.elr)
+                assert elected.is_unclean or elected.leader in (state.isr or state.elr)
 
 
-def test_an_election_is_unclean_only_when_no_clean_one_is_possible() -> None:
+def test_election_is_unclean_only_without_clean_candidate() -> None:
     seen = 0
-    for electorate, running in electorates():
+    for state, running in election_states():
         for election in Election:
-            if elect(electorate, election, running.__contains__).is_unclean:
+            if elect(state, election, running.__contains__).is_unclean:
                 seen += 1
-                assert not [node for node in (electorate.isr or electorate.elr) if node in running]
-                may_return = not electorate.isr and not electorate.elr and bool(electorate.last_known_elr)
+                assert not [node for node in (state.isr or state.elr) if node in running]
+                may_return = not state.isr and not state.elr and bool(state.last_known_elr)
                 assert election is Election.UNCLEAN or may_return
     assert seen
 
 
-def test_nobody_leads_only_when_nobody_may() -> None:
-    for electorate, running in electorates():
-        if elect(electorate, Election.UNCLEAN, running.__contains__).leader == NO_NODE:
+def test_partition_is_leaderless_only_without_candidate() -> None:
+    for state, running in election_states():
+        if elect(state, Election.UNCLEAN, running.__contains__).leader == NO_NODE:
             assert not running
-        if elect(electorate, Election.CLEAN, running.__contains__).leader == NO_NODE:
-            assert not [node for node in (electorate.isr or electorate.elr) if node in running]
+        if elect(state, Election.CLEAN, running.__contains__).leader == NO_NODE:
+            assert not [node for node in (state.isr or state.elr) if node in running]
 
 
-def test_a_leader_that_may_stay_stays_unless_its_preferred_replica_is_in_sync() -> None:
-    for electorate, running in electorates():
-        if electorate.leader != NO_NODE and electorate.leader in running:
-            assert elect(electorate, Election.CLEAN, running.__contains__).leader == electorate.leader
-            preferred = elect(electorate, Election.PREFERRED, running.__contains__).leader
-            is_possible = 1 in electorate.isr and 1 in running
-            assert preferred == (1 if is_possible else electorate.leader)
+def test_valid_leader_is_kept_unless_preferred_election_can_succeed() -> None:
+    for state, running in election_states():
+        if state.leader != NO_NODE and state.leader in running:
+            assert elect(state, Election.CLEAN, running.__contains__).leader == state.leader
+            preferred = elect(state, Election.PREFERRED, running.__contains__).leader
+            is_possible = 1 in state.isr and 1 in running
+            assert preferred == (1 if is_possible else state.leader)
 
 
-def test_the_elr_is_who_left_an_isr_below_the_minimum() -> None:
+def test_elr_holds_replicas_that_left_isr_below_min_isr() -> None:
     for before in subsets(REPLICAS):
         for after in subsets(REPLICAS):
             for lost in subsets(REPLICAS):
@@ -83,7 +83,7 @@ def test_the_elr_is_who_left_an_isr_below_the_minimum() -> None:
 
 
 def states(elr_enabled: bool, minimum: int) -> Iterator[PartitionState]:
-    """Every valid state of a partition, as the invariants define it."""
+    """Yield every partition state that satisfies the invariants."""
     for isr in (order for part in subsets(REPLICAS) for order in permutations(part)):
         if not elr_enabled and not isr:
             continue
@@ -95,7 +95,7 @@ def states(elr_enabled: bool, minimum: int) -> Iterator[PartitionState]:
                 yield replace(state, last_known_elr=last_known)
 
 
-def test_every_change_leads_from_a_valid_state_to_a_valid_state() -> None:
+def test_every_change_preserves_invariants() -> None:
     changes = 0
     for elr_enabled in (True, False):
         for minimum in (1, 2, 3):
@@ -126,12 +126,12 @@ def assert_valid(state: PartitionState, elr_enabled: bool, minimum: int, running
 
 
 def assert_epochs(before: PartitionState, after: PartitionState) -> None:
-    """Every change is a partition epoch, a new leader a leader epoch; a smaller ISR alone is not (Kafka 3.6)."""
+    """Every change bumps the partition epoch. Only a new leader bumps the leader epoch (since Kafka 3.6)."""
     assert after.partition_epoch == before.partition_epoch + 1
     assert after.leader_epoch == before.leader_epoch + (after.leader != before.leader)
 
 
-def test_an_unclean_leader_is_alone_in_its_isr_and_has_to_recover() -> None:
+def test_unclean_leader_is_sole_isr_member_and_recovering() -> None:
     state = partition(REPLICAS, (), NO_NODE, (1,))
     rules = ChangeRules((NodeId(3),).__contains__, Election.UNCLEAN, 1, elr_enabled=True)
     record = change_partition(0, state, rules)
@@ -141,7 +141,7 @@ def test_an_unclean_leader_is_alone_in_its_isr_and_has_to_recover() -> None:
     assert (state.leader_recovery_state, after.leader_recovery_state) == (RECOVERED, RECOVERING)
 
 
-def test_nothing_to_change_is_no_record() -> None:
+def test_unchanged_partition_produces_no_record() -> None:
     state = partition(REPLICAS, (1, 2, 3), 1)
     rules = ChangeRules(REPLICAS.__contains__, Election.CLEAN, 1, elr_enabled=True)
     assert change_partition(0, state, rules) is None

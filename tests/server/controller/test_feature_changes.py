@@ -1,4 +1,4 @@
-"""UpdateFeatures: what is refused, and that nobody who has everything is forgotten when the ELR goes or comes."""
+"""UpdateFeatures: validation, and preserving the clean leader candidates when ELR is disabled or enabled."""
 
 from __future__ import annotations
 
@@ -43,15 +43,15 @@ def update(cluster: SmallCluster, level: int, kind: int, name: str = ELR_FEATURE
         ("kraft.version", 0, DOWNGRADE, ErrorCode.INVALID_UPDATE_VERSION),
     ],
 )
-def test_levels_that_do_not_exist_and_downgrades_by_mistake_are_refused(
+def test_unsupported_level_or_disallowed_downgrade_is_rejected(
     name: str, level: int, kind: int, error: ErrorCode
 ) -> None:
-    with pytest.raises(KafkaError) as refusal:
+    with pytest.raises(KafkaError) as raised:
         update(SmallCluster(), level, kind, name)
-    assert refusal.value.code is error
+    assert raised.value.code is error
 
 
-def test_one_wrong_update_stops_all_of_the_request() -> None:
+def test_one_invalid_update_fails_whole_request() -> None:
     cluster = SmallCluster()
     updates = [
         rpc.FeatureUpdate(name=ELR_FEATURE, level=0, upgrade_type=DOWNGRADE),
@@ -64,14 +64,14 @@ def test_one_wrong_update_stops_all_of_the_request() -> None:
         update_features(cluster.image, cluster.configs, rpc.UpdateFeaturesRequest(updates=updates))
 
 
-def test_the_metadata_level_goes_back_and_forth_between_levels_with_the_same_records() -> None:
+def test_metadata_version_can_be_downgraded_without_format_change() -> None:
     cluster = SmallCluster()
     for level, kind in ((23, DOWNGRADE), (29, UPGRADE)):
         update(cluster, level, kind, "metadata.version")
         assert cluster.image.features["metadata.version"] == level
 
 
-def test_with_the_elr_all_brokers_get_one_minimum() -> None:
+def test_enabling_elr_sets_one_cluster_wide_min_isr() -> None:
     cluster = SmallCluster(configs(eligible_leader_replicas_enable="false", min_insync_replicas="2"))
     cluster.add_brokers(1, 2)
     cluster.apply((config_record(BROKER_RESOURCE, "1", "min.insync.replicas", "3"),))
@@ -80,7 +80,7 @@ def test_with_the_elr_all_brokers_get_one_minimum() -> None:
 
 
 def leaderless(settings: object) -> SmallCluster:
-    """A partition all of whose replicas are down; 3 went last."""
+    """Return a cluster whose partition has all replicas fenced, broker 3 last."""
     cluster = SmallCluster(settings)  # type: ignore[arg-type]
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3), min_insync_replicas="1")
@@ -90,7 +90,7 @@ def leaderless(settings: object) -> SmallCluster:
     return cluster
 
 
-def test_the_last_in_sync_replica_is_remembered_when_the_elr_is_switched_off_and_on() -> None:
+def test_toggling_elr_preserves_last_in_sync_replica() -> None:
     cluster = leaderless(ELR_ON)
     assert (cluster.partition().isr, cluster.partition().eligible_leader_replicas) == ((), (3,))
     update(cluster, 0, DOWNGRADE)
@@ -103,7 +103,7 @@ def test_the_last_in_sync_replica_is_remembered_when_the_elr_is_switched_off_and
     assert cluster.partition().leader == 3
 
 
-def test_a_level_survives_in_a_snapshot_and_wins_over_the_config() -> None:
+def test_feature_level_survives_snapshot_and_overrides_config() -> None:
     cluster = SmallCluster(ELR_OFF)
     cluster.add_brokers(1)
     assert not elr_is_enabled(cluster.image, ELR_OFF)
@@ -113,7 +113,7 @@ def test_a_level_survives_in_a_snapshot_and_wins_over_the_config() -> None:
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_no_switch_breaks_an_invariant(seed: int) -> None:
+def test_toggling_elr_preserves_invariants(seed: int) -> None:
     rng = Random(seed)
     cluster = SmallCluster(configs(min_insync_replicas="2"), seed)
     cluster.add_brokers(1, 2, 3)

@@ -28,7 +28,7 @@ def clusters(draw: st.DrawFn) -> list[UsableBroker]:
 
 
 @given(clusters(), st.data(), st.integers(0, 2**32))
-def test_every_placement_is_distinct_led_by_a_running_broker_and_as_wide_as_the_racks(
+def test_placement_has_distinct_replicas_unfenced_leader_and_maximum_rack_spread(
     cluster: list[UsableBroker], data: st.DataObject, seed: int
 ) -> None:
     factor = data.draw(st.integers(1, len(cluster)))
@@ -39,7 +39,7 @@ def test_every_placement_is_distinct_led_by_a_running_broker_and_as_wide_as_the_
         assert replicas[0] not in fenced
         used = Counter(rack_of[node] for node in replicas)
         assert len(used) == min(factor, len(set(rack_of.values())))
-        for broker in cluster:  # nobody is passed over for somebody who is fenced in the same rack
+        for broker in cluster:  # within a rack, unfenced brokers are chosen before fenced ones
             if broker.broker_id not in replicas and broker.broker_id not in fenced:
                 assert not [node for node in replicas if rack_of[node] == broker.rack and node in fenced]
 
@@ -51,14 +51,14 @@ def test_leaders_and_followers_are_spread_evenly(racks: tuple[str, ...]) -> None
     assert set(Counter(node for replicas in placed for node in replicas).values()) == {6}
 
 
-def test_the_dice_decide_where_the_rings_start() -> None:
+def test_start_position_depends_only_on_seed() -> None:
     firsts = {place_replicas(brokers("", "", ""), 1, 3, Random(seed))[0][0] for seed in range(20)}
     assert firsts == {1, 2, 3}
     assert place_replicas(brokers("", "", ""), 4, 3, Random(9)) == place_replicas(brokers("", "", ""), 4, 3, Random(9))
 
 
-def test_too_few_brokers_are_refused() -> None:
+def test_too_few_brokers_gets_invalid_replication_factor() -> None:
     for cluster, factor in ((brokers(""), 2), (brokers("", "", fenced=(1, 2)), 1), ([], 1)):
-        with pytest.raises(KafkaError) as refusal:
+        with pytest.raises(KafkaError) as raised:
             place_replicas(cluster, 1, factor, Random(1))
-        assert refusal.value.code is ErrorCode.INVALID_REPLICATION_FACTOR
+        assert raised.value.code is ErrorCode.INVALID_REPLICATION_FACTOR

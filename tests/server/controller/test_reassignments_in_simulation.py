@@ -1,7 +1,7 @@
-"""Replicas move while brokers and the active controller are killed: no acknowledged record is lost, every move ends.
+"""Reassignments complete and lose no acknowledged record while brokers and the active controller are killed.
 
-Real brokers and controllers in virtual time, a real client that writes all the while, and an operator who moves the
-partition to other brokers, changes his mind, and takes moves back.
+Real brokers, controllers and a continuously writing client run in virtual time, while an operator starts, replaces and
+cancels reassignments.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ SPEC = replace(
 
 
 class Operator:
-    """Somebody who moves the partition, and what the trace told him of it."""
+    """Reassigns the partition, and tracks its state from the trace."""
 
     def __init__(self, simulation: Simulation, target: SimTarget, seed: int) -> None:
         self.simulation = simulation
@@ -62,8 +62,8 @@ class Operator:
             if event.kind in invariant.kinds:
                 invariant.on_event(traced)
 
-    async def move(self, nodes: list[int]) -> ErrorCode:
-        """Ask for these replicas, for none to take the move back; ask again until a controller answers."""
+    async def reassign(self, nodes: list[int]) -> ErrorCode:
+        """Reassign to `nodes`, or cancel if it is empty. Retry until a controller responds."""
         request = rpc.AlterPartitionReassignmentsRequest(
             partitions=[rpc.PartitionReassignment(topic="orders", target=pb.Replicas(ids=nodes) if nodes else None)],
             allow_replication_factor_change=True,
@@ -91,11 +91,11 @@ class Operator:
             self.acknowledged.append(str(number))
             await asyncio.sleep(0.02)
 
-    async def until(self, claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
+    async def until(self, predicate: Callable[[], bool], timeout_s: float = 60.0) -> None:
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + timeout_s
-        while not claim():
-            assert loop.time() < deadline_s, f"it did not come true: {self.state}"
+        while not predicate():
+            assert loop.time() < deadline_s, f"timed out: {self.state}"
             await asyncio.sleep(0.05)
 
     @property
@@ -104,7 +104,7 @@ class Operator:
         return list(self.state.replicas)
 
 
-async def break_something(operator: Operator) -> str:
+async def kill_random_node(operator: Operator) -> str:
     """Kill the active controller, or one broker; return its name."""
     victims = [operator.controller, *(broker.name for broker in SPEC.brokers)]
     victim = operator.rng.choice([name for name in victims if name])
@@ -112,23 +112,23 @@ async def break_something(operator: Operator) -> str:
     return victim
 
 
-async def story(simulation: Simulation, seed: int) -> Operator:
+async def scenario(simulation: Simulation, seed: int) -> Operator:
     target = SimTarget(simulation, SPEC)
     operator = Operator(simulation, target, seed)
     await target.start()
     target.spawn_client("p1", operator.produce)
     await operator.until(lambda: len(operator.acknowledged) > 10)
     for _ in range(5):
-        await operator.move(operator.rng.sample(range(1, 6), 3))
+        await operator.reassign(operator.rng.sample(range(1, 6), 3))
         await asyncio.sleep(operator.rng.random() * 0.3)
-        victim = await break_something(operator)
+        victim = await kill_random_node(operator)
         await asyncio.sleep(operator.rng.random() * 2)
         if operator.rng.random() < 0.4:
-            await operator.move([])
+            await operator.reassign([])
         await target.start_node(victim)
         await asyncio.sleep(operator.rng.random() * 3)
     final = operator.rng.sample(range(1, 6), 3)
-    assert await operator.move(final) is ErrorCode.NONE
+    assert await operator.reassign(final) is ErrorCode.NONE
     await operator.until(lambda: operator.replicas == final)
     enough = len(operator.acknowledged) + 20
     await operator.until(lambda: len(operator.acknowledged) >= enough)
@@ -139,18 +139,18 @@ async def story(simulation: Simulation, seed: int) -> Operator:
         if target.node_ids[broker.name] in final:
             assert [value for value in operator.acknowledged if value not in values] == [], f"lost on {broker.name}"
         else:
-            assert values == [], f"{broker.name} holds what it has no place for"
+            assert values == [], f"{broker.name} still has a removed replica"
     await operator.client.close()
     await target.close()
     return operator
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_no_acknowledged_record_is_lost_while_replicas_move_and_nodes_are_killed(seed: int) -> None:
+def test_reassignment_with_node_kills_loses_no_acknowledged_record(seed: int) -> None:
     operators: list[Operator] = []
 
     async def main(simulation: Simulation) -> None:
-        operators.append(await story(simulation, seed))
+        operators.append(await scenario(simulation, seed))
 
     result = run_simulation(main, seed, virtual_time_limit_s=300)
     assert result.errors == ()

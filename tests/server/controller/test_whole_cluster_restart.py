@@ -1,4 +1,4 @@
-"""A cluster that was stopped or killed as a whole comes back: at once after good order, after a session otherwise."""
+"""A whole cluster restarts immediately after a graceful shutdown, and after one session timeout if killed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SESSION_S = 9.0
 
 
 def seconds_until_ready_again(end: str) -> float:
-    """End all nodes in one way, start them all, and return virtual seconds until every broker was let in again."""
+    """Stop or kill all nodes, restart them, and return the virtual seconds until every broker is unfenced."""
 
     async def main(simulation: Simulation) -> float:
         cluster = ControlledCluster(simulation, broker_session_timeout_ms=f"{SESSION_S * 1000:.0f}")
@@ -48,16 +48,16 @@ def seconds_until_ready_again(end: str) -> float:
 
 
 @pytest.mark.parametrize("end", ["stopped", "killed while stopping"])
-def test_a_cluster_that_said_goodbye_is_back_at_once(end: str) -> None:
+def test_cluster_restarts_immediately_after_controlled_shutdown(end: str) -> None:
     assert seconds_until_ready_again(end) < 2.0
 
 
-def test_brokers_that_were_killed_wait_for_the_sessions_that_a_new_controller_gives_them() -> None:
-    """It cannot know that they are dead: their old processes may be alive and cut off (as in Kafka)."""
+def test_killed_brokers_wait_for_sessions_granted_by_new_controller() -> None:
+    """As in Kafka, the controller cannot tell a dead process from one that is alive but unreachable."""
     assert SESSION_S <= seconds_until_ready_again("killed") < SESSION_S + 3.0
 
 
-def test_a_stop_that_is_asked_for_twice_waits_for_no_controller_and_loses_nothing() -> None:
+def test_second_stop_request_skips_controller_and_still_shuts_down_cleanly() -> None:
     async def main(simulation: Simulation) -> None:
         cluster = ControlledCluster(simulation)
         await cluster.until_ready()
@@ -67,9 +67,9 @@ def test_a_stop_that_is_asked_for_twice_waits_for_no_controller_and_loses_nothin
         stopping = asyncio.create_task(lifecycle.controlled_shutdown())
         await asyncio.sleep(0.5)
         assert not stopping.done()
-        lifecycle.hurry()
+        lifecycle.skip_handoff()
         async with asyncio.timeout(0.1):
-            assert not await stopping, "nobody let it go"
+            assert not await stopping, "no controller approved the shutdown"
         lifecycle.mark_clean_shutdown()
         assert simulation.machine("b1").disk.read(CLEAN_SHUTDOWN_FILE, 0, 99) == str(lifecycle.broker_epoch).encode()
 

@@ -1,4 +1,4 @@
-"""Waiting on the loop: for a change, for what others wait for as well, and for a peer that says nothing."""
+"""The event loop's waiting primitives: conditions, shared futures and idle timeouts."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fencepost.server.node.idle_timeout import IdleTimeout
 from fencepost.server.node.shared_future import result_of
 
 
-def test_a_notice_wakes_all_in_their_order_and_a_late_one_wakes_nobody() -> None:
+def test_notify_all_wakes_current_waiters_in_order() -> None:
     async def main() -> list[tuple[str, bool]]:
         condition = Condition()
         woken: list[tuple[str, bool]] = []
@@ -32,16 +32,16 @@ def test_a_notice_wakes_all_in_their_order_and_a_late_one_wakes_nobody() -> None
     assert asyncio.run(main()) == [("third", False), ("first", True), ("second", True)]
 
 
-def test_a_condition_that_holds_needs_no_notice_and_one_that_never_does_ends_in_time() -> None:
+def test_wait_for_checks_predicate_immediately_and_on_notify_and_times_out() -> None:
     async def main() -> tuple[bool, bool, bool]:
         condition = Condition()
-        looks: list[None] = []
+        checks: list[None] = []
 
-        def third_look() -> bool:
-            looks.append(None)
-            return len(looks) == 3
+        def is_third_check() -> bool:
+            checks.append(None)
+            return len(checks) == 3
 
-        waiting = asyncio.create_task(condition.wait_for(third_look, 60_000))
+        waiting = asyncio.create_task(condition.wait_for(is_third_check, 60_000))
         for _ in range(2):
             await asyncio.sleep(0)
             condition.notify_all()
@@ -50,12 +50,12 @@ def test_a_condition_that_holds_needs_no_notice_and_one_that_never_does_ends_in_
     assert asyncio.run(main()) == (True, True, False)
 
 
-def test_who_gives_up_neither_cancels_a_shared_future_nor_has_its_failure_reported() -> None:
-    complaints: list[dict[str, Any]] = []
+def test_cancelled_waiter_does_not_cancel_shared_future_or_log_its_failure() -> None:
+    logged: list[dict[str, Any]] = []
 
     async def main() -> None:
         loop = asyncio.get_running_loop()
-        loop.set_exception_handler(lambda _, context: complaints.append(context))
+        loop.set_exception_handler(lambda _, context: logged.append(context))
         shared: asyncio.Future[int] = loop.create_future()
         waiting = asyncio.create_task(result_of(shared))
         await asyncio.sleep(0)
@@ -63,16 +63,16 @@ def test_who_gives_up_neither_cancels_a_shared_future_nor_has_its_failure_report
         with pytest.raises(asyncio.CancelledError):
             await waiting
         assert not shared.cancelled()
-        shared.set_exception(ValueError("nobody waits"))
+        shared.set_exception(ValueError("no waiter"))
         await asyncio.sleep(0)
-        with pytest.raises(ValueError, match="nobody waits"):
+        with pytest.raises(ValueError, match="no waiter"):
             await result_of(shared)
 
     asyncio.run(main())
-    assert complaints == []
+    assert logged == []
 
 
-def test_a_silent_peer_is_hung_up_on_unless_it_is_not_its_turn() -> None:
+def test_idle_timeout_cancels_call_unless_paused() -> None:
     class Call:
         def __init__(self) -> None:
             self.cancelled = asyncio.Event()
@@ -83,12 +83,12 @@ def test_a_silent_peer_is_hung_up_on_unless_it_is_not_its_turn() -> None:
 
     async def main() -> tuple[bool, str]:
         call = Call()
-        watch = IdleTimeout(call, 1)
-        watch.pause()
+        idle_timeout = IdleTimeout(call, 1)
+        idle_timeout.pause()
         await asyncio.sleep(0.01)
         was_cancelled_in_pause = call.cancelled.is_set()
-        watch.heard()
+        idle_timeout.reset()
         await call.cancelled.wait()
-        return was_cancelled_in_pause, watch.explain(asyncio.CancelledError())
+        return was_cancelled_in_pause, idle_timeout.cancellation_reason(asyncio.CancelledError())
 
     assert asyncio.run(main()) == (False, "no response within 1 ms")

@@ -1,4 +1,4 @@
-"""The controller: pure decisions over a metadata image, and the soft state of broker sessions."""
+"""The controller's logic: pure request handlers over a metadata image, and the soft state of broker sessions."""
 
 from fencepost.server.controller.acl_changes import create_acls, delete_acls
 from fencepost.server.controller.brokers import (
@@ -10,10 +10,10 @@ from fencepost.server.controller.brokers import (
     unregister_broker,
 )
 from fencepost.server.controller.config_changes import alter_configs
-from fencepost.server.controller.decision import Decision, topic_settings
+from fencepost.server.controller.decision import ControllerResult, topic_settings
 from fencepost.server.controller.feature_changes import update_features
 from fencepost.server.controller.isr import alter_partitions
-from fencepost.server.controller.leadership import balance_leaders, elect_uncleanly, replace_damaged
+from fencepost.server.controller.leadership import balance_leaders, elect_unclean_leaders, remove_corrupt_replicas
 from fencepost.server.controller.quota_changes import alter_client_quotas
 from fencepost.server.controller.reassignments import alter_partition_reassignments
 from fencepost.server.controller.recovery import ReplicaLogs
@@ -26,7 +26,7 @@ __all__ = [
     "CONTROL_STATES",
     "BrokerControlState",
     "BrokerSessions",
-    "Decision",
+    "ControllerResult",
     "ReplicaLogs",
     "allocate_producer_ids",
     "alter_client_quotas",
@@ -42,11 +42,11 @@ __all__ = [
     "delete_acls",
     "delete_topics",
     "elect_leaders",
-    "elect_uncleanly",
+    "elect_unclean_leaders",
     "fence_broker",
     "heartbeat",
     "register_broker",
-    "replace_damaged",
+    "remove_corrupt_replicas",
     "topic_settings",
     "unregister_broker",
     "update_features",

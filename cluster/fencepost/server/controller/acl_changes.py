@@ -6,36 +6,40 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.security.acls import CLUSTER_NAME, Acl, Operation, Pattern, Permission, Resource
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.metadata import MetadataImage, acl_message, acl_record, read_acl, read_acl_filter
 
 
-def create_acls(image: MetadataImage, request: rpc.CreateAclsRequest) -> Decision[rpc.CreateAclsReply]:
-    """Create entries; each gets its own answer."""
+def create_acls(image: MetadataImage, request: rpc.CreateAclsRequest) -> ControllerResult[rpc.CreateAclsReply]:
+    """Create ACLs. Each entry succeeds or fails independently."""
     new: dict[Acl, None] = {}
     results = []
     for entry in request.creations:
-        problem = _problem_of(entry)
+        problem = _validation_error(entry)
         if not problem and (acl := read_acl(entry)) not in image.acls:
             new[acl] = None
         code = ErrorCode.INVALID_REQUEST if problem else ErrorCode.NONE
         results.append(rpc.AclResult(error_code=code, error_message=problem))
-    return Decision(tuple(acl_record(acl, is_removed=False) for acl in new), rpc.CreateAclsReply(results=results))
+    return ControllerResult(
+        tuple(acl_record(acl, is_removed=False) for acl in new), rpc.CreateAclsReply(results=results)
+    )
 
 
-def delete_acls(image: MetadataImage, request: rpc.DeleteAclsRequest) -> Decision[rpc.DeleteAclsReply]:
-    """Delete what the filters find, and say for each which entries it found."""
-    gone: dict[Acl, None] = {}
+def delete_acls(image: MetadataImage, request: rpc.DeleteAclsRequest) -> ControllerResult[rpc.DeleteAclsReply]:
+    """Delete the ACLs that match each filter, and return the matches per filter."""
+    deleted: dict[Acl, None] = {}
     results = []
-    for wanted in request.filters:
-        found = [acl for acl in image.acls if read_acl_filter(wanted).matches(acl)]
-        gone |= dict.fromkeys(found)
-        results.append(rpc.DeletedAcls(entries=[acl_message(acl) for acl in found]))
-    return Decision(tuple(acl_record(acl, is_removed=True) for acl in gone), rpc.DeleteAclsReply(results=results))
+    for acl_filter in request.filters:
+        matches = [acl for acl in image.acls if read_acl_filter(acl_filter).matches(acl)]
+        deleted |= dict.fromkeys(matches)
+        results.append(rpc.DeletedAcls(entries=[acl_message(acl) for acl in matches]))
+    return ControllerResult(
+        tuple(acl_record(acl, is_removed=True) for acl in deleted), rpc.DeleteAclsReply(results=results)
+    )
 
 
-def _problem_of(entry: pb.AccessControlEntry) -> str:
-    """Return why an entry cannot be created; nothing when it can."""
+def _validation_error(entry: pb.AccessControlEntry) -> str:
+    """Return why an entry is invalid, or an empty string if it is valid."""
     if entry.resource_type not in list(Resource)[1:]:
         return f"Invalid resourceType {entry.resource_type}"
     if entry.pattern_type not in (Pattern.LITERAL, Pattern.PREFIXED):

@@ -3,6 +3,9 @@
 Replicas are added first and removed last. Meanwhile, `replicas` lists the target replicas followed by those being
 removed. The reassignment completes when all new replicas are in the ISR; if the replica set shrinks, the remaining ones
 must be in it too. A stuck reassignment therefore never shrinks the ISR.
+
+For example, reassigning [1, 2, 3] to [4, 5, 2] gives replicas [4, 5, 2, 1, 3], adding [4, 5] and removing [1, 3]. Once
+4 and 5 are in the ISR, the replicas become [4, 5, 2].
 """
 
 from __future__ import annotations
@@ -14,7 +17,7 @@ from fencepost.server.metadata import PartitionState
 
 
 class Assignment(Struct, frozen=True):
-    """A partition's replicas, and which of them come and go."""
+    """A partition's replicas, including those being added and removed."""
 
     replicas: Nodes
     adding: Nodes = ()
@@ -22,33 +25,33 @@ class Assignment(Struct, frozen=True):
 
     @classmethod
     def of(cls, partition: PartitionState) -> Assignment:
-        """Return what the metadata says."""
         return cls(partition.replicas, partition.adding_replicas, partition.removing_replicas)
 
     @property
-    def is_moving(self) -> bool:
-        """Whether a reassignment is under way."""
+    def is_reassigning(self) -> bool:
+        """Whether a reassignment is in progress."""
         return bool(self.adding or self.removing)
 
     @property
     def target(self) -> Nodes:
-        """Who will be left when the move is done."""
+        """The replicas after the reassignment completes."""
         return without(self.replicas, self.removing)
 
     @property
     def original(self) -> Nodes:
-        """Who will be left when the move is taken back."""
+        """The replicas after the reassignment is cancelled."""
         return without(self.replicas, self.adding)
 
 
-def toward(current: Assignment, target: Nodes, knowing: Nodes) -> Assignment:
-    """Return the beginning of a move to `target`, which may take the place of another move.
+def start_reassignment(current: Assignment, target: Nodes, most_complete: Nodes) -> Assignment:
+    """Start a reassignment to `target`, replacing any that is in progress.
 
-    Replicas that the earlier move was adding and that nobody wants any more are dropped at once, unless all who know
-    most (`knowing`: the ISR, else the ELR, else the last leader) are among them: then they go when the move is done.
+    Replicas that the previous reassignment was adding, and that are not in `target`, are dropped immediately. The
+    exception is if they include every replica in `most_complete` (the ISR, else the ELR, else the last leader). They
+    then hold the best copy of the log, and are removed on completion.
     """
     dropped = without(current.adding, target)
-    if knowing and not without(knowing, dropped):
+    if most_complete and not without(most_complete, dropped):
         dropped = ()
     kept = without(current.replicas, dropped)
     original = without(current.original, dropped)
@@ -56,8 +59,8 @@ def toward(current: Assignment, target: Nodes, knowing: Nodes) -> Assignment:
     return Assignment((*target, *removing), adding=without(target, original), removing=removing)
 
 
-def settled(assignment: Assignment, isr: Nodes) -> Assignment:
-    """Return the assignment after the move when this ISR ends it, else the assignment as it is."""
+def maybe_complete_reassignment(assignment: Assignment, isr: Nodes) -> Assignment:
+    """Return the final assignment if `isr` completes the reassignment, and otherwise `assignment` itself."""
     is_shrinking = len(assignment.adding) < len(assignment.removing)
     awaited = assignment.target if is_shrinking else assignment.adding
     is_done = bool(awaited) and not without(awaited, isr)
@@ -65,5 +68,5 @@ def settled(assignment: Assignment, isr: Nodes) -> Assignment:
 
 
 def without(nodes: Nodes, others: Nodes) -> Nodes:
-    """Return those of `nodes` that are not among the others, in their order."""
+    """Return `nodes` minus `others`, preserving order."""
     return tuple(node for node in nodes if node not in others)

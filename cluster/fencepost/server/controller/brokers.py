@@ -1,6 +1,6 @@
 """Broker registration, heartbeats, fencing and shutdown (Kafka: `ClusterControlManager`).
 
-Within a decision, partition changes precede the registration change.
+Within one result, partition change records precede the registration change record.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.limits import BROKERS_MAX
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision
-from fencepost.server.controller.leadership import Records, bring_broker_in, leads_any, take_broker_out
+from fencepost.server.controller.decision import ControllerResult
+from fencepost.server.controller.leadership import Records, elect_on_unfence, leads_any, remove_from_isrs
 from fencepost.server.controller.sessions import BrokerSessions
 from fencepost.server.metadata import (
     BrokerRegistration,
@@ -29,7 +29,7 @@ from fencepost.server.metadata import (
 
 
 class BrokerControlState(Enum):
-    """Where a registered broker is in its life; the names are Kafka's."""
+    """The state of a registered broker, with Kafka's names."""
 
     FENCED = "fenced"
     UNFENCED = "unfenced"
@@ -47,17 +47,17 @@ CONTROL_STATES: Mapping[BrokerControlState, tuple[BrokerControlState, ...]] = {
     BrokerControlState.CONTROLLED_SHUTDOWN: (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
     BrokerControlState.SHUTDOWN_NOW: (),
 }
-"""Which state may follow which. A broker that shut down comes back by registering again."""
+"""The legal transitions. A broker that has shut down must register again."""
 
 
 def register_broker(
     image: MetadataImage, configs: Configs, sessions: BrokerSessions, request: rpc.RegisterBrokerRequest, now_ms: int
-) -> Decision[rpc.RegisterBrokerReply]:
-    """Register a broker, fenced. Raises KafkaError with what Kafka answers when it may not.
+) -> ControllerResult[rpc.RegisterBrokerReply]:
+    """Register a broker in the fenced state. Raises KafkaError with Kafka's error code if it is rejected.
 
-    The broker epoch is the offset of the record, so it is unique and only rises. While a session of an earlier
-    process under the same id is valid, the new one has to wait: the old one may still be alive. Not so when that one
-    was shutting down: it leads nothing any more.
+    The broker epoch is the offset of the record, so it is unique and increasing. A new incarnation is rejected while
+    the previous one's session is valid, because that process may still be alive. The exception is a previous
+    incarnation in controlled shutdown, which no longer leads any partition.
     """
     if request.cluster_id != image.cluster_id:
         raise KafkaError(
@@ -69,15 +69,15 @@ def register_broker(
     existing = image.brokers.get(broker_id)
     if existing is None and len(image.brokers) >= BROKERS_MAX:
         raise KafkaError(ErrorCode.INVALID_REGISTRATION, f"the limit of {BROKERS_MAX} brokers is reached")
-    is_same_process = existing is not None and existing.incarnation_id == incarnation_id
+    is_same_incarnation = existing is not None and existing.incarnation_id == incarnation_id
     records: Records = ()
-    if existing is not None and not is_same_process:
+    if existing is not None and not is_same_incarnation:
         if not existing.in_controlled_shutdown and sessions.is_valid(broker_id, existing.broker_epoch, now_ms):
             raise KafkaError(
                 ErrorCode.DUPLICATE_BROKER_REGISTRATION,
                 f"another process is registered as broker {broker_id}; if it is gone, its session ends soon",
             )
-        records = _take_previous_process_out(image, configs, existing, request)
+        records = _remove_previous_incarnation(image, configs, existing, request)
     broker_epoch = image.offset + 1
     registration = BrokerRegistration(
         broker_id=broker_id,
@@ -86,21 +86,24 @@ def register_broker(
         kafka=Endpoint(request.kafka.host, request.kafka.port),
         rpc=Endpoint(request.rpc.host, request.rpc.port),
         rack=request.rack or None,
-        fenced=existing.fenced if existing is not None and is_same_process else True,
-        in_controlled_shutdown=existing.in_controlled_shutdown if existing is not None and is_same_process else False,
+        fenced=existing.fenced if existing is not None and is_same_incarnation else True,
+        in_controlled_shutdown=existing.in_controlled_shutdown
+        if existing is not None and is_same_incarnation
+        else False,
         listeners=read_listeners(request.listeners),
     )
     reply = rpc.RegisterBrokerReply(broker_epoch=broker_epoch)
-    return Decision((*records, broker_record(registration)), reply)
+    return ControllerResult((*records, broker_record(registration)), reply)
 
 
-def _take_previous_process_out(
+def _remove_previous_incarnation(
     image: MetadataImage, configs: Configs, existing: BrokerRegistration, request: rpc.RegisterBrokerRequest
 ) -> Records:
-    """A stop was clean if the broker can name the epoch it had (KIP-966); otherwise its last records may be gone.
+    """Remove the broker's previous incarnation from ISRs, and from the ELR wherever it may have lost records.
 
-    Whatever it was, the broker names the logs that lack something. Without eligible leader replicas Kafka knows no
-    better than to let the last replica lead with a hole after a loss of power. A damaged file is another matter.
+    The shutdown was clean if the broker reports its previous epoch (KIP-966). In either case, it also lists the logs
+    that lost records. With ELR disabled, the last replica may lead despite losing unflushed records, as in Kafka, but
+    not if it lost flushed records.
     """
     has_elr = elr_is_enabled(image, configs)
     is_unclean = has_elr and request.previous_broker_epoch != existing.broker_epoch
@@ -109,13 +112,13 @@ def _take_previous_process_out(
     def has_lost(key: TopicPartition) -> bool:
         return is_unclean or lost.get(key) in (b"", image.topics[key.topic].topic_id.bytes)
 
-    return take_broker_out(image, configs, existing.broker_id, has_lost)
+    return remove_from_isrs(image, configs, existing.broker_id, has_lost)
 
 
 def check_broker_epoch(image: MetadataImage, broker_id: int, broker_epoch: int) -> BrokerRegistration:
-    """Return the registration that a request speaks for.
+    """Return the registration of a request's sender.
 
-    Raises KafkaError(BROKER_ID_NOT_REGISTERED) or, when another registration took its place, STALE_BROKER_EPOCH.
+    Raises KafkaError with BROKER_ID_NOT_REGISTERED, or with STALE_BROKER_EPOCH if the registration was replaced.
     """
     broker = image.brokers.get(broker_id)
     if broker is None:
@@ -130,25 +133,24 @@ def check_broker_epoch(image: MetadataImage, broker_id: int, broker_epoch: int) 
 
 def heartbeat(
     image: MetadataImage, configs: Configs, sessions: BrokerSessions, request: rpc.BrokerHeartbeatRequest
-) -> tuple[Decision[rpc.BrokerHeartbeatReply], BrokerControlState]:
-    """Decide what a heartbeat does to its broker, and the state that follows. Raises as `check_broker_epoch`."""
+) -> tuple[ControllerResult[rpc.BrokerHeartbeatReply], BrokerControlState]:
+    """Handle a heartbeat, and return the result and the broker's next state. Raises like `check_broker_epoch`."""
     broker = check_broker_epoch(image, request.broker_id, request.broker_epoch)
     current = control_state(broker)
-    following = _following_state(image, sessions, broker, request)
-    assert following is current or following in CONTROL_STATES[current], f"{current} -> {following}"
+    next_state = _next_state(image, sessions, broker, request)
+    assert next_state is current or next_state in CONTROL_STATES[current], f"{current} -> {next_state}"
     records: Records = ()
-    if following is not current:
-        records = _transition(image, configs, broker, following)
+    if next_state is not current:
+        records = _transition(image, configs, broker, next_state)
     reply = rpc.BrokerHeartbeatReply(
         is_caught_up=request.current_metadata_offset >= broker.broker_epoch,
-        is_fenced=following in (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
-        should_shut_down=following is BrokerControlState.SHUTDOWN_NOW,
+        is_fenced=next_state in (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
+        should_shut_down=next_state is BrokerControlState.SHUTDOWN_NOW,
     )
-    return Decision(records, reply), following
+    return ControllerResult(records, reply), next_state
 
 
 def control_state(broker: BrokerRegistration) -> BrokerControlState:
-    """Return where a registration is in its life."""
     if broker.fenced:
         return BrokerControlState.FENCED
     if broker.in_controlled_shutdown:
@@ -156,16 +158,16 @@ def control_state(broker: BrokerRegistration) -> BrokerControlState:
     return BrokerControlState.UNFENCED
 
 
-def _following_state(
+def _next_state(
     image: MetadataImage, sessions: BrokerSessions, broker: BrokerRegistration, request: rpc.BrokerHeartbeatRequest
 ) -> BrokerControlState:
     current = control_state(broker)
     if current is BrokerControlState.FENCED:
         if request.want_shut_down:
             return BrokerControlState.SHUTDOWN_NOW
-        # Unfencing waits until the broker has seen its own registration, and with it whatever was its before. It waits
-        # until it knows, too, that others took over when it was fenced: one that woke from a pause would believe
-        # meanwhile that it still leads and coordinates, and that the controller has just told it so.
+        # Unfence only after the broker has replayed its own registration, and so all its earlier assignments. It must
+        # also have replayed the record that fenced it. Otherwise a broker that resumes from a pause would take the
+        # response as confirmation that it is still a leader and coordinator.
         needed_offset = max(broker.broker_epoch, sessions.fenced_offset(broker.broker_id))
         is_ready = not request.want_fence and request.current_metadata_offset >= needed_offset
         return BrokerControlState.UNFENCED if is_ready else BrokerControlState.FENCED
@@ -173,60 +175,60 @@ def _following_state(
         if request.want_fence:
             return BrokerControlState.SHUTDOWN_NOW if request.want_shut_down else BrokerControlState.FENCED
         if request.want_shut_down:
-            has_to_hand_over = leads_any(image, broker.broker_id)
-            return BrokerControlState.CONTROLLED_SHUTDOWN if has_to_hand_over else BrokerControlState.SHUTDOWN_NOW
+            has_leaderships = leads_any(image, broker.broker_id)
+            return BrokerControlState.CONTROLLED_SHUTDOWN if has_leaderships else BrokerControlState.SHUTDOWN_NOW
         return current
     if leads_any(image, broker.broker_id):
         return current
-    # The others must know their new leaders before this one stops serving them.
+    # The other brokers must learn of the new leaders before this one stops serving.
     others = [other.broker_id for other in image.brokers.values() if other.is_active]
-    leaving_offset = sessions.leaving_offset(broker.broker_id)
+    shutdown_offset = sessions.shutdown_offset(broker.broker_id)
     lowest = sessions.lowest_offset(others)
-    is_known = leaving_offset is None or lowest is None or leaving_offset <= lowest
-    return BrokerControlState.SHUTDOWN_NOW if is_known else current
+    is_propagated = shutdown_offset is None or lowest is None or shutdown_offset <= lowest
+    return BrokerControlState.SHUTDOWN_NOW if is_propagated else current
 
 
 def _transition(
-    image: MetadataImage, configs: Configs, broker: BrokerRegistration, following: BrokerControlState
+    image: MetadataImage, configs: Configs, broker: BrokerRegistration, next_state: BrokerControlState
 ) -> Records:
-    if following is BrokerControlState.UNFENCED:
-        return (*bring_broker_in(image, configs, broker.broker_id), _change(broker, fenced=False))
-    if following is BrokerControlState.CONTROLLED_SHUTDOWN:
-        records = take_broker_out(image, configs, broker.broker_id)
-        return (*records, _change(broker, in_controlled_shutdown=True))
+    if next_state is BrokerControlState.UNFENCED:
+        return (*elect_on_unfence(image, configs, broker.broker_id), _registration_change(broker, fenced=False))
+    if next_state is BrokerControlState.CONTROLLED_SHUTDOWN:
+        records = remove_from_isrs(image, configs, broker.broker_id)
+        return (*records, _registration_change(broker, in_controlled_shutdown=True))
     if broker.fenced:
         return ()
     return fence_broker(image, configs, broker.broker_id)
 
 
 def fence_broker(image: MetadataImage, configs: Configs, broker_id: NodeId) -> Records:
-    """Fence a broker: it was silent for a session, or is gone. It leads nothing and is in no ISR any more."""
+    """Fence a broker whose session expired or that shut down, and remove it from leaderships and ISRs."""
     broker = image.brokers[broker_id]
     assert not broker.fenced, f"broker {broker_id} is fenced already"
-    leaves = False if broker.in_controlled_shutdown else None
+    in_shutdown = False if broker.in_controlled_shutdown else None
     return (
-        *take_broker_out(image, configs, broker_id),
-        _change(broker, fenced=True, in_controlled_shutdown=leaves),
+        *remove_from_isrs(image, configs, broker_id),
+        _registration_change(broker, fenced=True, in_controlled_shutdown=in_shutdown),
     )
 
 
 def unregister_broker(
     image: MetadataImage, configs: Configs, request: rpc.UnregisterBrokerRequest
-) -> Decision[rpc.StatusReply]:
-    """Forget a broker for good. Raises KafkaError(BROKER_ID_NOT_REGISTERED).
+) -> ControllerResult[rpc.StatusReply]:
+    """Remove a broker's registration. Raises KafkaError(BROKER_ID_NOT_REGISTERED).
 
-    It loses its place in the ELR too: whoever registers under this id next has no history with us.
+    The broker is also removed from every ELR, because the next process with this ID may not have its data.
     """
     broker = image.brokers.get(request.broker_id)
     if broker is None:
         raise KafkaError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"broker {request.broker_id} is not registered")
-    goodbye = pb.UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.broker_epoch)
+    unregistration = pb.UnregisterBrokerRecord(broker_id=broker.broker_id, broker_epoch=broker.broker_epoch)
     has_elr = elr_is_enabled(image, configs)
-    records = take_broker_out(image, configs, broker.broker_id, lambda _: has_elr)
-    return Decision((*records, pb.MetadataRecord(unregister_broker=goodbye)), rpc.StatusReply())
+    records = remove_from_isrs(image, configs, broker.broker_id, lambda _: has_elr)
+    return ControllerResult((*records, pb.MetadataRecord(unregister_broker=unregistration)), rpc.StatusReply())
 
 
-def _change(
+def _registration_change(
     broker: BrokerRegistration, *, fenced: bool | None = None, in_controlled_shutdown: bool | None = None
 ) -> pb.MetadataRecord:
     return pb.MetadataRecord(

@@ -22,7 +22,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.limits import STRING_BYTES_MAX
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision, topic_settings
+from fencepost.server.controller.decision import ControllerResult, topic_settings
 from fencepost.server.controller.leadership import Records
 from fencepost.server.controller.topics import check_topic_name
 from fencepost.server.metadata import (
@@ -40,8 +40,8 @@ SET, DELETE, APPEND, SUBTRACT = range(4)
 
 MIN_ISR = "min.insync.replicas"
 
-_OF_LISTENERS = ("listener.name.", "ssl.key", "ssl.truststore.")
-"""How names begin that Kafka changes for single listeners only."""
+_LISTENER_PREFIXES = ("listener.name.", "ssl.key", "ssl.truststore.")
+"""Prefixes of the configs that Kafka updates only per listener."""
 
 _CLEANER = ("log.cleaner.threads", "log.cleaner.dedupe.buffer.size")
 _CLEANER_BYTES_MIN = 1 << 20
@@ -51,16 +51,16 @@ Table = Mapping[str, ConfigDefinition]
 
 def alter_configs(
     image: MetadataImage, configs: Configs, request: rpc.IncrementalAlterConfigsRequest
-) -> Decision[rpc.IncrementalAlterConfigsReply]:
-    """Change the configs of each resource, all of its changes or none."""
+) -> ControllerResult[rpc.IncrementalAlterConfigsReply]:
+    """Alter configs. The changes to one resource are applied atomically."""
     changes: list[pb.MetadataRecord] = []
     results = []
     keys = [(resource.resource_type, resource.resource_name) for resource in request.resources]
-    times = Counter(keys)
+    counts = Counter(keys)
     for resource, key in zip(request.resources, keys, strict=True):
         result = rpc.AlterConfigsResult(resource_type=key[0], resource_name=key[1])
         try:
-            if times[key] > 1:
+            if counts[key] > 1:
                 raise KafkaError(ErrorCode.INVALID_REQUEST, "Each resource must appear at most once.")
             changes += _alter_resource(image, configs, resource)
         except KafkaError as error:
@@ -68,9 +68,9 @@ def alter_configs(
         results.append(result)
     records = tuple(changes)
     if records:
-        records += _consequences(image, configs, records)
+        records += _partition_changes(image, configs, records)
     reply = rpc.IncrementalAlterConfigsReply(resources=results)
-    return Decision(() if request.validate_only else records, reply)
+    return ControllerResult(() if request.validate_only else records, reply)
 
 
 def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterConfigsResource) -> Records:
@@ -86,9 +86,9 @@ def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterC
         else:
             after[change.name] = value
     changed = [key for key in {**current, **after} if after.get(key) != current.get(key)]
-    # What was set before is not checked again: releases differ in what they accept.
-    wanted = {key: after[key] for key in changed if key in after}
-    for key, value in wanted.items():
+    # Existing values are not validated again, because an earlier release may have had different rules.
+    new_values = {key: after[key] for key in changed if key in after}
+    for key, value in new_values.items():
         try:
             _check_value(table, kind, key, value)
             if kind == GROUP_RESOURCE:
@@ -97,32 +97,32 @@ def _alter_resource(image: MetadataImage, configs: Configs, resource: rpc.AlterC
                 text = f"{key} is a per-broker config: specify a broker"
                 raise KafkaError(ErrorCode.INVALID_REQUEST, text)
         except KafkaError as error:
-            if kind == BROKER_RESOURCE or (kind == CLIENT_METRICS_RESOURCE and _is_of_request(table, key, value)):
+            if kind == BROKER_RESOURCE or (kind == CLIENT_METRICS_RESOURCE and _is_request_error(table, key, value)):
                 raise KafkaError(ErrorCode.INVALID_REQUEST, error.message) from None
             raise
-    then = defaults.laid_over(table, after)
+    updated = defaults.laid_over(table, after)
     if kind == BROKER_RESOURCE:
-        _check_threads(changed, defaults.laid_over(table, current), then)
+        _check_threads(changed, defaults.laid_over(table, current), updated)
     if kind == BROKER_RESOURCE and elr_is_enabled(image, configs):
-        removed = (MIN_ISR,) if resource.replaces_all and not name else ()  # it is there without having been set
+        removed = (MIN_ISR,) if resource.replaces_all and not name else ()  # the cluster default exists implicitly
         _check_min_isr(name, (*changed, *removed, *(change.name for change in resource.configs)), after)
-    check_together(then)
+    check_together(updated)
     if kind == TOPIC_RESOURCE and name not in image.topics:
         raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"The topic '{name}' does not exist.")
     return tuple(config_record(kind, name, key, after.get(key)) for key in changed)
 
 
-def _is_of_request(table: Table, name: str, value: str) -> bool:
-    """Whether Kafka blames the request, and not the config, for what is wrong with a subscription."""
+def _is_request_error(table: Table, name: str, value: str) -> bool:
+    """Whether Kafka reports this invalid subscription config as INVALID_REQUEST rather than INVALID_CONFIG."""
     return name not in table or (table[name].type is ConfigType.INT and table[name].is_number(value))
 
 
 def _check_well_formed(resource: rpc.AlterConfigsResource) -> None:
-    """Raise KafkaError(INVALID_REQUEST) for what is wrong whatever the configs mean."""
-    times = Counter(change.name for change in resource.configs)
+    """Raise KafkaError(INVALID_REQUEST) for duplicate keys, null values and unknown operations."""
+    counts = Counter(change.name for change in resource.configs)
     problem = ""
     for change in resource.configs:
-        if times[change.name] > 1:
+        if counts[change.name] > 1:
             problem = f"{change.name} is changed more than once."
         elif change.operation != DELETE and not change.HasField("value"):
             problem = f"Null value not supported for : {change.name}"
@@ -133,16 +133,16 @@ def _check_well_formed(resource: rpc.AlterConfigsResource) -> None:
 
 
 def _resource_configs(image: MetadataImage, configs: Configs, kind: int, name: str) -> tuple[Table, Configs]:
-    """Return what a resource may have, and what it falls back to. Raises KafkaError for a name that it cannot have."""
+    """Return a resource's config definitions and defaults. Raises KafkaError for an invalid resource."""
     if kind == BROKER_RESOURCE:
-        if name and not any(str(broker) == name for broker in image.brokers):  # 01 is not what broker 1 looks for
+        if name and not any(str(broker) == name for broker in image.brokers):  # broker 1 would not read "01"
             raise KafkaError(ErrorCode.BROKER_ID_NOT_REGISTERED, f"There is no broker {name}.")
         return DEFINITIONS, Configs({**configs.values, **image.broker_configs(None)}) if name else configs
     if kind not in _TABLES:
         raise KafkaError(ErrorCode.INVALID_REQUEST, f"Unknown resource type {kind}")
-    table, what = _TABLES[kind]
+    table, description = _TABLES[kind]
     if not name:
-        raise KafkaError(ErrorCode.INVALID_REQUEST, f"Default {what} resources are not allowed.")
+        raise KafkaError(ErrorCode.INVALID_REQUEST, f"Default {description} resources are not allowed.")
     if kind == TOPIC_RESOURCE:
         check_topic_name(name)
         return table, topic_settings(image, configs, name, {})
@@ -157,14 +157,14 @@ _TABLES: Mapping[int, tuple[Table, str]] = {
 
 
 def _new_value(table: Table, change: rpc.AlterConfig, current: str | None) -> str | None:
-    """Return the value after an operation; None for back to the default."""
+    """Return the value after an operation. None restores the default."""
     if change.operation == DELETE:
-        # Also of a name that is not in the table: kafka-reassign-partitions deletes throttles that were never set.
+        # Unknown names are allowed too: kafka-reassign-partitions deletes throttles that were never set.
         return None
     if change.operation == SET:
         return change.value
     definition = table.get(change.name)
-    # Kafka does not know the types of subscriptions' configs here.
+    # Kafka does not look up the types of client metrics configs here.
     if definition is None or definition.type is not ConfigType.LIST or table is CLIENT_METRICS_DEFINITIONS:
         verb = "APPEND" if change.operation == APPEND else "SUBTRACT"
         raise KafkaError(ErrorCode.INVALID_CONFIG, f"Can't {verb} to key {change.name} because its type is not LIST.")
@@ -178,7 +178,7 @@ def _new_value(table: Table, change: rpc.AlterConfig, current: str | None) -> st
 
 
 def _check_min_isr(broker: str, names: Iterable[str], after: Mapping[str, str]) -> None:
-    """Raise KafkaError(INVALID_CONFIG) when brokers would disagree on who is eligible (KIP-966)."""
+    """Raise KafkaError(INVALID_CONFIG) if brokers could disagree on `min.insync.replicas` under ELR (KIP-966)."""
     if MIN_ISR not in names:
         return
     if broker:
@@ -193,29 +193,29 @@ def _check_value(table: Table, kind: int, name: str, value: str) -> None:
     if len(value.encode()) > STRING_BYTES_MAX:
         text = f"The value of {name} has more than {STRING_BYTES_MAX} bytes."
         raise KafkaError(ErrorCode.INVALID_CONFIG, text)
-    if kind == BROKER_RESOURCE and name.startswith(_OF_LISTENERS):
+    if kind == BROKER_RESOURCE and name.startswith(_LISTENER_PREFIXES):
         text = f"{name} cannot be updated dynamically: keys and certificates are loaded at startup"
         raise KafkaError(ErrorCode.INVALID_CONFIG, text)
     if kind == BROKER_RESOURCE and (name not in table or table[name].is_unchecked):
-        return  # Kafka's brokers take any name, for the sake of classes that are added to them
+        return  # Kafka accepts unknown broker configs, which plugins may read
     check_config(table, name, value, in_lab=False)
     if kind == BROKER_RESOURCE and not table[name].is_dynamic:
         raise KafkaError(ErrorCode.INVALID_CONFIG, f"{name} cannot be updated dynamically")
 
 
-def _check_threads(changed: Iterable[str], now: Configs, then: Configs) -> None:
-    """Raise KafkaError(INVALID_REQUEST) when a number of threads changes more than Kafka's may at once.
+def _check_threads(changed: Iterable[str], current: Configs, updated: Configs) -> None:
+    """Raise KafkaError(INVALID_REQUEST) if a thread count is more than doubled or halved, as Kafka does.
 
-    Those that compact must have memory, too.
+    Each log cleaner thread must also have enough dedupe buffer.
     """
     text = ""
     for name in changed:
         if name in DEFINITIONS and DEFINITIONS[name].special == "thread-count":
-            old, new = now.integer(name), then.integer(name)
+            old, new = current.integer(name), updated.integer(name)
             if not max(old // 2, 1) <= new <= 2 * old:
                 text = f"{name} cannot change from {old} to {new}: it can at most be halved or doubled"
     if not {*changed}.isdisjoint(_CLEANER):
-        threads, memory = map(then.integer, _CLEANER)
+        threads, memory = map(updated.integer, _CLEANER)
         if memory <= threads * _CLEANER_BYTES_MIN:
             text = (
                 f"{_CLEANER[1]} is {memory}, and must be more than {_CLEANER_BYTES_MIN} for each of {threads} threads"
@@ -225,19 +225,19 @@ def _check_threads(changed: Iterable[str], now: Configs, then: Configs) -> None:
 
 
 def _check_bounds(configs: Configs, name: str, value: str) -> None:
-    """Raise KafkaError(INVALID_CONFIG) when a group's config leaves what the brokers allow: `group.consumer.min.*`."""
+    """Raise KafkaError(INVALID_CONFIG) if a group config is outside the broker's bounds (`group.consumer.min.*`)."""
     kind, _, rest = name.partition(".")
-    for bound, is_broken in (("min", int.__lt__), ("max", int.__gt__)):
+    for bound, violates in (("min", int.__lt__), ("max", int.__gt__)):
         limit = f"group.{kind}.{bound}.{rest}"
-        if limit in DEFINITIONS and is_broken(int(value), configs.integer(limit)):
-            most = "greater" if bound == "min" else "less"
-            raise KafkaError(ErrorCode.INVALID_CONFIG, f"{name} must be {most} than or equal to {limit}")
+        if limit in DEFINITIONS and violates(int(value), configs.integer(limit)):
+            comparison = "greater" if bound == "min" else "less"
+            raise KafkaError(ErrorCode.INVALID_CONFIG, f"{name} must be {comparison} than or equal to {limit}")
 
 
-def _consequences(image: MetadataImage, configs: Configs, records: Records) -> Records:
-    """Return what changed configs mean for partitions at once.
+def _partition_changes(image: MetadataImage, configs: Configs, records: Records) -> Records:
+    """Return the partition changes that follow immediately from changed configs.
 
-    Unclean elections that are permitted now are held at their own interval (`elect_uncleanly`).
+    Newly enabled unclean elections run later, at their own interval (`elect_unclean_leaders`).
     """
     if not elr_is_enabled(image, configs):
         return ()
@@ -250,9 +250,9 @@ def _consequences(image: MetadataImage, configs: Configs, records: Records) -> R
 
 
 def _clear_elr(image: MetadataImage, topics: Iterable[str]) -> Records:
-    """Forget who left the ISR with every committed record: another `min.insync.replicas` means another committed.
+    """Clear the ELR, which is valid only for the `min.insync.replicas` that it was built under.
 
-    Where nobody leads it stays (departure): Kafka forgets there, too, who could lead without a loss.
+    Unlike Kafka, this keeps the ELR of a leaderless partition, whose members can still be elected without data loss.
     """
     return tuple(
         pb.MetadataRecord(

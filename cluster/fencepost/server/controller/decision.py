@@ -18,8 +18,8 @@ from fencepost.server.metadata import MetadataImage
 Reply = TypeVar("Reply")
 
 
-class Decision(Struct, Generic[Reply], frozen=True):
-    """Records to commit together or not at all, and the reply that becomes true with them."""
+class ControllerResult(Struct, Generic[Reply], frozen=True):
+    """Records to commit atomically, and the response to send once they are committed."""
 
     records: tuple[pb.MetadataRecord, ...]
     reply: Reply
@@ -28,9 +28,9 @@ class Decision(Struct, Generic[Reply], frozen=True):
 def topic_settings(
     image: MetadataImage, configs: Configs, topic: str, overrides: Mapping[str, str] | None = None
 ) -> Configs:
-    """Return the configs that hold for a topic: its own over the cluster's run-time values over the static ones.
+    """Return a topic's effective configs: topic overrides, then dynamic cluster defaults, then static configs.
 
-    `overrides` replaces the topic's own values, for a topic that is about to change.
+    `overrides` replaces the topic's stored overrides, to evaluate a change before it is applied.
     """
     defaults = Configs({**configs.values, **image.broker_configs(None)})
     return defaults.for_topic(image.topic_configs(topic) if overrides is None else overrides)

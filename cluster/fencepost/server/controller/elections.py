@@ -1,11 +1,20 @@
 """Partition leader election and eligible leader replicas (KIP-966; Kafka: `PartitionChangeBuilder`).
 
 1. The leader comes from the ISR or, if that is empty, from the ELR: replicas that left when the ISR was below
-  `min.insync.replicas`, so that nothing was committed without them. Both elections are clean.
+   `min.insync.replicas`, so that nothing was committed without them. Both elections are clean.
 2. If both are empty, the replicas' logs are compared first (`recovery`).
 3. Any other election is unclean, and needs `unclean.leader.election.enable` or an operator. It prefers the last known
-  leader.
+   leader.
 4. An unclean leader is the only ISR member, and replicas with longer logs truncate.
+
+For example, with replicas [1, 2, 3] and `min.insync.replicas=2`:
+
+    event        ISR     ELR     leader
+    3 fenced     [1, 2]  []      1       Records are still committed, so 3 falls behind.
+    2 fenced     [1]     [2]     1       The high watermark stops, so 2 has every committed record.
+    1 fenced     []      [1, 2]  none
+    3 unfenced   []      [1, 2]  none    Electing 3 would be unclean.
+    2 unfenced   [2]     [1]     2
 """
 
 from __future__ import annotations
@@ -21,20 +30,20 @@ Nodes = tuple[NodeId, ...]
 
 
 class Election(Enum):
-    """How far an election may go."""
+    """The type of an election."""
 
     PREFERRED = 0
-    """Give leadership back to the first replica if it is in the ISR."""
+    """Elect the first replica if it is in the ISR."""
 
     CLEAN = 1
-    """Keep the leader if it may stay, else take another that has every committed record."""
+    """Keep the current leader if it is still valid. Otherwise elect a replica that has every committed record."""
 
     UNCLEAN = 2
-    """As clean; with nobody clean left, take any replica that runs."""
+    """Like CLEAN, but fall back to any active replica."""
 
 
 class ElectionState(Struct, frozen=True):
-    """What an election looks at. `last_known_elr` is the last leader, once ISR and ELR are empty."""
+    """The inputs of an election. `last_known_elr` holds the last leader once the ISR and ELR are empty."""
 
     replicas: Nodes
     isr: Nodes
@@ -43,50 +52,50 @@ class ElectionState(Struct, frozen=True):
     leader: NodeId
 
 
-class Elected(Struct, frozen=True):
-    """The outcome; nobody is NO_NODE. An unclean leader may lack committed records."""
+class ElectionResult(Struct, frozen=True):
+    """The elected leader, or NO_NODE. An unclean leader may lack committed records."""
 
     leader: NodeId
     is_unclean: bool = False
 
 
-def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> Elected:
-    """Choose a leader. `may_lead` says who is running: registered, unfenced, not shutting down."""
+def elect(state: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> ElectionResult:
+    """Choose a leader. `may_lead` tests whether a broker is active: registered, unfenced and not shutting down."""
 
     def is_clean(node: NodeId) -> bool:
-        eligible = electorate.isr or electorate.elr
+        eligible = state.isr or state.elr
         return node in eligible and may_lead(node)
 
-    preferred = electorate.replicas[0]
+    preferred = state.replicas[0]
     if election is Election.PREFERRED and is_clean(preferred):
-        return Elected(preferred)
-    if is_clean(electorate.leader):
-        return Elected(electorate.leader)
-    for node in electorate.replicas:
+        return ElectionResult(preferred)
+    if is_clean(state.leader):
+        return ElectionResult(state.leader)
+    for node in state.replicas:
         if is_clean(node):
-            return Elected(node)
+            return ElectionResult(node)
     if election is Election.CLEAN:
-        return Elected(NO_NODE)
-    if _last_leader_may_return(electorate) and may_lead(electorate.last_known_elr[0]):
-        return Elected(electorate.last_known_elr[0], is_unclean=True)
+        return ElectionResult(NO_NODE)
+    if _can_elect_last_known_leader(state) and may_lead(state.last_known_elr[0]):
+        return ElectionResult(state.last_known_elr[0], is_unclean=True)
     if election is Election.UNCLEAN:
-        for node in electorate.replicas:
+        for node in state.replicas:
             if may_lead(node):
-                return Elected(node, is_unclean=True)
-    return Elected(NO_NODE)
+                return ElectionResult(node, is_unclean=True)
+    return ElectionResult(NO_NODE)
 
 
-def _last_leader_may_return(electorate: ElectionState) -> bool:
-    return not electorate.isr and not electorate.elr and len(electorate.last_known_elr) == 1
+def _can_elect_last_known_leader(state: ElectionState) -> bool:
+    return not state.isr and not state.elr and len(state.last_known_elr) == 1
 
 
-def eligible_leader_replicas(replicas: Nodes, had: Nodes, isr: Nodes, min_isr: int, lost: Nodes = ()) -> Nodes:
-    """Return the ELR beside a new ISR: of those who `had` everything (the old ISR and ELR), who is not in it any more.
+def eligible_leader_replicas(replicas: Nodes, candidates: Nodes, isr: Nodes, min_isr: int, lost: Nodes = ()) -> Nodes:
+    """Return the ELR for a new ISR: the members of `candidates` (the previous ISR and ELR) that are not in the new ISR.
 
-    Empty as long as the ISR has `min_isr` members, because then records are committed without the others.
-    `lost` are replicas that stopped uncleanly and may lack records that they had (KIP-966). In order of
-    assignment, so that the same members make the same record.
+    The ELR is empty while the ISR has `min_isr` members, because records are then committed without the others.
+    Replicas in `lost` are excluded: they shut down uncleanly and may have lost records (KIP-966). The result is in
+    assignment order, so that equal sets produce equal records.
     """
     if len(isr) >= min(min_isr, len(replicas)):
         return ()
-    return tuple(node for node in replicas if node in had and node not in isr and node not in lost)
+    return tuple(node for node in replicas if node in candidates and node not in isr and node not in lost)

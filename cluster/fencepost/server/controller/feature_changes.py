@@ -7,7 +7,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller.config_changes import MIN_ISR
-from fencepost.server.controller.decision import Decision
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.controller.leadership import Records, rules_for
 from fencepost.server.controller.partition_change import change_partition
 from fencepost.server.metadata import (
@@ -26,15 +26,15 @@ UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE = 1, 2, 3
 """Kafka's `FeatureUpdate.UpgradeType`."""
 
 _METADATA_CHANGES = (7, 8, 11, 13, 14, 15, 17, 23)
-"""Levels of metadata.version that brought Kafka other records: it cannot go back below the last of them."""
+"""The metadata.version levels that changed Kafka's record formats. A downgrade cannot cross one."""
 
-_ELR_NEEDS = 23
+_ELR_MIN_METADATA_VERSION = 23
 
 
 def update_features(
     image: MetadataImage, configs: Configs, request: rpc.UpdateFeaturesRequest
-) -> Decision[rpc.StatusReply]:
-    """Set the levels of features. Raises KafkaError with the first thing that is wrong."""
+) -> ControllerResult[rpc.StatusReply]:
+    """Update feature levels. Raises KafkaError for the first invalid update."""
     records: Records = ()
     names = [update.name for update in request.updates]
     levels = {name: feature_level(image, configs, name) for name in FEATURES}
@@ -42,7 +42,7 @@ def update_features(
     for update in request.updates:
         if names.count(update.name) > 1:
             raise KafkaError(ErrorCode.INVALID_REQUEST, f"{update.name} is updated more than once.")
-        _check(image, configs, update, levels[METADATA_FEATURE])
+        _validate_update(image, configs, update, levels[METADATA_FEATURE])
         if update.level != feature_level(image, configs, update.name):
             record = pb.FeatureLevelRecord(name=update.name, feature_level=update.level)
             records += (pb.MetadataRecord(feature_level=record),)
@@ -50,12 +50,12 @@ def update_features(
         after, _ = apply_batch(image, records, image.offset + 1, image.epoch)
         records += _switch_elr(after, configs)
         if elr_is_enabled(after, configs):
-            records += _agree_on_min_isr(image, configs)
-    return Decision(() if request.validate_only else records, rpc.StatusReply())
+            records += _set_cluster_min_isr(image, configs)
+    return ControllerResult(() if request.validate_only else records, rpc.StatusReply())
 
 
-def _agree_on_min_isr(image: MetadataImage, configs: Configs) -> Records:
-    """Give all brokers one `min.insync.replicas`: who is eligible must not depend on whom one asks (KIP-966)."""
+def _set_cluster_min_isr(image: MetadataImage, configs: Configs) -> Records:
+    """Replace per-broker `min.insync.replicas` with one cluster value, so all brokers agree on the ELR (KIP-966)."""
     records = [
         config_record(kind, name, MIN_ISR, None)
         for (kind, name), values in image.configs.items()
@@ -66,7 +66,7 @@ def _agree_on_min_isr(image: MetadataImage, configs: Configs) -> Records:
     return tuple(records)
 
 
-def _check(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, metadata_level: int) -> None:
+def _validate_update(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, metadata_level: int) -> None:
     feature = FEATURES.get(update.name)
     problem = ""
     if update.upgrade_type not in (UPGRADE, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE):
@@ -87,8 +87,8 @@ def _check(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, me
             changed for changed in _METADATA_CHANGES if changed <= level
         ):
             problem = "Refusing to perform the requested downgrade because it might delete metadata information."
-        elif update.name == ELR_FEATURE and update.level > 0 and metadata_level < _ELR_NEEDS:
-            problem = f"It depends on {METADATA_FEATURE} level {_ELR_NEEDS}."
+        elif update.name == ELR_FEATURE and update.level > 0 and metadata_level < _ELR_MIN_METADATA_VERSION:
+            problem = f"It depends on {METADATA_FEATURE} level {_ELR_MIN_METADATA_VERSION}."
     if problem:
         raise KafkaError(
             ErrorCode.INVALID_UPDATE_VERSION,
@@ -97,9 +97,9 @@ def _check(image: MetadataImage, configs: Configs, update: rpc.FeatureUpdate, me
 
 
 def _switch_elr(image: MetadataImage, configs: Configs) -> Records:
-    """Say in the other way who has everything, now that the level has changed: `image` has it already.
+    """Convert each partition's ISR and ELR after the feature was toggled. `image` already has the new level.
 
-    Without the ELR the last member stays in the ISR although it is down; with it an ISR holds only who runs.
+    Without ELR, the last ISR member stays in the ISR while it is down. With ELR, the ISR holds only active brokers.
     """
     is_enabled = elr_is_enabled(image, configs)
     changes = []

@@ -26,7 +26,7 @@ def rules_for(
     election: Election | None = None,
     lost: Nodes = (),
 ) -> ChangeRules:
-    """Return the rules for a topic's partitions: as its configs say, unless the caller asks for an election itself."""
+    """Return the rules for a topic's partitions. The election type comes from its configs unless `election` is set."""
     settings = topic_settings(image, configs, topic)
     is_unclean = settings.flag("unclean.leader.election.enable")
     return ChangeRules(
@@ -38,15 +38,16 @@ def rules_for(
     )
 
 
-def take_broker_out(
+def remove_from_isrs(
     image: MetadataImage,
     configs: Configs,
     broker_id: NodeId,
     has_lost: Callable[[TopicPartition], bool] = lambda _partition: False,
 ) -> Records:
-    """Take a broker out of every ISR and leadership: it was fenced, is shutting down, or its process has ended.
+    """Remove a broker from every ISR and leadership, because it was fenced, is shutting down or has restarted.
 
-    Where its log `has_lost` what it had acknowledged, or may have, it loses its place in the ELR as well (KIP-966).
+    It is also removed from the ELR of the partitions where it `has_lost`, or may have lost, acknowledged records
+    (KIP-966).
     """
 
     def may_lead(node: NodeId) -> bool:
@@ -77,11 +78,13 @@ def _for_partition(template: pb.MetadataRecord, number: int) -> pb.MetadataRecor
     return record
 
 
-def replace_damaged(image: MetadataImage, configs: Configs, broker_id: NodeId, damaged: Iterable[LostLog]) -> Records:
-    """Take a broker out of the ISR of partitions in whose logs it has met damage, where another member can lead.
+def remove_corrupt_replicas(
+    image: MetadataImage, configs: Configs, broker_id: NodeId, damaged: Iterable[LostLog]
+) -> Records:
+    """Remove a broker from the ISR of partitions with a corrupt log, if another ISR member can lead.
 
-    A new leader epoch begins in any case: the damaged replica cuts its log before it fetches under it, so that the
-    leader cannot take it back for what it held before.
+    The leader epoch is always bumped. The replica truncates before it fetches in the new epoch, so the leader cannot
+    add it back to the ISR based on its earlier fetch offset.
     """
 
     def may_lead(node: NodeId) -> bool:
@@ -97,15 +100,15 @@ def replace_damaged(image: MetadataImage, configs: Configs, broker_id: NodeId, d
             continue
         rules = rules_for(image, configs, log.topic, may_lead, lost=(broker_id,))
         record = change_partition(log.partition, partition, rules, isr=isr)
-        assert record is not None, "a smaller ISR is a change"
+        assert record is not None, "shrinking the ISR must produce a record"
         if not record.partition_change.HasField("leader"):
             record.partition_change.leader = partition.leader
         records.append(record)
     return tuple(records)
 
 
-def bring_broker_in(image: MetadataImage, configs: Configs, broker_id: NodeId) -> Records:
-    """A broker is being unfenced: partitions without a leader may get it as theirs. ISRs grow by AlterPartition."""
+def elect_on_unfence(image: MetadataImage, configs: Configs, broker_id: NodeId) -> Records:
+    """Elect leaders for leaderless partitions when a broker is unfenced. ISRs expand only through AlterPartition."""
 
     def may_lead(node: NodeId) -> bool:
         return node == broker_id or image.is_active(node)
@@ -122,7 +125,7 @@ def bring_broker_in(image: MetadataImage, configs: Configs, broker_id: NodeId) -
 
 
 def balance_leaders(image: MetadataImage, configs: Configs) -> Records:
-    """Give leadership back to the preferred replicas that are in the ISR (`auto.leader.rebalance.enable`)."""
+    """Elect each preferred replica that is in the ISR (`auto.leader.rebalance.enable`)."""
     records = []
     for (topic, number), partition in image.partitions():
         preferred = partition.preferred_leader
@@ -134,10 +137,10 @@ def balance_leaders(image: MetadataImage, configs: Configs) -> Records:
     return tuple(records)
 
 
-def elect_uncleanly(image: MetadataImage, configs: Configs) -> Records:
-    """Give leaders to partitions that have none and whose topics permit unclean elections.
+def elect_unclean_leaders(image: MetadataImage, configs: Configs) -> Records:
+    """Elect leaders for the leaderless partitions whose topics allow unclean elections.
 
-    Called every `unclean.leader.election.interval.ms`: a config that was switched on has no other effect.
+    Called every `unclean.leader.election.interval.ms`. Enabling the config does not itself trigger an election.
     """
     records = []
     for (topic, number), partition in image.partitions():

@@ -1,12 +1,11 @@
-"""Where the replicas of new partitions go: spread over racks first, then evenly over brokers.
+"""Places the replicas of new partitions: across racks first, then evenly across brokers.
 
-The idea is Kafka's (`StripedReplicaPlacer`), the walk is simpler. Racks stand in a ring, and the brokers of each
-rack in a ring of their own. A partition starts one rack after the one before it, and takes one broker from each
-rack in turn, so that no rack gets a second replica before every other rack has its first. After a round of all
-racks, every inner ring turns by one, so that leaders and followers are spread evenly. Where the rings start is
-drawn by the caller's RNG, so that many small topics do not all begin on the same broker.
+This is a simpler version of Kafka's `StripedReplicaPlacer`. Each partition starts one rack after the previous
+partition, and takes one broker from each rack in turn, so no rack gets a second replica before every rack has one.
+After each pass over the racks, the brokers within each rack rotate by one, which spreads leaders and followers evenly.
+The starting positions come from the caller's RNG, so that small topics do not all start on the same broker.
 
-Fenced brokers come last in their rack and never lead.
+Fenced brokers come last in their rack and are never the leader.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ Replicas = tuple[NodeId, ...]
 
 
 class UsableBroker(Struct, frozen=True):
-    """A broker that may hold replicas. Brokers without a rack are in one rack together."""
+    """A broker that may host replicas. Brokers without a rack are treated as one rack."""
 
     broker_id: NodeId
     rack: str
@@ -32,21 +31,21 @@ class UsableBroker(Struct, frozen=True):
 
 
 class _Rack(Struct, frozen=True):
-    """One rack's brokers; each of the two rings starts somewhere of its own."""
+    """One rack's brokers. Each list is rotated by its own random offset."""
 
-    running: Replicas
+    unfenced: Replicas
     fenced: Replicas
 
-    def nth(self, index: int, turn: int) -> NodeId | None:
-        """Return the broker for this rack's `index`-th replica of a partition; None when it has no more."""
-        if index < len(self.running):
-            return self.running[(index + turn) % len(self.running)]
-        index -= len(self.running)
-        return self.fenced[(index + turn) % len(self.fenced)] if index < len(self.fenced) else None
+    def nth(self, index: int, rotation: int) -> NodeId | None:
+        """Return the broker for a partition's `index`-th replica in this rack, or None if the rack is exhausted."""
+        if index < len(self.unfenced):
+            return self.unfenced[(index + rotation) % len(self.unfenced)]
+        index -= len(self.unfenced)
+        return self.fenced[(index + rotation) % len(self.fenced)] if index < len(self.fenced) else None
 
 
 def usable_brokers(image: MetadataImage) -> tuple[UsableBroker, ...]:
-    """Return who may hold new replicas: every registered broker that is not on its way out."""
+    """Return the registered brokers that are not in controlled shutdown."""
     return tuple(
         UsableBroker(broker.broker_id, broker.rack or "", broker.fenced)
         for broker in image.brokers.values()
@@ -59,7 +58,7 @@ def place_replicas(
 ) -> list[Replicas]:
     """Return the replicas of each new partition, leader first.
 
-    Raises KafkaError(INVALID_REPLICATION_FACTOR) when there are fewer brokers than replicas, or none that runs.
+    Raises KafkaError(INVALID_REPLICATION_FACTOR) if there are fewer brokers than replicas, or all are fenced.
     """
     if replication_factor > len(brokers):
         raise KafkaError(
@@ -81,13 +80,13 @@ def _racks(brokers: Sequence[UsableBroker], rng: Rng) -> list[_Rack]:
     racks = []
     for name in sorted({broker.rack for broker in brokers}):
         members = [broker for broker in brokers if broker.rack == name]
-        running = sorted(broker.broker_id for broker in members if not broker.fenced)
+        unfenced = sorted(broker.broker_id for broker in members if not broker.fenced)
         fenced = sorted(broker.broker_id for broker in members if broker.fenced)
-        racks.append(_Rack(_turned(running, rng), _turned(fenced, rng)))
+        racks.append(_Rack(_rotate_randomly(unfenced, rng), _rotate_randomly(fenced, rng)))
     return racks
 
 
-def _turned(ring: list[NodeId], rng: Rng) -> Replicas:
+def _rotate_randomly(ring: list[NodeId], rng: Rng) -> Replicas:
     if len(ring) < 2:
         return tuple(ring)
     start = rng.randrange(0, len(ring))
@@ -95,15 +94,15 @@ def _turned(ring: list[NodeId], rng: Rng) -> Replicas:
 
 
 def _place_one(racks: list[_Rack], position: int, replication_factor: int) -> Replicas:
-    """Walk the ring of racks, round after round, until there are enough replicas."""
-    turn, first = divmod(position, len(racks))
-    while not racks[first].running:
+    """Take brokers from the racks in round-robin order until there are enough replicas."""
+    rotation, first = divmod(position, len(racks))
+    while not racks[first].unfenced:
         first = (first + 1) % len(racks)
     replicas: list[NodeId] = []
     index = 0
     while len(replicas) < replication_factor:
         for step in range(len(racks)):
-            broker_id = racks[(first + step) % len(racks)].nth(index, turn)
+            broker_id = racks[(first + step) % len(racks)].nth(index, rotation)
             if broker_id is not None and len(replicas) < replication_factor:
                 replicas.append(broker_id)
         index += 1

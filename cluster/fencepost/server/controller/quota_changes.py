@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.metadata import (
     QUOTA_ENTITY_TYPES,
     QUOTA_KEYS,
@@ -20,32 +20,32 @@ from fencepost.server.metadata import (
     quota_record,
 )
 
-_WITHOUT_EFFECT = ("request_percentage", "controller_mutation_rate", "connection_creation_rate")
-"""Kafka's other quotas, which would be believed in and do nothing."""
+_UNSUPPORTED_KEYS = ("request_percentage", "controller_mutation_rate", "connection_creation_rate")
+"""Kafka's other quotas. They are rejected because they would not be enforced."""
 
 
 def alter_client_quotas(
     image: MetadataImage, request: rpc.AlterClientQuotasRequest
-) -> Decision[rpc.AlterClientQuotasReply]:
-    """Set and remove quotas of each entity: all of an entry, or none. The first entry of an entity counts."""
+) -> ControllerResult[rpc.AlterClientQuotasReply]:
+    """Set and remove quotas, atomically per entry. Only the first entry for an entity is applied."""
     records: list[pb.MetadataRecord] = []
     results = []
-    of_entities: dict[QuotaEntity, rpc.AlterClientQuotasResult] = {}
+    results_by_entity: dict[QuotaEntity, rpc.AlterClientQuotasResult] = {}
     for entry in request.entries:
         result = rpc.AlterClientQuotasResult(entity=entry.entity)
         try:
             entity = _checked_entity(entry.entity)
-            if entity in of_entities:
-                first = of_entities[entity]
+            if entity in results_by_entity:
+                first = results_by_entity[entity]
                 first.error_code, first.error_message = ErrorCode.INVALID_REQUEST, "Ignored a duplicate of this entity."
                 continue
-            of_entities[entity] = result
+            results_by_entity[entity] = result
             records += _alter_entity(image, entity, entry.operations)
         except KafkaError as error:
             result.error_code, result.error_message = error.code, error.message
         results.append(result)
     reply = rpc.AlterClientQuotasReply(entries=results)
-    return Decision(() if request.validate_only else tuple(records), reply)
+    return ControllerResult(() if request.validate_only else tuple(records), reply)
 
 
 def _checked_entity(parts: Sequence[pb.ClientQuotaEntity]) -> QuotaEntity:
@@ -77,19 +77,19 @@ def _alter_entity(
         problem = ""
         if keys.count(key) > 1:
             problem = f"{key} is altered more than once."
-        elif not operation.remove:  # whoever removes all quotas that Kafka has need not know which are here
-            problem = _problem_of(key, operation.value)
+        elif not operation.remove:  # removing an unsupported quota is allowed, so tools can clear all of Kafka's
+            problem = _validation_error(key, operation.value)
         if problem:
             raise KafkaError(ErrorCode.INVALID_REQUEST, problem)
-        wanted = None if operation.remove else operation.value
-        if wanted != current.get(key):
-            records.append(quota_record(entity, key, wanted))
+        new_value = None if operation.remove else operation.value
+        if new_value != current.get(key):
+            records.append(quota_record(entity, key, new_value))
     return records
 
 
-def _problem_of(key: str, value: float) -> str:
-    """Return why a quota cannot be set, or nothing."""
-    if key in _WITHOUT_EFFECT:
+def _validation_error(key: str, value: float) -> str:
+    """Return why a quota is invalid, or an empty string if it is valid."""
+    if key in _UNSUPPORTED_KEYS:
         return f"{key} is not supported."
     if key not in QUOTA_KEYS:
         return f"Invalid configuration key {key}."

@@ -13,8 +13,8 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.assignments import Assignment, toward
-from fencepost.server.controller.decision import Decision
+from fencepost.server.controller.assignments import Assignment, start_reassignment
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.controller.elections import Election, Nodes
 from fencepost.server.controller.leadership import rules_for
 from fencepost.server.controller.partition_change import ChangeRules, change_partition
@@ -24,31 +24,31 @@ from fencepost.server.metadata import MetadataImage, PartitionState
 
 def alter_partition_reassignments(
     image: MetadataImage, configs: Configs, request: rpc.AlterPartitionReassignmentsRequest
-) -> Decision[rpc.AlterPartitionReassignmentsReply]:
-    """Begin, replace or take back the move of each partition."""
+) -> ControllerResult[rpc.AlterPartitionReassignmentsReply]:
+    """Start, replace or cancel the reassignment of each partition."""
     records: list[pb.MetadataRecord] = []
     results = []
-    keys = [TopicPartition(wanted.topic, wanted.partition) for wanted in request.partitions]
-    times = Counter(keys)
-    for wanted, key in zip(request.partitions, keys, strict=True):
-        result = rpc.PartitionReassignmentResult(topic=wanted.topic, partition=wanted.partition)
+    keys = [TopicPartition(reassignment.topic, reassignment.partition) for reassignment in request.partitions]
+    counts = Counter(keys)
+    for reassignment, key in zip(request.partitions, keys, strict=True):
+        result = rpc.PartitionReassignmentResult(topic=reassignment.topic, partition=reassignment.partition)
         try:
-            if times[key] > 1:
+            if counts[key] > 1:
                 raise KafkaError(ErrorCode.INVALID_REQUEST, f"{key} is reassigned more than once.")
-            record = _alter_one(image, configs, key, wanted, request.allow_replication_factor_change)
+            record = _alter_one(image, configs, key, reassignment, request.allow_replication_factor_change)
             records += [] if record is None else [record]
         except KafkaError as error:
             result.error_code, result.error_message = error.code, error.message
         results.append(result)
-    return Decision(tuple(records), rpc.AlterPartitionReassignmentsReply(partitions=results))
+    return ControllerResult(tuple(records), rpc.AlterPartitionReassignmentsReply(partitions=results))
 
 
 def _alter_one(
     image: MetadataImage,
     configs: Configs,
     key: TopicPartition,
-    wanted: rpc.PartitionReassignment,
-    allow_other_factor: bool,
+    reassignment: rpc.PartitionReassignment,
+    allow_factor_change: bool,
 ) -> pb.MetadataRecord | None:
     if key.topic not in image.topics:
         raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find a topic named {key.topic}.")
@@ -56,25 +56,27 @@ def _alter_one(
     if partition is None:
         raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"Unable to find partition {key.topic}:{key.partition}.")
     rules = rules_for(image, configs, key.topic)
-    if not wanted.HasField("target"):
-        return _take_back(key, partition, rules)
-    target = tuple(NodeId(node) for node in wanted.target.ids)
+    if not reassignment.HasField("target"):
+        return _cancel_reassignment(key, partition, rules)
+    target = tuple(NodeId(node) for node in reassignment.target.ids)
     checked_assignments(image, [target], None)
     current = Assignment.of(partition)
-    if not allow_other_factor and len(target) != len(current.target):
+    if not allow_factor_change and len(target) != len(current.target):
         raise KafkaError(
             ErrorCode.INVALID_REPLICATION_FACTOR,
             f"The replication factor is changed from {len(current.target)} to {len(target)}.",
         )
-    knowing = partition.isr or partition.eligible_leader_replicas or partition.last_known_elr
-    assignment = toward(current, target, knowing)
+    most_complete = partition.isr or partition.eligible_leader_replicas or partition.last_known_elr
+    assignment = start_reassignment(current, target, most_complete)
     return change_partition(key.partition, partition, rules, assignment=assignment)
 
 
-def _take_back(key: TopicPartition, partition: PartitionState, rules: ChangeRules) -> pb.MetadataRecord | None:
-    """Drop who was being added. Raises KafkaError when that leaves nobody who has every committed record."""
+def _cancel_reassignment(
+    key: TopicPartition, partition: PartitionState, rules: ChangeRules
+) -> pb.MetadataRecord | None:
+    """Drop the replicas being added. Raises KafkaError if no remaining replica has every committed record."""
     current = Assignment.of(partition)
-    if not current.is_moving:
+    if not current.is_reassigning:
         raise KafkaError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, "No partition reassignment is in progress.")
     original = current.original
     isr = tuple(node for node in partition.isr if node in original)

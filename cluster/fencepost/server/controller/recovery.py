@@ -28,47 +28,49 @@ PartitionKey = tuple[TopicId, int]
 
 
 class ReplicaLogs:
-    """What brokers said of the logs of leaderless partitions: soft state of the active controller."""
+    """The logs that brokers have reported for leaderless partitions. This is soft state of the active controller."""
 
     def __init__(self, sessions: BrokerSessions) -> None:
         self._sessions = sessions
-        self._told: dict[PartitionKey, dict[NodeId, tuple[int, rpc.ReplicaLog]]] = {}  # with the broker's epoch
+        self._reports: dict[PartitionKey, dict[NodeId, tuple[int, rpc.ReplicaLog]]] = {}  # with the broker epoch
 
     def restart(self) -> None:
-        """Forget everything: this controller was not active for a while."""
-        self._told.clear()
+        """Discard all reports when this controller becomes active."""
+        self._reports.clear()
 
-    def hear(self, request: rpc.BrokerHeartbeatRequest) -> tuple[PartitionKey, ...]:
-        """Take note of what a heartbeat says; return the partitions that it is about."""
+    def record_reports(self, request: rpc.BrokerHeartbeatRequest) -> tuple[PartitionKey, ...]:
+        """Record the logs in a heartbeat, and return their partitions."""
         keys = tuple((UUID(bytes=log.topic_id), log.partition) for log in request.leaderless)
         for key, log in zip(keys, request.leaderless, strict=True):
-            self._told.setdefault(key, {})[NodeId(request.broker_id)] = request.broker_epoch, log
+            self._reports.setdefault(key, {})[NodeId(request.broker_id)] = request.broker_epoch, log
         return keys
 
     def recover(self, image: MetadataImage, configs: Configs, keys: Iterable[PartitionKey], now_ms: int) -> Records:
-        """Elect leaders for those of the partitions of whose replicas enough is known."""
+        """Elect a leader for each of the partitions that has enough reports."""
         records: Records = ()
         for key in keys:
             topic = image.topic_by_id(key[0])
             partition = None if topic is None or key[1] >= len(topic.partitions) else topic.partitions[key[1]]
             if topic is None or partition is None or not _needs_recovery(partition):
-                self._told.pop(key, None)  # the broker has old metadata
+                self._reports.pop(key, None)  # the broker's metadata is stale
                 continue
-            leader = self._most_complete(partition, self._logs(key, partition, now_ms), now_ms)
+            leader = self._most_complete(partition, self._valid_reports(key, partition, now_ms), now_ms)
             if leader is not None and image.is_active(leader):
-                # It takes the place of the last leader, whom all elections but a clean one let return.
+                # Substitute it for the last known leader, which an unclean election prefers.
                 rules = rules_for(image, configs, topic.name, election=Election.UNCLEAN)
                 record = change_partition(key[1], replace(partition, last_known_elr=(leader,)), rules)
-                assert record is not None, "a partition that had no leader has one"
+                assert record is not None, "electing a leader must produce a record"
                 records += (record,)
-                del self._told[key]
+                del self._reports[key]
         return records
 
-    def _logs(self, key: PartitionKey, partition: PartitionState, now_ms: int) -> Mapping[NodeId, rpc.ReplicaLog]:
-        """Return what is still true of what was told: a log rests until its partition has a leader."""
+    def _valid_reports(
+        self, key: PartitionKey, partition: PartitionState, now_ms: int
+    ) -> Mapping[NodeId, rpc.ReplicaLog]:
+        """Return the reports that are still valid. A log does not change while its partition is leaderless."""
         return {
             node: log
-            for node, (broker_epoch, log) in self._told[key].items()
+            for node, (broker_epoch, log) in self._reports[key].items()
             if node in partition.replicas
             and log.leader_epoch == partition.leader_epoch
             and self._sessions.is_valid(node, broker_epoch, now_ms)
@@ -77,11 +79,14 @@ class ReplicaLogs:
     def _most_complete(
         self, partition: PartitionState, logs: Mapping[NodeId, rpc.ReplicaLog], now_ms: int
     ) -> NodeId | None:
-        """Return whose log leads; None while another may be more complete, or when none has what there was."""
+        """Return the replica with the most complete log.
+
+        Returns None if a replica that has not reported may be more complete, or if every log lacks flushed records.
+        """
         missing = [node for node in partition.replicas if node not in logs]
         if missing and not any(node in logs for node in partition.last_known_elr):
             return None
-        if any(self._sessions.may_return(node, now_ms) for node in missing):
+        if any(self._sessions.may_be_restarting(node, now_ms) for node in missing):
             return None
 
         def completeness(node: NodeId) -> tuple[int, int, bool]:

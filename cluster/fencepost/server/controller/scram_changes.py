@@ -8,59 +8,59 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.security.scram import ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision
+from fencepost.server.controller.decision import ControllerResult
 from fencepost.server.metadata import MetadataImage
 
-_Problem = tuple[ErrorCode, str] | None
+_Error = tuple[ErrorCode, str] | None
 
 
 def alter_scram_credentials(
     image: MetadataImage, request: rpc.AlterUserScramCredentialsRequest
-) -> Decision[rpc.AlterUserScramCredentialsReply]:
-    """Set and remove credentials, those of each user or none."""
-    times = Counter([each.name for each in request.deletions] + [each.name for each in request.upsertions])
+) -> ControllerResult[rpc.AlterUserScramCredentialsReply]:
+    """Upsert and delete credentials, atomically per user."""
+    counts = Counter([each.name for each in request.deletions] + [each.name for each in request.upsertions])
     records: list[pb.MetadataRecord] = []
-    problems: dict[str, _Problem] = {}
-    for gone in request.deletions:
-        problems[gone.name] = _twice(times[gone.name]) or _problem_of_deletion(image, gone)
-        if problems[gone.name] is None:
-            removal = pb.RemoveUserScramCredentialRecord(name=gone.name, mechanism=gone.mechanism)
+    problems: dict[str, _Error] = {}
+    for deletion in request.deletions:
+        problems[deletion.name] = _duplicate_error(counts[deletion.name]) or _deletion_error(image, deletion)
+        if problems[deletion.name] is None:
+            removal = pb.RemoveUserScramCredentialRecord(name=deletion.name, mechanism=deletion.mechanism)
             records.append(pb.MetadataRecord(remove_user_scram_credential=removal))
-    for given in request.upsertions:
-        problems[given.name] = _twice(times[given.name]) or _problem_of(given)
-        is_kept = request.keep_existing and (given.name, given.mechanism) in image.scram_credentials
-        if problems[given.name] is None and not is_kept:
-            records.append(pb.MetadataRecord(user_scram_credential=given))
+    for upsertion in request.upsertions:
+        problems[upsertion.name] = _duplicate_error(counts[upsertion.name]) or _upsertion_error(upsertion)
+        is_kept = request.keep_existing and (upsertion.name, upsertion.mechanism) in image.scram_credentials
+        if problems[upsertion.name] is None and not is_kept:
+            records.append(pb.MetadataRecord(user_scram_credential=upsertion))
     results = []
     for name, problem in problems.items():
         code, text = problem or (ErrorCode.NONE, "")
         results.append(rpc.AlterUserScramCredentialsResult(user=name, error_code=code, error_message=text))
-    return Decision(tuple(records), rpc.AlterUserScramCredentialsReply(results=results))
+    return ControllerResult(tuple(records), rpc.AlterUserScramCredentialsReply(results=results))
 
 
-def _twice(times: int) -> _Problem:
-    if times == 1:
+def _duplicate_error(count: int) -> _Error:
+    if count == 1:
         return None
     return ErrorCode.DUPLICATE_RESOURCE, "A user credential cannot be altered twice in the same request"
 
 
-def _problem_of_deletion(image: MetadataImage, gone: rpc.ScramDeletion) -> _Problem:
-    problem = _problem_of_key(gone.name, gone.mechanism)
-    if problem is None and (gone.name, gone.mechanism) not in image.scram_credentials:
+def _deletion_error(image: MetadataImage, deletion: rpc.ScramDeletion) -> _Error:
+    problem = _key_error(deletion.name, deletion.mechanism)
+    if problem is None and (deletion.name, deletion.mechanism) not in image.scram_credentials:
         return ErrorCode.RESOURCE_NOT_FOUND, "Attempt to delete a user credential that does not exist"
     return problem
 
 
-def _problem_of(given: pb.UserScramCredentialRecord) -> _Problem:
-    problem = _problem_of_key(given.name, given.mechanism)
-    if problem is None and given.iterations < ITERATIONS_MIN:
+def _upsertion_error(upsertion: pb.UserScramCredentialRecord) -> _Error:
+    problem = _key_error(upsertion.name, upsertion.mechanism)
+    if problem is None and upsertion.iterations < ITERATIONS_MIN:
         return ErrorCode.UNACCEPTABLE_CREDENTIAL, "Too few iterations"
-    if problem is None and given.iterations > ITERATIONS_MAX:
+    if problem is None and upsertion.iterations > ITERATIONS_MAX:
         return ErrorCode.UNACCEPTABLE_CREDENTIAL, "Too many iterations"
     return problem
 
 
-def _problem_of_key(name: str, mechanism: int) -> _Problem:
+def _key_error(name: str, mechanism: int) -> _Error:
     if not name:
         return ErrorCode.UNACCEPTABLE_CREDENTIAL, "Username must not be empty"
     if mechanism not in list(ScramMechanism):

@@ -15,16 +15,16 @@ from fencepost.server.metadata import MetadataImage
 
 
 class Session(Struct, frozen=True):
-    """One registration's last sign of life. `leaving_offset` is where its controlled shutdown began, if it did."""
+    """The last heartbeat of one registration. `shutdown_offset` is the metadata offset of its controlled shutdown."""
 
     broker_epoch: int
-    heard_ms: int
+    last_contact_ms: int
     metadata_offset: int = 0
-    leaving_offset: int | None = None
+    shutdown_offset: int | None = None
 
 
 class BrokerSessions:
-    """The sessions of all brokers, by id."""
+    """The sessions of all brokers, by broker ID."""
 
     def __init__(self, timeout_ms: int) -> None:
         self._timeout_ms = timeout_ms
@@ -33,88 +33,88 @@ class BrokerSessions:
         self._restarted_ms = 0
 
     def restart(self, image: MetadataImage, now_ms: int) -> None:
-        """Give every unfenced broker a whole session: a controller that just became active has heard from nobody yet.
+        """Give every unfenced broker a full session, because a newly active controller has received no heartbeats.
 
-        A fenced broker has none until it is heard of: it serves nothing, and its next process need not wait for it.
+        A fenced broker gets none until it makes contact. It serves nothing, so its next incarnation need not wait.
         """
         self._restarted_ms = now_ms
         self._sessions = {
             broker.broker_id: Session(
                 broker.broker_epoch,
                 now_ms,
-                leaving_offset=image.offset if broker.in_controlled_shutdown else None,
+                shutdown_offset=image.offset if broker.in_controlled_shutdown else None,
             )
             for broker in image.brokers.values()
             if not broker.fenced
         }
-        # Nobody remembers when they were fenced: not after this, at any rate.
+        # The offsets at which they were fenced are unknown, so use the current offset as an upper bound.
         self._fenced_offsets = {broker.broker_id: image.offset for broker in image.brokers.values() if broker.fenced}
 
     def touch(self, broker_id: NodeId, broker_epoch: int, now_ms: int, metadata_offset: int = 0) -> None:
-        """A broker was heard of: it registered, or sent a heartbeat with its metadata offset."""
-        known = self._sessions.get(broker_id)
-        if known is None or known.broker_epoch != broker_epoch:
+        """Renew a session after a registration or a heartbeat."""
+        session = self._sessions.get(broker_id)
+        if session is None or session.broker_epoch != broker_epoch:
             self._sessions[broker_id] = Session(broker_epoch, now_ms, metadata_offset)
         else:
-            self._sessions[broker_id] = replace(known, heard_ms=now_ms, metadata_offset=metadata_offset)
+            self._sessions[broker_id] = replace(session, last_contact_ms=now_ms, metadata_offset=metadata_offset)
 
     def fence(self, broker_id: NodeId, offset: int) -> None:
-        """A broker was fenced by the metadata at `offset`."""
+        """Record the metadata offset at which a broker was fenced."""
         self._fenced_offsets[broker_id] = offset
 
     def fenced_offset(self, broker_id: NodeId) -> int:
-        """Return what a broker must know of the metadata to know that it was fenced; 0 when it never was."""
+        """Return the offset at which a broker was last fenced, or 0 if it never was."""
         return self._fenced_offsets.get(broker_id, 0)
 
-    def leave(self, broker_id: NodeId, offset: int) -> None:
-        """A broker begins its controlled shutdown with the metadata at `offset`."""
-        self._sessions[broker_id] = replace(self._sessions[broker_id], leaving_offset=offset)
+    def begin_shutdown(self, broker_id: NodeId, offset: int) -> None:
+        """Record the metadata offset at which a broker's controlled shutdown began."""
+        self._sessions[broker_id] = replace(self._sessions[broker_id], shutdown_offset=offset)
 
     def end(self, broker_id: NodeId) -> None:
-        """A broker said goodbye: its next incarnation need not wait for this session to expire."""
+        """End a session after a shutdown, so that the next incarnation need not wait for it to expire."""
         self._sessions.pop(broker_id, None)
 
     def is_valid(self, broker_id: NodeId, broker_epoch: int, now_ms: int) -> bool:
-        """Whether this registration of the broker was heard of within the session timeout."""
+        """Whether this registration made contact within the session timeout."""
         session = self._sessions.get(broker_id)
         return (
             session is not None
             and session.broker_epoch == broker_epoch
-            and now_ms - session.heard_ms < self._timeout_ms
+            and now_ms - session.last_contact_ms < self._timeout_ms
         )
 
-    def may_return(self, broker_id: NodeId, now_ms: int) -> bool:
-        """Whether a broker was heard of so lately that its next process may be on the way.
+    def may_be_restarting(self, broker_id: NodeId, now_ms: int) -> bool:
+        """Whether a broker made contact so recently that it may be restarting.
 
-        That one has to wait for the end of the session, and is given as long again.
+        A new incarnation must wait one session timeout to register, and is allowed one more to report.
         """
         session = self._sessions.get(broker_id)
-        heard_ms = self._restarted_ms if session is None else session.heard_ms
-        return now_ms - heard_ms < 2 * self._timeout_ms
+        last_contact_ms = self._restarted_ms if session is None else session.last_contact_ms
+        return now_ms - last_contact_ms < 2 * self._timeout_ms
 
     def all(self) -> tuple[tuple[NodeId, Session], ...]:
-        """Return every session, by broker id."""
+        """Return all sessions in order of broker ID."""
         return tuple(sorted(self._sessions.items()))
 
-    def leaving_offset(self, broker_id: NodeId) -> int | None:
-        """Where the broker's controlled shutdown began; None when it has not asked for one."""
+    def shutdown_offset(self, broker_id: NodeId) -> int | None:
+        """Return the offset at which the broker's controlled shutdown began, or None if it has not requested one."""
         session = self._sessions.get(broker_id)
-        return None if session is None else session.leaving_offset
+        return None if session is None else session.shutdown_offset
 
     def lowest_offset(self, broker_ids: Iterable[NodeId]) -> int | None:
-        """Return how far the slowest of these brokers is with the metadata; None when there is none."""
+        """Return the lowest metadata offset that these brokers have reported, or None if there are no brokers."""
         offsets = [self._sessions[node].metadata_offset if node in self._sessions else 0 for node in broker_ids]
         return min(offsets, default=None)
 
-    def is_asleep(self, wake_ms: int, now_ms: int) -> bool:
-        """Whether a timer for `wake_ms` came so late that this controller was itself stopped (a pause of its process).
+    def was_paused(self, wake_ms: int, now_ms: int) -> bool:
+        """Whether the timer for `wake_ms` fired so late that this controller's process must have been paused.
 
-        Who sleeps cannot tell who was silent: fencing everybody for one's own absence would take the cluster down.
+        A paused controller misses all heartbeats. Fencing the brokers for that would take the cluster down.
         """
         return now_ms - wake_ms > self._timeout_ms // 2
 
     def expired(self, image: MetadataImage, now_ms: int) -> tuple[NodeId, ...]:
-        """Return the unfenced brokers that are overdue, by id."""
+        """Return the unfenced brokers whose sessions have expired, in order of broker ID."""
         return tuple(
             broker.broker_id
             for broker in image.brokers.values()
@@ -122,11 +122,11 @@ class BrokerSessions:
         )
 
     def next_deadline_ms(self, image: MetadataImage, now_ms: int) -> int | None:
-        """Return when the next unfenced broker is overdue unless it is heard of; None when all are fenced."""
+        """Return when the next session of an unfenced broker expires, or None if all brokers are fenced."""
         deadlines = []
         for broker in image.brokers.values():
             if not broker.fenced:
                 session = self._sessions.get(broker.broker_id)
                 is_current = session is not None and session.broker_epoch == broker.broker_epoch
-                deadlines.append(session.heard_ms + self._timeout_ms if session and is_current else now_ms)
+                deadlines.append(session.last_contact_ms + self._timeout_ms if session and is_current else now_ms)
         return min(deadlines, default=None)

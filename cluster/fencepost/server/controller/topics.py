@@ -14,7 +14,7 @@ from fencepost.base.limits import PARTITIONS_PER_CLUSTER_MAX, PARTITIONS_PER_TOP
 from fencepost.base.ports import Rng
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.controller.decision import Decision, topic_settings
+from fencepost.server.controller.decision import ControllerResult, topic_settings
 from fencepost.server.controller.placement import Replicas, place_replicas, usable_brokers
 from fencepost.server.metadata import (
     TOPIC_RESOURCE,
@@ -32,29 +32,29 @@ _LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 def create_topics(
     image: MetadataImage, configs: Configs, request: rpc.CreateTopicsRequest, rng: Rng
-) -> Decision[rpc.CreateTopicsReply]:
-    """Create each topic that passes; with `validate_only` say what would happen and write nothing."""
+) -> ControllerResult[rpc.CreateTopicsReply]:
+    """Create each valid topic. With `validate_only`, return the results but no records."""
     records: Records = []
     results = []
-    times = Counter(topic.name for topic in request.topics)
-    # Names that differ in . and _ only would have the same metrics in Kafka, so it refuses who comes later.
+    counts = Counter(topic.name for topic in request.topics)
+    # Names that differ only in '.' and '_' would collide in Kafka's metrics, so the later one is rejected.
     taken = {_collision_key(name): name for name in image.topics}
     partitions_left = PARTITIONS_PER_CLUSTER_MAX - sum(len(topic.partitions) for topic in image.topics.values())
     for topic in {topic.name: topic for topic in request.topics}.values():
         try:
-            if times[topic.name] > 1:
+            if counts[topic.name] > 1:
                 raise KafkaError(ErrorCode.INVALID_REQUEST, "Duplicate topic name.")
             _check_name(image, topic.name, taken)
-            made = _create_topic(image, configs, topic, rng, partitions_left)
+            created = _create_topic(image, configs, topic, rng, partitions_left)
         except KafkaError as error:
-            results.append(_refused(topic.name, error))
+            results.append(_error_result(topic.name, error))
             continue
-        new_records, result = made
+        new_records, result = created
         records.extend(new_records)
         results.append(result)
         partitions_left -= result.partitions
     reply = rpc.CreateTopicsReply(topics=results)
-    return Decision(() if request.validate_only else tuple(records), reply)
+    return ControllerResult(() if request.validate_only else tuple(records), reply)
 
 
 def _create_topic(
@@ -69,7 +69,7 @@ def _create_topic(
         assignments = _manual_assignments(image, topic)
     else:
         assignments = _placed_assignments(image, configs, topic, rng, partitions_left)
-    _check_room(len(assignments), partitions_left)
+    _check_partition_limits(len(assignments), partitions_left)
     topic_id = _new_topic_id(image, rng)
     records = [pb.MetadataRecord(topic=pb.TopicRecord(name=topic.name, topic_id=topic_id.bytes))]
     records += _partition_records(image, topic_id, 0, assignments, ErrorCode.INVALID_REPLICA_ASSIGNMENT)
@@ -129,11 +129,11 @@ def _placed_assignments(
     factor = topic.replication_factor
     if factor == -1:
         factor = configs.integer("default.replication.factor")
-    _check_room(partitions, partitions_left)
+    _check_partition_limits(partitions, partitions_left)
     return place_replicas(usable_brokers(image), partitions, factor, rng)
 
 
-def _check_room(partitions: int, partitions_left: int) -> None:
+def _check_partition_limits(partitions: int, partitions_left: int) -> None:
     if partitions > PARTITIONS_PER_TOPIC_MAX:
         raise KafkaError(
             ErrorCode.POLICY_VIOLATION,
@@ -168,7 +168,7 @@ def _manual_assignments(image: MetadataImage, topic: rpc.NewTopic) -> list[Repli
 def checked_assignments(
     image: MetadataImage, assignments: Iterable[Sequence[int]], replication_factor: int | None
 ) -> list[Replicas]:
-    """Raise KafkaError(INVALID_REPLICA_ASSIGNMENT) unless all have known, distinct brokers and the same length."""
+    """Validate manual assignments: registered, distinct brokers and equal lengths (INVALID_REPLICA_ASSIGNMENT)."""
     checked: list[Replicas] = []
     for replicas in assignments:
         problem = ""
@@ -196,7 +196,7 @@ def checked_assignments(
 def _partition_records(
     image: MetadataImage, topic_id: TopicId, first: int, assignments: list[Replicas], error: ErrorCode
 ) -> Records:
-    """Write new partitions. Replicas that run are in sync from the start: there is nothing to have missed."""
+    """Return the records for new partitions. The logs are empty, so all active replicas start in the ISR."""
     records = []
     for number, replicas in enumerate(assignments, first):
         isr = tuple(node for node in replicas if image.is_active(node))
@@ -211,7 +211,7 @@ def _partition_records(
 
 
 def _new_topic_id(image: MetadataImage, rng: Rng) -> TopicId:
-    """Draw an id (a version 4 UUID) that no topic has."""
+    """Generate an unused topic ID (a version 4 UUID)."""
     while True:
         topic_id = UUID(int=rng.getrandbits(128), version=4)
         if topic_id not in image.topic_names:
@@ -220,92 +220,92 @@ def _new_topic_id(image: MetadataImage, rng: Rng) -> TopicId:
 
 def create_partitions(
     image: MetadataImage, request: rpc.CreatePartitionsRequest, rng: Rng
-) -> Decision[rpc.CreatePartitionsReply]:
-    """Add partitions to topics; the count is the new total."""
+) -> ControllerResult[rpc.CreatePartitionsReply]:
+    """Add partitions to topics. The requested count is the new total."""
     records: Records = []
     results = []
-    times = Counter(topic.name for topic in request.topics)
+    counts = Counter(topic.name for topic in request.topics)
     partitions_left = PARTITIONS_PER_CLUSTER_MAX - sum(len(topic.partitions) for topic in image.topics.values())
-    for wanted in {topic.name: topic for topic in request.topics}.values():
+    for entry in {topic.name: topic for topic in request.topics}.values():
         try:
-            if times[wanted.name] > 1:
+            if counts[entry.name] > 1:
                 raise KafkaError(ErrorCode.INVALID_REQUEST, "Duplicate topic name.")
-            added = _add_partitions(image, wanted, rng, partitions_left)
+            added = _add_partitions(image, entry, rng, partitions_left)
         except KafkaError as error:
-            results.append(_refused(wanted.name, error))
+            results.append(_error_result(entry.name, error))
             continue
         records.extend(added)
         partitions_left -= len(added)
-        results.append(rpc.TopicResult(name=wanted.name, partitions=wanted.count))
+        results.append(rpc.TopicResult(name=entry.name, partitions=entry.count))
     reply = rpc.CreatePartitionsReply(topics=results)
-    return Decision(() if request.validate_only else tuple(records), reply)
+    return ControllerResult(() if request.validate_only else tuple(records), reply)
 
 
-def _add_partitions(image: MetadataImage, wanted: rpc.NewPartitions, rng: Rng, partitions_left: int) -> Records:
-    topic = image.topics.get(wanted.name)
+def _add_partitions(image: MetadataImage, entry: rpc.NewPartitions, rng: Rng, partitions_left: int) -> Records:
+    topic = image.topics.get(entry.name)
     if topic is None:
-        raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{wanted.name}'.")
+        raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{entry.name}'.")
     count = len(topic.partitions)
-    if wanted.count == count:
+    if entry.count == count:
         raise KafkaError(ErrorCode.INVALID_PARTITIONS, f"Topic already has {count} partition(s).")
-    if wanted.count < count:
+    if entry.count < count:
         raise KafkaError(
             ErrorCode.INVALID_PARTITIONS,
-            f"The topic {wanted.name} currently has {count} partition(s); {wanted.count} would not be an increase.",
+            f"The topic {entry.name} currently has {count} partition(s); {entry.count} would not be an increase.",
         )
-    additional = wanted.count - count
-    _check_room(additional, partitions_left)
+    additional = entry.count - count
+    _check_partition_limits(additional, partitions_left)
     replication_factor = len(topic.partitions[0].replicas)
-    if not wanted.assignments:
+    if not entry.assignments:
         assignments = place_replicas(usable_brokers(image), additional, replication_factor, rng)
         return _partition_records(image, topic.topic_id, count, assignments, ErrorCode.INVALID_REPLICATION_FACTOR)
-    if len(wanted.assignments) != additional:
+    if len(entry.assignments) != additional:
         raise KafkaError(
             ErrorCode.INVALID_REPLICA_ASSIGNMENT,
-            f"Attempted to add {additional} additional partition(s), but only {len(wanted.assignments)} "
+            f"Attempted to add {additional} additional partition(s), but only {len(entry.assignments)} "
             "assignment(s) were specified.",
         )
-    lists = [assignment.replicas for assignment in wanted.assignments]
+    lists = [assignment.replicas for assignment in entry.assignments]
     assignments = checked_assignments(image, lists, replication_factor)
     return _partition_records(image, topic.topic_id, count, assignments, ErrorCode.INVALID_REPLICA_ASSIGNMENT)
 
 
-def delete_topics(image: MetadataImage, request: rpc.DeleteTopicsRequest) -> Decision[rpc.DeleteTopicsReply]:
-    """Delete topics by name or by id. One that is named twice, in whatever way, stays; each is answered once."""
+def delete_topics(image: MetadataImage, request: rpc.DeleteTopicsRequest) -> ControllerResult[rpc.DeleteTopicsReply]:
+    """Delete topics by name or ID. A topic that is listed twice, either way, gets one error and is not deleted."""
     records: Records = []
     results: dict[tuple[str, bytes], rpc.TopicResult] = {}
-    found = [_topic_to_delete(image, wanted) for wanted in request.topics]
-    times = Counter(topic.name for topic in found if isinstance(topic, TopicState))
-    ways = {(wanted.name, wanted.topic_id) for wanted in request.topics}
-    for wanted, topic in zip(request.topics, found, strict=True):
+    found = [_topic_to_delete(image, entry) for entry in request.topics]
+    counts = Counter(topic.name for topic in found if isinstance(topic, TopicState))
+    identifiers = {(entry.name, entry.topic_id) for entry in request.topics}
+    for entry, topic in zip(request.topics, found, strict=True):
         if isinstance(topic, KafkaError):
-            results[wanted.name, wanted.topic_id] = _refused(wanted.name, topic, wanted.topic_id)
+            results[entry.name, entry.topic_id] = _error_result(entry.name, topic, entry.topic_id)
             continue
         name, topic_id = topic.name, topic.topic_id.bytes
-        if times[name] == 1:
+        if counts[name] == 1:
             records.append(pb.MetadataRecord(remove_topic=pb.RemoveTopicRecord(topic_id=topic_id)))
             results[name, topic_id] = rpc.TopicResult(name=name, topic_id=topic_id)
-        elif (name, b"") in ways and ("", topic_id) in ways:
+        elif (name, b"") in identifiers and ("", topic_id) in identifiers:
             text = "The provided topic name maps to an ID that was already supplied."
-            results[name, topic_id] = _refused(name, KafkaError(ErrorCode.INVALID_REQUEST, text), topic_id)
+            results[name, topic_id] = _error_result(name, KafkaError(ErrorCode.INVALID_REQUEST, text), topic_id)
         else:
-            text = f"Duplicate topic {'name' if wanted.name else 'id'}."
+            text = f"Duplicate topic {'name' if entry.name else 'id'}."
             error = KafkaError(ErrorCode.INVALID_REQUEST, text)
-            results[wanted.name, wanted.topic_id] = _refused(wanted.name, error, wanted.topic_id)
-    return Decision(tuple(records), rpc.DeleteTopicsReply(topics=results.values()))
+            results[entry.name, entry.topic_id] = _error_result(entry.name, error, entry.topic_id)
+    return ControllerResult(tuple(records), rpc.DeleteTopicsReply(topics=results.values()))
 
 
-def _topic_to_delete(image: MetadataImage, wanted: rpc.DeleteTopic) -> TopicState | KafkaError:
-    if wanted.name and wanted.topic_id:
+def _topic_to_delete(image: MetadataImage, entry: rpc.DeleteTopic) -> TopicState | KafkaError:
+    if entry.name and entry.topic_id:
         return KafkaError(ErrorCode.INVALID_REQUEST, "You may not specify both topic name and topic id.")
-    if wanted.name:
-        missing = KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{wanted.name}'.")
-        return image.topics.get(wanted.name, missing)
-    if len(wanted.topic_id) != 16:
+    if entry.name:
+        missing = KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, f"There is no topic '{entry.name}'.")
+        return image.topics.get(entry.name, missing)
+    if len(entry.topic_id) != 16:
         return KafkaError(ErrorCode.INVALID_REQUEST, "Neither topic name nor id were specified.")
     unknown = KafkaError(ErrorCode.UNKNOWN_TOPIC_ID, "This server does not host this topic ID.")
-    return image.topic_by_id(UUID(bytes=wanted.topic_id)) or unknown
+    return image.topic_by_id(UUID(bytes=entry.topic_id)) or unknown
 
 
-def _refused(name: str, error: KafkaError, topic_id: bytes = b"") -> rpc.TopicResult:
+def _error_result(name: str, error: KafkaError, topic_id: bytes = b"") -> rpc.TopicResult:
     return rpc.TopicResult(name=name, topic_id=topic_id, error_code=error.code, error_message=error.message)

@@ -20,14 +20,14 @@ from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller import (
     BrokerControlState,
     BrokerSessions,
-    Decision,
+    ControllerResult,
     ReplicaLogs,
     balance_leaders,
-    elect_uncleanly,
+    elect_unclean_leaders,
     fence_broker,
     heartbeat,
     register_broker,
-    replace_damaged,
+    remove_corrupt_replicas,
 )
 from fencepost.server.metadata import (
     MetadataImage,
@@ -41,19 +41,19 @@ from fencepost.server.node.condition import Condition
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_log import log_changes
 from fencepost.server.node.runtime import Runtime
-from fencepost.server.node.shared_future import hear_of_failure, result_of
+from fencepost.server.node.shared_future import result_of, retrieve_exception
 from fencepost.server.raft import Entry, EntryKind, Snapshot, VoterStatus
 
 _Reply = TypeVar("_Reply")
 
 _logger = logging.getLogger(__name__)
 
-_FENCING_PAUSE_MS = 10
-"""At least so long between two looks at overdue brokers."""
+_FENCING_DELAY_MIN_MS = 10
+"""The minimum delay between two checks for expired sessions."""
 
 
 class MetadataQuorum(Protocol):
-    """What the controller asks of Raft (`fencepost.server.node.quorum.Quorum`)."""
+    """The Raft interface that the controller uses (`fencepost.server.node.quorum.Quorum`)."""
 
     @property
     def leader_id(self) -> NodeId: ...
@@ -73,7 +73,7 @@ class MetadataQuorum(Protocol):
 
 
 class ActiveController:
-    """A voter's state machine; it listens to the quorum (`QuorumListener`) and must be attached to it."""
+    """A voter's state machine. It implements `QuorumListener`, and must be attached to the quorum."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self.node_id = config.node_id
@@ -82,10 +82,10 @@ class ActiveController:
         self._replica_logs = ReplicaLogs(self.sessions)
         self._runtime = runtime
         self._configs = configs
-        # In combined mode the broker follows the metadata too, and tells the trace.
-        self._tells_trace = not config.is_broker
+        # In combined mode, the broker also applies the metadata and emits its trace events.
+        self._traces_metadata = not config.is_broker
         self._quorum: MetadataQuorum | None = None
-        self._term: int | None = None  # active in this term
+        self._term: int | None = None  # the term in which this controller is active
         self._speculative = self.committed
         self._last_proposal: asyncio.Future[int] | None = None
         self._fencing_timer: asyncio.TimerHandle | None = None
@@ -94,12 +94,11 @@ class ActiveController:
         self._progress = Condition()
 
     def attach(self, quorum: MetadataQuorum) -> None:
-        """Name the quorum; the two need each other, so this comes after both are made."""
+        """Set the quorum. The two refer to each other, so this is called after both are constructed."""
         self._quorum = quorum
 
     @property
     def quorum(self) -> MetadataQuorum:
-        """The quorum this controller is a voter of."""
         assert self._quorum is not None, "attach the quorum before it runs"
         return self._quorum
 
@@ -109,105 +108,103 @@ class ActiveController:
         return self._term
 
     async def wait_for_progress(self, timeout_ms: int) -> None:
-        """Return when something was committed or leadership changed, or after `timeout_ms`."""
+        """Wait for a commit or a leadership change, for at most `timeout_ms`."""
         await self._progress.wait(timeout_ms)
 
-    # --- decisions
+    # --- requests
 
-    async def decide(self, make: Callable[[MetadataImage], Decision[_Reply]]) -> _Reply:
-        """Make a decision now and return its reply when it is true: committed, and so is all that it was based on.
+    async def decide(self, handler: Callable[[MetadataImage], ControllerResult[_Reply]]) -> _Reply:
+        """Run a handler, and return its response once its records and all earlier proposals are committed.
 
-        Raises KafkaError: the decision's own refusal; NOT_CONTROLLER when this node is not active or stops being
-        so before it knows the outcome.
+        Raises the handler's KafkaError, or NOT_CONTROLLER if this node is not active or resigns before the commit.
         """
         self._check_active()
-        return await self._commit(make(self._speculative))
+        return await self._commit(handler(self._speculative))
 
     async def register(self, request: rpc.RegisterBrokerRequest) -> rpc.RegisterBrokerReply:
-        """Register a broker and begin its session. Raises as `decide`."""
+        """Register a broker and start its session. Raises like `decide`."""
         self._check_active()
         now_ms = self._runtime.clock.monotonic_ms()
-        decision = register_broker(self._speculative, self._configs, self.sessions, request, now_ms)
-        waiting = self._propose(decision.records)
-        self.sessions.touch(NodeId(request.broker_id), decision.reply.broker_epoch, now_ms)
+        result = register_broker(self._speculative, self._configs, self.sessions, request, now_ms)
+        proposal = self._propose(result.records)
+        self.sessions.touch(NodeId(request.broker_id), result.reply.broker_epoch, now_ms)
         self._arm_fencing()
-        await self._settled(waiting)
-        return decision.reply
+        await self._wait_for_commit(proposal)
+        return result.reply
 
     async def heartbeat(self, request: rpc.BrokerHeartbeatRequest) -> rpc.BrokerHeartbeatReply:
-        """Hear a broker, and let it in or out. Raises as `decide`."""
+        """Handle a heartbeat, which may fence, unfence or shut down the broker. Raises like `decide`."""
         self._check_active()
         broker_id = NodeId(request.broker_id)
         now_ms = self._runtime.clock.monotonic_ms()
-        decision, following = heartbeat(self._speculative, self._configs, self.sessions, request)
-        decision.reply.doubt_ms = self.quorum.doubt_ms
-        waiting = self._propose(decision.records) if decision.records else self._last_proposal
+        result, next_state = heartbeat(self._speculative, self._configs, self.sessions, request)
+        result.reply.doubt_ms = self.quorum.doubt_ms
+        proposal = self._propose(result.records) if result.records else self._last_proposal
         self.sessions.touch(broker_id, request.broker_epoch, now_ms, request.current_metadata_offset)
-        if following is BrokerControlState.CONTROLLED_SHUTDOWN and decision.records:
-            self.sessions.leave(broker_id, self._speculative.offset)
-        elif following is BrokerControlState.SHUTDOWN_NOW:
+        if next_state is BrokerControlState.CONTROLLED_SHUTDOWN and result.records:
+            self.sessions.begin_shutdown(broker_id, self._speculative.offset)
+        elif next_state is BrokerControlState.SHUTDOWN_NOW:
             self.sessions.end(broker_id)
         if request.damaged:
-            replaced = replace_damaged(self._speculative, self._configs, broker_id, request.damaged)
-            waiting = self._propose(replaced) if replaced else waiting
+            replaced = remove_corrupt_replicas(self._speculative, self._configs, broker_id, request.damaged)
+            proposal = self._propose(replaced) if replaced else proposal
         if request.leaderless:
-            leaderless = self._replica_logs.hear(request)
+            leaderless = self._replica_logs.record_reports(request)
             recovered = self._replica_logs.recover(self._speculative, self._configs, leaderless, now_ms)
-            waiting = self._propose(recovered) if recovered else waiting
+            proposal = self._propose(recovered) if recovered else proposal
         self._arm_fencing()
-        await self._settled(waiting)
-        return decision.reply
+        await self._wait_for_commit(proposal)
+        return result.reply
 
     def _check_active(self) -> None:
         if self._term is None:
             raise KafkaError(ErrorCode.NOT_CONTROLLER, f"node {self.node_id} is not the active controller")
 
-    async def _commit(self, decision: Decision[_Reply]) -> _Reply:
-        # A decision that writes nothing may still rest on something that is not committed yet.
-        waiting = self._propose(decision.records) if decision.records else self._last_proposal
-        await self._settled(waiting)
-        return decision.reply
+    async def _commit(self, result: ControllerResult[_Reply]) -> _Reply:
+        # A result without records may still depend on uncommitted state.
+        proposal = self._propose(result.records) if result.records else self._last_proposal
+        await self._wait_for_commit(proposal)
+        return result.reply
 
     def _propose(self, records: Iterable[pb.MetadataRecord]) -> asyncio.Future[int]:
-        """Propose records as one entry and believe in them from now on.
+        """Propose records as one entry, and apply them to the speculative image.
 
-        They are applied before they are proposed: records that do not fit are a bug, which must end here and not, by
-        way of the log, on every node.
+        They are applied first, so that a bug that produces invalid records fails here instead of on every node that
+        replays the log.
         """
         assert self._term is not None, "only the active controller proposes"
         batch = pb.MetadataBatch(records=records)
         offset = self.quorum.last_index + 1
         image, _ = apply_batch(self._speculative, batch.records, offset, self._term)
         future = self.quorum.propose(batch.SerializeToString(deterministic=True))
-        future.add_done_callback(hear_of_failure)
-        is_refused = future.done() and future.exception() is not None
-        if not is_refused:
+        future.add_done_callback(retrieve_exception)
+        is_rejected = future.done() and future.exception() is not None
+        if not is_rejected:
             self._speculative = image
             self._last_proposal = future
         return future
 
-    async def _settled(self, proposal: asyncio.Future[int] | None) -> None:
-        """Wait for a proposal that others may wait for too. Raises KafkaError(NOT_CONTROLLER)."""
+    async def _wait_for_commit(self, proposal: asyncio.Future[int] | None) -> None:
+        """Wait for a proposal that may have other waiters. Raises KafkaError(NOT_CONTROLLER)."""
         if proposal is not None:
             await result_of(proposal)
 
-    # --- what the quorum says (QuorumListener)
+    # --- QuorumListener
 
     def on_snapshot(self, data: bytes, index: int, term: int) -> None:
-        """Take a snapshot instead of everything before."""
-        assert self._term is None, "an active controller has everything and needs no snapshot"
+        """Replace all state with a snapshot."""
+        assert self._term is None, "an active controller must not load a snapshot"
         before = self.committed
         self.committed = self._speculative = read_snapshot(data, index, term)
-        if self._tells_trace:
+        if self._traces_metadata:
             trace_delta(self._runtime.tracer, delta_between(before, self.committed))
         self._notify()
 
     def on_committed(self, entries: Sequence[Entry]) -> None:
-        """Apply committed entries."""
         for entry in entries:
             records = pb.MetadataBatch.FromString(entry.data).records if entry.kind is EntryKind.DATA else ()
             self.committed, delta = apply_batch(self.committed, records, entry.index, entry.term)
-            if self._tells_trace:
+            if self._traces_metadata:
                 trace_delta(self._runtime.tracer, delta)
             if self._term is not None:
                 log_changes(delta)
@@ -217,7 +214,7 @@ class ActiveController:
         self._notify()
 
     def on_leader(self, term: int) -> None:
-        """Become active: everything of earlier leaders is applied."""
+        """Become the active controller. All entries from earlier terms have been applied."""
         assert self._term is None, f"active in {self._term} when elected in {term}"
         self._term = term
         _logger.info("became the active controller in epoch %d", term)
@@ -233,7 +230,7 @@ class ActiveController:
         self._notify()
 
     def on_resigned(self, term: int) -> None:
-        """Stop being active: forget what was not committed."""
+        """Become a standby, and discard uncommitted state."""
         _logger.info("resigned as the active controller of epoch %d", term)
         self._term = None
         self._speculative = self.committed
@@ -247,7 +244,7 @@ class ActiveController:
         self._notify()
 
     def take_snapshot(self) -> bytes:
-        """Return everything applied so far."""
+        """Serialize the committed image."""
         return write_snapshot(self.committed)
 
     def _notify(self) -> None:
@@ -256,21 +253,21 @@ class ActiveController:
     # --- timers
 
     def _arm_fencing(self) -> None:
-        """Wake up when the next broker may be overdue. Contact only moves deadlines later, so one timer is enough."""
+        """Schedule a check at the next session expiry. Heartbeats only extend sessions, so one timer is enough."""
         if self._fencing_timer is not None:
             return
         now_ms = self._runtime.clock.monotonic_ms()
         deadline_ms = self.sessions.next_deadline_ms(self._speculative, now_ms)
         if deadline_ms is not None:
-            # Never at once: while leadership is handed over, the quorum takes no proposals and the deadline stays.
-            wake_ms = max(deadline_ms, now_ms + _FENCING_PAUSE_MS)
+            # Avoid a busy loop: during a leadership transfer, proposals are rejected and the session stays expired.
+            wake_ms = max(deadline_ms, now_ms + _FENCING_DELAY_MIN_MS)
             loop = asyncio.get_running_loop()
-            self._fencing_timer = loop.call_later((wake_ms - now_ms) / 1000, self._fence_overdue, wake_ms)
+            self._fencing_timer = loop.call_later((wake_ms - now_ms) / 1000, self._fence_expired, wake_ms)
 
-    def _fence_overdue(self, wake_ms: int) -> None:
+    def _fence_expired(self, wake_ms: int) -> None:
         self._fencing_timer = None
         now_ms = self._runtime.clock.monotonic_ms()
-        if self.sessions.is_asleep(wake_ms, now_ms):
+        if self.sessions.was_paused(wake_ms, now_ms):
             self.sessions.restart(self._speculative, now_ms)
         for broker_id in self.sessions.expired(self._speculative, now_ms):
             _logger.info("fencing broker %d: no heartbeat within broker.session.timeout.ms", broker_id)
@@ -291,10 +288,10 @@ class ActiveController:
 
     def _arm_unclean_elections(self) -> None:
         delay_ms = self._configs.integer("unclean.leader.election.interval.ms")
-        self._unclean_timer = asyncio.get_running_loop().call_later(delay_ms / 1000, self._elect_uncleanly)
+        self._unclean_timer = asyncio.get_running_loop().call_later(delay_ms / 1000, self._elect_unclean_leaders)
 
-    def _elect_uncleanly(self) -> None:
-        records = elect_uncleanly(self._speculative, self._configs)
+    def _elect_unclean_leaders(self) -> None:
+        records = elect_unclean_leaders(self._speculative, self._configs)
         if records:
             self._propose(records)
         self._arm_unclean_elections()

@@ -22,14 +22,14 @@ from fencepost.server.node.metadata_follower import MetadataFollower
 from fencepost.server.node.runtime import Runtime
 
 CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
-"""Kafka's name: it exists while a broker is down after a clean stop, and holds the broker epoch that ended."""
+"""Exists while a broker is down after a clean shutdown, and holds its last broker epoch. Kafka uses the same name."""
 
 _RETRY_MS = 50
-"""Between two attempts to register while an earlier process's session has not ended."""
+"""The retry interval while the previous incarnation's session is valid, or while awaiting unfencing or shutdown."""
 
 
 class BrokerState(Enum):
-    """Where this process is in its life; the names are Kafka's."""
+    """The state of this broker process, with Kafka's names."""
 
     NOT_RUNNING = "not running"
     STARTING = "starting"
@@ -57,20 +57,20 @@ _REGISTRATION_LOST = (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGI
 
 
 class LocalLogs(Protocol):
-    """What a broker tells the controller of its logs (`fencepost.server.replication.Replicas`)."""
+    """The log state that a broker reports to the controller (`fencepost.server.replication.Replicas`)."""
 
     def lost_logs(self) -> Sequence[rpc.LostLog]:
-        """Return which lack something that they had when this process began."""
+        """Return the logs that were missing records at startup."""
 
     def damaged_logs(self) -> Sequence[rpc.LostLog]:
-        """Return in which damage was found since, of those that count as in sync."""
+        """Return the logs of ISR members in which corruption was found since startup."""
 
     def leaderless_logs(self) -> Sequence[rpc.ReplicaLog]:
-        """Return how complete those are of which one has to lead."""
+        """Return the end offsets and epochs of the logs whose partitions await unclean recovery."""
 
 
 class BrokerLifecycle:
-    """One process of one broker. `ready` is set when the controller first lets it serve."""
+    """The lifecycle of one broker process. `ready` is set when the controller first unfences it."""
 
     def __init__(
         self,
@@ -97,84 +97,83 @@ class BrokerLifecycle:
         self._wants_shut_down = False
         self._wake = asyncio.Event()
         self._may_stop = asyncio.Event()
-        self._was_let_go = False
-        self._heard_since_ms: int | None = None
-        self._heard = Condition()
+        self._shutdown_approved = False
+        self._session_start_ms: int | None = None
+        self._heartbeat_succeeded = Condition()
 
-    def may_be_replaced(self) -> bool:
-        """Whether the controller, not having heard of this broker for a session, may have let others take over.
+    def may_be_fenced(self) -> bool:
+        """Whether this broker's session may have expired, so that the controller may have replaced it as a leader.
 
-        Its heartbeats are answered too late to count from then, so they count from when they were sent; earlier, if
-        whoever answered may have had a successor by then, who had not heard them.
+        Responses can be delayed, so the session is measured from when the last successful heartbeat was sent. It starts
+        earlier still if the responding controller may already have had a successor that missed the heartbeat.
         """
         now_ms = self._runtime.clock.monotonic_ms()
-        return self._heard_since_ms is None or now_ms - self._heard_since_ms >= self._session_timeout_ms
+        return self._session_start_ms is None or now_ms - self._session_start_ms >= self._session_timeout_ms
 
-    async def heard_again(self, timeout_ms: int) -> bool:
-        """Return True when the controller next tells this broker that it may serve, False when it does not in time."""
-        return await self._heard.wait(timeout_ms)
+    async def wait_for_heartbeat(self, timeout_ms: int) -> bool:
+        """Wait for the next heartbeat response that reports this broker as unfenced. Return False on timeout."""
+        return await self._heartbeat_succeeded.wait(timeout_ms)
 
-    async def run(self, let_clients_in: Callable[[], Awaitable[None]]) -> None:
-        """Keep this broker registered and heard until it may shut down, or until cancelled.
+    async def run(self, start_listeners: Callable[[], Awaitable[None]]) -> None:
+        """Register and send heartbeats until the broker may shut down, or until cancelled.
 
-        Clients are let in once it is registered: until then they take the earlier process for the one that serves them,
-        and this one could only refuse them. Raises KafkaError when the controller refuses the broker for good, such as
-        INCONSISTENT_CLUSTER_ID.
+        The listeners start after registration. Until then the metadata refers to the previous incarnation, and this one
+        could only reject requests. Raises KafkaError for a fatal registration error, such as INCONSISTENT_CLUSTER_ID.
         """
-        self._become(BrokerState.STARTING)
+        self._transition(BrokerState.STARTING)
         await self._register()
-        await let_clients_in()
+        await start_listeners()
         while True:
-            await self._stay()
+            await self._heartbeat_loop()
             if self._may_stop.is_set():
                 return
             await self._register()
 
-    def speak_up(self) -> None:
-        """Send the next heartbeat now: it has something to tell."""
+    def heartbeat_now(self) -> None:
+        """Send the next heartbeat immediately."""
         self._wake.set()
 
-    def hurry(self) -> None:
-        """Let a controlled shutdown, under way or to come, wait for the controller no longer."""
+    def skip_handoff(self) -> None:
+        """Stop waiting for the controller in a current or future controlled shutdown."""
         self._may_stop.set()
 
     async def controlled_shutdown(self) -> bool:
-        """Hand over all leaderships; return whether the controller said that nothing depends on this broker now.
+        """Move all leaderships to other brokers, and return whether the controller approved the shutdown.
 
-        Takes two session timeouts at most: without a controller nobody can take over anyway. `run` ends when it was
-        let go; otherwise cancel it.
+        Waits at most two session timeouts, since no leadership can move without a controller. `run` returns if the
+        shutdown was approved; otherwise the caller must cancel it.
         """
         self._wants_shut_down = True
         was_registered = self.state in (BrokerState.RECOVERY, BrokerState.RUNNING)
         if self.state is not BrokerState.NOT_RUNNING:
-            self._become(BrokerState.PENDING_CONTROLLED_SHUTDOWN)
+            self._transition(BrokerState.PENDING_CONTROLLED_SHUTDOWN)
         self._wake.set()
         if was_registered:
             try:
                 async with asyncio.timeout(2 * self._session_timeout_ms / 1000):
                     await self._may_stop.wait()
             except TimeoutError:
-                pass  # it leaves all the same
+                pass  # shut down without approval
         self._may_stop.set()
-        self._become(BrokerState.SHUTTING_DOWN)
-        return self._was_let_go
+        self._transition(BrokerState.SHUTTING_DOWN)
+        return self._shutdown_approved
 
     def mark_clean_shutdown(self) -> None:
-        """Write down that this process lost nothing. Call it when all logs are synced and closed, not before.
+        """Write the clean shutdown file. Call this only after all logs are flushed and closed.
 
-        Whether the controller let it go does not matter. A process that never registered again has touched nothing,
-        so it leaves the word of the one before.
+        The controller's approval is not required. A process that never registered has changed nothing, so it writes
+        back the previous incarnation's epoch.
         """
-        assert self.state is BrokerState.SHUTTING_DOWN, "only a stopped broker can have stopped cleanly"
+        assert self.state is BrokerState.SHUTTING_DOWN, "the broker has not shut down"
         if self._previous_broker_epoch != NO_EPOCH:
             self._runtime.disk.replace(CLEAN_SHUTDOWN_FILE, str(self._previous_broker_epoch).encode())
 
-    def _become(self, state: BrokerState) -> None:
+    def _transition(self, state: BrokerState) -> None:
         assert state in TRANSITIONS[self.state], f"{self.state} -> {state}"
         self.state = state
 
     def _take_clean_shutdown_epoch(self) -> int:
-        """Read the file and delete it: from now on a crash is a crash. Without it, the last stop was not clean."""
+        """Read and delete the clean shutdown file, so that a later crash is detected. NO_EPOCH if it is missing."""
         disk = self._runtime.disk
         if not disk.exists(CLEAN_SHUTDOWN_FILE):
             return NO_EPOCH
@@ -185,7 +184,7 @@ class BrokerLifecycle:
     # --- registration
 
     async def _register(self) -> None:
-        """Register until it succeeds, then wait until this broker's metadata has the registration."""
+        """Retry registration until it succeeds, then wait for the record to appear in the local metadata."""
         main, *others = [_advertised(self._config, listener) for listener in self._config.kafka_listeners]
         request = rpc.RegisterBrokerRequest(
             cluster_id=self._config.cluster_id,
@@ -202,27 +201,27 @@ class BrokerLifecycle:
             try:
                 reply = await self._client.call("RegisterBroker", request, timeout_ms=self._session_timeout_ms)
             except KafkaError:
-                continue  # no controller yet; the call has waited
+                continue  # no active controller yet; the call has already backed off
             code = ErrorCode(reply.status.error_code)
             if code is ErrorCode.NONE:
                 self.broker_epoch = reply.broker_epoch
-                # If this process has to register again, it still has everything that it had.
+                # If this process registers again, it has lost no data.
                 self._previous_broker_epoch = reply.broker_epoch
                 break
             if code is not ErrorCode.DUPLICATE_BROKER_REGISTRATION:
                 raise KafkaError(code, reply.status.error_message)
             await asyncio.sleep(min(_RETRY_MS, self._interval_ms) / 1000)
         if self.state is BrokerState.STARTING:
-            self._become(BrokerState.RECOVERY)
-        # A follower that is stuck is no reason to be silent: the heartbeats tell how far it is.
+            self._transition(BrokerState.RECOVERY)
+        # Start heartbeats even if the metadata fetch is stuck. They report the current metadata offset.
         await self._follower.when(
             lambda image: image.offset >= self.broker_epoch, timeout_ms=min(self._interval_ms, self._session_timeout_ms)
         )
 
     # --- heartbeats
 
-    async def _stay(self) -> None:
-        """Send heartbeats until this process may stop, or has to register again."""
+    async def _heartbeat_loop(self) -> None:
+        """Send heartbeats until this process may stop or must register again."""
         while not self._may_stop.is_set():
             self._wake.clear()
             began_ms = self._runtime.clock.monotonic_ms()
@@ -239,37 +238,37 @@ class BrokerLifecycle:
                     "BrokerHeartbeat", request, timeout_ms=max(self._session_timeout_ms // 2, 1)
                 )
             except KafkaError:
-                continue  # nobody is active; the call has waited
+                continue  # no active controller; the call has already backed off
             code = ErrorCode(reply.status.error_code)
             if code in _REGISTRATION_LOST:
                 if self.state in (BrokerState.RECOVERY, BrokerState.RUNNING):
-                    self._become(BrokerState.STARTING)
+                    self._transition(BrokerState.STARTING)
                 return
             if code is ErrorCode.NONE:
-                self._hear(reply, began_ms)
-            await self._pause(reply, began_ms)
+                self._on_heartbeat_response(reply, began_ms)
+            await self._wait_for_next_heartbeat(reply, began_ms)
 
-    def _hear(self, reply: rpc.BrokerHeartbeatReply, sent_ms: int) -> None:
-        self._heard_since_ms = None if reply.is_fenced else sent_ms - reply.doubt_ms
+    def _on_heartbeat_response(self, reply: rpc.BrokerHeartbeatReply, sent_ms: int) -> None:
+        self._session_start_ms = None if reply.is_fenced else sent_ms - reply.doubt_ms
         if not reply.is_fenced:
-            self._heard.notify_all()
+            self._heartbeat_succeeded.notify_all()
         if reply.should_shut_down:
-            self._was_let_go = True
+            self._shutdown_approved = True
             self._may_stop.set()
         elif not reply.is_fenced and self.state is BrokerState.RECOVERY:
-            self._become(BrokerState.RUNNING)
+            self._transition(BrokerState.RUNNING)
             self.ready.set()
             if self._runtime.tracer.enabled:
                 self._runtime.tracer.emit(NodeReady(self.broker_epoch))
 
-    async def _pause(self, reply: rpc.BrokerHeartbeatReply, began_ms: int) -> None:
-        """Sleep until the next heartbeat; a broker that waits to be let in or out asks more often."""
+    async def _wait_for_next_heartbeat(self, reply: rpc.BrokerHeartbeatReply, began_ms: int) -> None:
+        """Sleep until the next heartbeat. The interval is shorter while waiting to be unfenced or to shut down."""
         if self._may_stop.is_set():
             return
         is_waiting = reply.is_fenced or self._wants_shut_down
         interval_ms = min(_RETRY_MS, self._interval_ms) if is_waiting else self._interval_ms
-        left_ms = began_ms + interval_ms - self._runtime.clock.monotonic_ms()
-        timer = asyncio.get_running_loop().call_later(max(left_ms, 1) / 1000, self._wake.set)
+        remaining_ms = began_ms + interval_ms - self._runtime.clock.monotonic_ms()
+        timer = asyncio.get_running_loop().call_later(max(remaining_ms, 1) / 1000, self._wake.set)
         try:
             await self._wake.wait()
         finally:
@@ -277,6 +276,6 @@ class BrokerLifecycle:
 
 
 def _advertised(config: NodeConfig, listener: Listener) -> pb.Listener:
-    """Return what clients of a listener are told."""
+    """Return a listener's advertised address."""
     host, port = listener.told(config.host)
     return pb.Listener(name=listener.name, endpoint=pb.Endpoint(host=host, port=port))

@@ -30,7 +30,7 @@ _logger = logging.getLogger(__name__)
 
 
 class BrokerRole:
-    """Everything that `process.roles=broker` adds to a node."""
+    """The components of a node with `process.roles=broker`."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self._config = config
@@ -39,7 +39,7 @@ class BrokerRole:
         self.follower = MetadataFollower(config, runtime, configs, self.client)
         self.replicas = Replicas(config.node_id, runtime.disk, configs, runtime.tracer)
         self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower, logs=self.replicas)
-        self.replicas.on_log_report = self.lifecycle.speak_up
+        self.replicas.on_log_report = self.lifecycle.heartbeat_now
         self._replication = ReplicationShell(
             config,
             runtime,
@@ -60,72 +60,74 @@ class BrokerRole:
             controller=self.client,
             active_controller=lambda: self.follower.active_controller,
             broker_epoch=lambda: self.lifecycle.broker_epoch,
-            may_have_replaced_us=self.lifecycle.may_be_replaced,
-            heard_again=self.lifecycle.heard_again,
+            may_have_replaced_us=self.lifecycle.may_be_fenced,
+            heard_again=self.lifecycle.wait_for_heartbeat,
             flush=self._replication.flush,
             request_faults=runtime.request_faults,
             peers=self._peers,
         )
         self._transactions = TransactionService(self._context)
-        self._peers.know(TransactionsStub, self._transactions, ("WriteMarkers", "AddPartitions"))
+        self._peers.register_service(TransactionsStub, self._transactions, ("WriteMarkers", "AddPartitions"))
         self._sharing = SharingService(self._context)
-        self._peers.know(ShareStatesStub, self._sharing, ("ReadState", "WriteState", "BeginState", "DeleteState"))
+        self._peers.register_service(
+            ShareStatesStub, self._sharing, ("ReadState", "WriteState", "BeginState", "DeleteState")
+        )
         self._listener = KafkaListener(self._context)
         self.follower.listen(self._on_delta, self._replication.prepare)
-        self._hands_over = configs.flag("controlled.shutdown.enable")
+        self._controlled_shutdown_enabled = configs.flag("controlled.shutdown.enable")
         self._session_timeout_ms = configs.integer("broker.session.timeout.ms")
-        self._running: asyncio.Task[None] | None = None
-        self._following: asyncio.Task[None] | None = None
+        self._run_task: asyncio.Task[None] | None = None
+        self._metadata_task: asyncio.Task[None] | None = None
         self.stops_with_cluster = False
 
     def register(self, server: grpc.aio.Server) -> None:
-        """Add the services of this half to the node's gRPC server."""
+        """Add the broker's services to the node's gRPC server."""
         add_ReplicationServicer_to_server(self._replication.servicer, server)
         add_TransactionsServicer_to_server(self._transactions, server)
         add_ShareStatesServicer_to_server(self._sharing, server)
 
     async def run(self) -> None:
-        """Serve until the controller lets this broker go, or until cancelled."""
-        self._running = asyncio.current_task()
+        """Serve until the controller approves a shutdown, or until cancelled."""
+        self._run_task = asyncio.current_task()
         self.replicas.open_logs(self._runtime.clock.wall_ms())
         async with asyncio.TaskGroup() as tasks:
-            following = self._following = tasks.create_task(self.follower.run(), name="metadata-follower")
-            replicating = tasks.create_task(self._replication.run(), name="replication")
+            metadata_task = self._metadata_task = tasks.create_task(self.follower.run(), name="metadata-follower")
+            replication_task = tasks.create_task(self._replication.run(), name="replication")
             while not await self.follower.when(lambda image: image.offset > 0, timeout_ms=self._session_timeout_ms):
                 voters = ",".join(f"{voter.node_id}@{voter.host}:{voter.rpc_port}" for voter in self._config.voters)
                 _logger.warning("%s waits for an active controller; its voters are %s", self._config.name, voters)
-            await self.lifecycle.run(self._let_clients_in)
-            following.cancel()
-            replicating.cancel()
+            await self.lifecycle.run(self._start_listeners)
+            metadata_task.cancel()
+            replication_task.cancel()
 
-    async def _let_clients_in(self) -> None:
+    async def _start_listeners(self) -> None:
         await self._listener.start(self._config.host, self._config.kafka_listeners)
         for each in self._config.kafka_listeners:
             _logger.info("%s listens on port %d (%s)", self._config.name, each.port, each.name)
 
     async def stop(self) -> None:
-        """Hand over what this broker leads, then end: clients first, logs last. `run` has ended then.
+        """Hand off leaderships, then close the listeners and finally the logs. `run` has returned by then.
 
-        With `controlled.shutdown.enable=false` nothing is handed over: the controller hears of it by the silence.
+        With `controlled.shutdown.enable=false` there is no handoff, and the controller waits for the session to expire.
         """
-        if not self._hands_over:
-            self.lifecycle.hurry()
-        if self.stops_with_cluster and self._following is not None:
-            # Each broker that leaves changes every partition. Without clients, there is no need to take those roles.
+        if not self._controlled_shutdown_enabled:
+            self.lifecycle.skip_handoff()
+        if self.stops_with_cluster and self._metadata_task is not None:
+            # Each broker's shutdown changes every partition. With no clients left, those role changes can be skipped.
             await self._listener.stop()
-            self._following.cancel()
+            self._metadata_task.cancel()
         await self.lifecycle.controlled_shutdown()
         await self._listener.stop()
-        if self._running is not None:
-            self._running.cancel()
-            await asyncio.wait([self._running])
+        if self._run_task is not None:
+            self._run_task.cancel()
+            await asyncio.wait([self._run_task])
         if await self._replication.close():
             self.lifecycle.mark_clean_shutdown()
         await self._peers.close()
         await self.client.close()
 
-    def coordinated(self) -> Iterator[TraceEvent]:
-        """Yield what the trace would have of the groups and transactions that this broker coordinates."""
+    def coordinator_events(self) -> Iterator[TraceEvent]:
+        """Yield trace events for the current state of the groups and transactions that this broker coordinates."""
         for coordinator in (self._context.groups, self._context.transactions):
             for shard in coordinator.active_shards():
                 yield from shard.traced()
@@ -134,9 +136,9 @@ class BrokerRole:
         """Trace the open client connections."""
         self._listener.trace_connections()
 
-    def hurry(self) -> None:
-        """Wait no longer for somebody to take over."""
-        self.lifecycle.hurry()
+    def skip_handoff(self) -> None:
+        """Stop waiting for the controlled shutdown to be approved."""
+        self.lifecycle.skip_handoff()
 
     def _on_delta(self, delta: MetadataDelta) -> None:
         self._replication.on_delta(delta)

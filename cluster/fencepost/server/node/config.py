@@ -22,10 +22,10 @@ class Voter:
 
 @dataclass(frozen=True, slots=True)
 class NodeConfig:
-    """One node. A broker has Kafka listeners; a node with both roles runs in combined mode.
+    """The configuration of one node. A broker has Kafka listeners; a node with both roles runs in combined mode.
 
-    Peers reach it by `host`, and so do clients unless `advertised_host` says otherwise (Kafka's advertised.listeners).
-    Without `listeners` a broker has one on `kafka_port`, called as its security protocol.
+    Peers connect to `host`, and so do clients unless `advertised_host` is set (Kafka's advertised.listeners). Without
+    `listeners`, a broker has one listener on `kafka_port`, named after its security protocol.
     """
 
     cluster_id: str
@@ -48,7 +48,7 @@ class NodeConfig:
 
     @property
     def kafka_listeners(self) -> tuple[Listener, ...]:
-        """Where this broker listens for clients, the main listener first; nowhere when it is none."""
+        """The client listeners, with the main one first. Empty if this node is not a broker."""
         if not self.is_broker:
             return ()
         return self.listeners or (
@@ -72,12 +72,12 @@ class NodeConfig:
         return Configs({**Configs.of(self.properties, self.profile).values, **given})
 
     def to_json(self) -> dict[str, Any]:
-        """Return the form that a launcher hands to a process."""
+        """Return the JSON form that a launcher passes to a process."""
         return asdict(self)
 
     @classmethod
     def from_json(cls, row: dict[str, Any]) -> NodeConfig:
-        """Read that form back. Raises TypeError when a field is missing or unknown."""
+        """Parse the JSON form. Raises TypeError for a missing or unknown field."""
         voters = tuple(Voter(**voter) for voter in row["voters"])
         listeners = tuple(Listener(**listener) for listener in row["listeners"])
         return cls(**{**row, "voters": voters, "listeners": listeners})

@@ -8,7 +8,7 @@ from fencepost.server.metadata import MetadataDelta, PartitionState
 from fencepost.server.metadata.delta import broker_transitions
 
 _SEPARATE_LINES_MAX = 100
-"""In a topic with more partitions, those with the same change share a line."""
+"""For a topic with more partitions than this, identical changes are logged on one line."""
 _NAMES_LENGTH_MAX = 500
 
 _logger = logging.getLogger(__name__)
@@ -24,7 +24,7 @@ def log_changes(delta: MetadataDelta) -> None:
             _logger.info("broker %d is %s", broker_id, state.replace("-", " "))
     for topic in delta.deleted_topics:
         _logger.info("deleted topic %s", topic.name)
-    alike: dict[tuple[PartitionState, PartitionState], list[str]] = {}
+    by_change: dict[tuple[PartitionState, PartitionState], list[str]] = {}
     for key, new in delta.changed_partitions:
         old = before.partition(key)
         count = len(after.topics[key.topic].partitions)
@@ -34,8 +34,8 @@ def log_changes(delta: MetadataDelta) -> None:
         elif count <= _SEPARATE_LINES_MAX:
             _log_partitions(str(key), old, new)
         else:
-            alike.setdefault((old, new), []).append(str(key))
-    for (old, new), names in alike.items():
+            by_change.setdefault((old, new), []).append(str(key))
+    for (old, new), names in by_change.items():
         per_line = _NAMES_LENGTH_MAX // len(names[-1])
         for first in range(0, len(names), per_line):
             _log_partitions(", ".join(names[first : first + per_line]), old, new)

@@ -17,34 +17,34 @@ from fencepost.server.node.runtime import Runtime
 
 
 class ControllerRole:
-    """Everything that `process.roles=controller` adds to a node."""
+    """The components of a node with `process.roles=controller`."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self.controller = ActiveController(config, runtime, configs)
         self.quorum = Quorum(config, runtime, configs, self.controller)
         self.controller.attach(self.quorum)
         self._service = ControllerService(self.controller, config, runtime, configs)
-        self._hurry = asyncio.Event()
+        self._skip_handoff = asyncio.Event()
 
     def register(self, server: grpc.aio.Server) -> None:
-        """Add the services of this half to the node's gRPC server."""
+        """Add the controller's services to the node's gRPC server."""
         add_RaftServicer_to_server(self.quorum.servicer, server)
         add_ControllerServicer_to_server(self._service, server)
 
     async def run(self) -> None:
-        """Take part in the quorum until cancelled."""
+        """Participate in the quorum until cancelled."""
         await self.quorum.run()
 
     async def stop(self) -> None:
-        """Let another voter lead before this one goes."""
-        handing_over = asyncio.create_task(self.quorum.transfer_leadership())
-        hurrying = asyncio.create_task(self._hurry.wait())
+        """Transfer leadership to another voter before shutting down."""
+        transfer = asyncio.create_task(self.quorum.transfer_leadership())
+        skipped = asyncio.create_task(self._skip_handoff.wait())
         try:
-            await asyncio.wait((handing_over, hurrying), return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait((transfer, skipped), return_when=asyncio.FIRST_COMPLETED)
         finally:
-            handing_over.cancel()
-            hurrying.cancel()
+            transfer.cancel()
+            skipped.cancel()
 
-    def hurry(self) -> None:
-        """Wait no longer for another voter to take over."""
-        self._hurry.set()
+    def skip_handoff(self) -> None:
+        """Stop waiting for the leadership transfer."""
+        self._skip_handoff.set()

@@ -12,7 +12,7 @@ from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.rpc.controller_pb2_grpc import ControllerServicer
 from fencepost.server.controller import (
-    Decision,
+    ControllerResult,
     allocate_producer_ids,
     alter_client_quotas,
     alter_configs,
@@ -25,21 +25,21 @@ from fencepost.server.controller import (
     delete_acls,
     delete_topics,
     elect_leaders,
+    unregister_broker,
     update_features,
 )
-from fencepost.server.controller import unregister_broker as forget_broker
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.node.active_controller import ActiveController
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.raft import Entry, EntryKind
 
-_Reply = TypeVar("_Reply", bound="Any")  # one of the replies, which all have a status
-_Context = Any  # nothing is asked of the RPC's context
+_Reply = TypeVar("_Reply", bound="Any")  # any response type; all have a status
+_Context = Any  # the RPC context is unused
 
 
 class ControllerService(ControllerServicer):
-    """The servicer. It answers on every voter; the passive ones only know who might be active."""
+    """Runs on every voter. Standby controllers return NOT_CONTROLLER with a leader hint."""
 
     def __init__(self, controller: ActiveController, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self._controller = controller
@@ -47,39 +47,33 @@ class ControllerService(ControllerServicer):
         self._runtime = runtime
         self._rng = runtime.rng
         self._voters = config.voters
-        # Twice in the time after which a follower believes the controller to be gone.
+        # Two keep-alives per fetch timeout, after which a broker considers the controller lost.
         self._keep_alive_ms = configs.integer("controller.quorum.fetch.timeout.ms") // 2
 
     # --- brokers
 
     async def RegisterBroker(self, request: rpc.RegisterBrokerRequest, context: _Context) -> rpc.RegisterBrokerReply:
-        """Register a broker."""
-        return await self._answer(rpc.RegisterBrokerReply, self._controller.register(request))
+        return await self._respond(rpc.RegisterBrokerReply, self._controller.register(request))
 
     async def BrokerHeartbeat(self, request: rpc.BrokerHeartbeatRequest, context: _Context) -> rpc.BrokerHeartbeatReply:
-        """Hear a broker."""
-        return await self._answer(rpc.BrokerHeartbeatReply, self._controller.heartbeat(request))
+        return await self._respond(rpc.BrokerHeartbeatReply, self._controller.heartbeat(request))
 
     async def UnregisterBroker(self, request: rpc.UnregisterBrokerRequest, context: _Context) -> rpc.StatusReply:
-        """Forget a broker."""
-        return await self._decide(rpc.StatusReply, lambda image: forget_broker(image, self._configs, request))
+        return await self._decide(rpc.StatusReply, lambda image: unregister_broker(image, self._configs, request))
 
     # --- partitions
 
     async def AlterPartition(self, request: rpc.AlterPartitionRequest, context: _Context) -> rpc.AlterPartitionReply:
-        """Change ISRs."""
         return await self._decide(
             rpc.AlterPartitionReply, lambda image: alter_partitions(image, self._configs, request)
         )
 
     async def ElectLeaders(self, request: rpc.ElectLeadersRequest, context: _Context) -> rpc.ElectLeadersReply:
-        """Hold elections on request."""
         return await self._decide(rpc.ElectLeadersReply, lambda image: elect_leaders(image, self._configs, request))
 
     async def AlterPartitionReassignments(
         self, request: rpc.AlterPartitionReassignmentsRequest, context: _Context
     ) -> rpc.AlterPartitionReassignmentsReply:
-        """Move replicas to other brokers, or take such moves back."""
         return await self._decide(
             rpc.AlterPartitionReassignmentsReply,
             lambda image: alter_partition_reassignments(image, self._configs, request),
@@ -88,70 +82,60 @@ class ControllerService(ControllerServicer):
     # --- topics and configs
 
     async def CreateTopics(self, request: rpc.CreateTopicsRequest, context: _Context) -> rpc.CreateTopicsReply:
-        """Create topics."""
         return await self._decide(
             rpc.CreateTopicsReply, lambda image: create_topics(image, self._configs, request, self._rng)
         )
 
     async def DeleteTopics(self, request: rpc.DeleteTopicsRequest, context: _Context) -> rpc.DeleteTopicsReply:
-        """Delete topics."""
         return await self._decide(rpc.DeleteTopicsReply, lambda image: delete_topics(image, request))
 
     async def CreatePartitions(
         self, request: rpc.CreatePartitionsRequest, context: _Context
     ) -> rpc.CreatePartitionsReply:
-        """Add partitions."""
         return await self._decide(rpc.CreatePartitionsReply, lambda image: create_partitions(image, request, self._rng))
 
     async def IncrementalAlterConfigs(
         self, request: rpc.IncrementalAlterConfigsRequest, context: _Context
     ) -> rpc.IncrementalAlterConfigsReply:
-        """Change configs."""
         return await self._decide(
             rpc.IncrementalAlterConfigsReply, lambda image: alter_configs(image, self._configs, request)
         )
 
     async def UpdateFeatures(self, request: rpc.UpdateFeaturesRequest, context: _Context) -> rpc.StatusReply:
-        """Set the levels of features."""
         return await self._decide(rpc.StatusReply, lambda image: update_features(image, self._configs, request))
 
     async def AlterClientQuotas(
         self, request: rpc.AlterClientQuotasRequest, context: _Context
     ) -> rpc.AlterClientQuotasReply:
-        """Set and remove client quotas."""
         return await self._decide(rpc.AlterClientQuotasReply, lambda image: alter_client_quotas(image, request))
 
     async def AlterUserScramCredentials(
         self, request: rpc.AlterUserScramCredentialsRequest, context: _Context
     ) -> rpc.AlterUserScramCredentialsReply:
-        """Set and remove what is kept of users' passwords."""
         return await self._decide(
             rpc.AlterUserScramCredentialsReply, lambda image: alter_scram_credentials(image, request)
         )
 
     async def CreateAcls(self, request: rpc.CreateAclsRequest, context: _Context) -> rpc.CreateAclsReply:
-        """Create entries of the access control lists."""
         return await self._decide(rpc.CreateAclsReply, lambda image: create_acls(image, request))
 
     async def DeleteAcls(self, request: rpc.DeleteAclsRequest, context: _Context) -> rpc.DeleteAclsReply:
-        """Delete entries of the access control lists."""
         return await self._decide(rpc.DeleteAclsReply, lambda image: delete_acls(image, request))
 
-    # --- the rest
+    # --- producer IDs and the metadata log
 
     async def AllocateProducerIds(
         self, request: rpc.AllocateProducerIdsRequest, context: _Context
     ) -> rpc.AllocateProducerIdsReply:
-        """Give out producer ids."""
         return await self._decide(rpc.AllocateProducerIdsReply, lambda image: allocate_producer_ids(image, request))
 
     async def DescribeQuorum(self, request: rpc.DescribeQuorumRequest, context: _Context) -> rpc.DescribeQuorumReply:
-        """Tell how far voters and brokers are with the metadata log."""
+        """Report the progress of voters and brokers in the metadata log."""
         controller = self._controller
         if controller.term is None:
             return rpc.DescribeQuorumReply(status=self._not_controller())
         clock = self._runtime.clock
-        start_ms = clock.wall_ms() - clock.monotonic_ms()  # what the monotonic clock counts from
+        start_ms = clock.wall_ms() - clock.monotonic_ms()  # the wall-clock time of the monotonic clock's zero
         voters = [
             rpc.QuorumReplica(
                 replica_id=voter.node_id,
@@ -167,8 +151,8 @@ class ControllerService(ControllerServicer):
             rpc.QuorumReplica(
                 replica_id=broker_id,
                 log_end_offset=session.metadata_offset + 1,
-                last_fetch_timestamp_ms=start_ms + session.heard_ms,
-                last_caught_up_timestamp_ms=start_ms + session.heard_ms,
+                last_fetch_timestamp_ms=start_ms + session.last_contact_ms,
+                last_caught_up_timestamp_ms=start_ms + session.last_contact_ms,
             )
             for broker_id, session in controller.sessions.all()
             if broker_id not in voter_ids
@@ -187,10 +171,10 @@ class ControllerService(ControllerServicer):
     async def FollowMetadata(
         self, request: rpc.FollowMetadataRequest, context: _Context
     ) -> AsyncIterator[rpc.MetadataUpdate]:
-        """Send committed metadata from an offset on, for as long as this controller is active.
+        """Stream committed metadata from an offset while this controller is active.
 
-        An empty update goes out when nothing happens for a while, so that silence means a cut. The last update, when
-        the controller is deposed, has the status NOT_CONTROLLER.
+        An idle stream gets empty updates as keep-alives, so the broker can detect a network partition. When the
+        controller resigns, the final update has the status NOT_CONTROLLER.
         """
         controller = self._controller
         term = controller.term
@@ -198,7 +182,7 @@ class ControllerService(ControllerServicer):
         known_epoch = self._epoch_at(request.known_offset)
         while term is not None and controller.term == term:
             update = self._update_from(next_offset)
-            update.known_epoch, known_epoch = known_epoch, 0  # the first update tells it
+            update.known_epoch, known_epoch = known_epoch, 0  # only sent in the first update
             next_offset = max(next_offset, _next_offset(update))
             yield update
             if next_offset > controller.committed.offset:
@@ -206,14 +190,14 @@ class ControllerService(ControllerServicer):
         yield rpc.MetadataUpdate(status=self._not_controller())
 
     def _epoch_at(self, offset: int) -> int:
-        """Return the epoch of a committed entry; 0 when this log does not have it, or no longer."""
+        """Return the epoch of a committed entry, or 0 if the log does not contain it."""
         is_committed = 0 < offset <= self._controller.committed.offset
         return (self._controller.quorum.term_at(offset) or 0) if is_committed else 0
 
     def _update_from(self, next_offset: int) -> rpc.MetadataUpdate:
-        """Return the entries from an offset on, or the snapshot when the log no longer goes back so far.
+        """Return the entries from an offset, or the snapshot if the log no longer contains that offset.
 
-        Where nothing is committed there yet, the update is empty: it only says that this controller is active.
+        If nothing is committed at that offset yet, the update is an empty keep-alive.
         """
         committed = self._controller.committed
         if next_offset > committed.offset:
@@ -237,14 +221,14 @@ class ControllerService(ControllerServicer):
     # --- statuses
 
     async def _decide(
-        self, reply_type: Callable[..., _Reply], make: Callable[[MetadataImage], Decision[_Reply]]
+        self, reply_type: Callable[..., _Reply], handler: Callable[[MetadataImage], ControllerResult[_Reply]]
     ) -> _Reply:
-        return await self._answer(reply_type, self._controller.decide(make))
+        return await self._respond(reply_type, self._controller.decide(handler))
 
-    async def _answer(self, reply_type: Callable[..., _Reply], answer: Awaitable[_Reply]) -> _Reply:
-        """Give a reply its status: an error that the request caused becomes one, too."""
+    async def _respond(self, reply_type: Callable[..., _Reply], pending: Awaitable[_Reply]) -> _Reply:
+        """Set the response's status, converting a KafkaError into an error status."""
         try:
-            reply = await answer
+            reply = await pending
         except KafkaError as error:
             if error.code is ErrorCode.NOT_CONTROLLER:
                 return reply_type(status=self._not_controller())
@@ -271,7 +255,7 @@ class ControllerService(ControllerServicer):
 
 
 def _entry(entry: Entry) -> rpc.MetadataEntry:
-    batch = entry.data if entry.kind is EntryKind.DATA else b""  # the rest is the quorum's own affair
+    batch = entry.data if entry.kind is EntryKind.DATA else b""  # other kinds are internal to Raft
     return rpc.MetadataEntry(offset=entry.index, epoch=entry.term, batch=batch)
 
 

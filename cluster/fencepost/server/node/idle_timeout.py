@@ -6,51 +6,50 @@ import asyncio
 from typing import Protocol
 
 
-class _Call(Protocol):
+class _Cancellable(Protocol):
     def cancel(self) -> bool: ...
 
 
 class IdleTimeout:
-    """Cancels a call whose peer has said nothing for `limit_ms`."""
+    """Cancels a call whose peer has sent nothing for `limit_ms`."""
 
-    def __init__(self, call: _Call, limit_ms: int) -> None:
-        self._verdict = "the call was cancelled"
+    def __init__(self, call: _Cancellable, limit_ms: int) -> None:
+        self._reason = "the call was cancelled"
         self._call = call
         self._limit_ms = limit_ms
         self._loop = asyncio.get_running_loop()
         self._is_paused = False
-        self._heard_s = self._loop.time()
-        self._timer = self._loop.call_later(limit_ms / 1000, self._look)
+        self._last_activity_s = self._loop.time()
+        self._timer = self._loop.call_later(limit_ms / 1000, self._check)
 
     def pause(self) -> None:
-        """It is not the peer that takes its time now."""
+        """Suspend the timeout while this side is busy."""
         self._is_paused = True
 
-    def heard(self) -> None:
-        """From now on the peer has to say something."""
+    def reset(self) -> None:
+        """Restart the timeout from now."""
         self._is_paused = False
-        self._heard_s = self._loop.time()
+        self._last_activity_s = self._loop.time()
 
-    def explain(self, error: asyncio.CancelledError) -> str:
-        """Say why reading from the call was cancelled.
+    def cancellation_reason(self, error: asyncio.CancelledError) -> str:
+        """Return why a read from the call was cancelled.
 
-        gRPC says the same when the call was cancelled and when somebody cancels this task: that is raised again.
+        gRPC raises the same error when the call is cancelled and when this task is. The latter is re-raised.
         """
         task = asyncio.current_task()
         if task is not None and task.cancelling():
             raise error
-        return self._verdict
+        return self._reason
 
-    def _look(self) -> None:
+    def _check(self) -> None:
         if self._is_paused:
-            self._heard_s = self._loop.time()
-        due_s = self._heard_s + self._limit_ms / 1000
+            self._last_activity_s = self._loop.time()
+        due_s = self._last_activity_s + self._limit_ms / 1000
         if due_s > self._loop.time():
-            self._timer = self._loop.call_at(due_s, self._look)
+            self._timer = self._loop.call_at(due_s, self._check)
         else:
-            self._verdict = f"no response within {self._limit_ms} ms"
+            self._reason = f"no response within {self._limit_ms} ms"
             self._call.cancel()
 
     def close(self) -> None:
-        """Watch no longer."""
         self._timer.cancel()

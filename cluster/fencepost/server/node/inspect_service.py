@@ -14,7 +14,7 @@ from fencepost.server.replication import Partition, Replicas
 
 
 class Inspected(Protocol):
-    """The parts of a node that are shown; a part that its roles do not include is None."""
+    """The node state that the service reports. Parts that the node's roles do not include are None."""
 
     config: NodeConfig
 
@@ -28,22 +28,22 @@ class Inspected(Protocol):
 
     @property
     def active_controller(self) -> NodeId:
-        """Who the node believes leads the quorum."""
+        """The quorum leader as known to this node."""
 
     @property
     def controller_epoch(self) -> int:
-        """Under which term."""
+        """The current controller epoch as known to this node."""
 
     @property
     def broker_epoch(self) -> int:
-        """A broker's registration, -1 before there is one."""
+        """The epoch of the broker's registration, or -1 before it registers."""
 
     def trace_state(self) -> None:
-        """Tell the trace how things stand."""
+        """Emit the node's current state as trace events."""
 
 
 class InspectService(inspect_pb2_grpc.InspectServicer):
-    """Answers from the node's own knowledge, which may be old: that is the point."""
+    """Reports the node's local view, which is deliberately allowed to be stale."""
 
     def __init__(self, node: Inspected) -> None:
         self._node = node
@@ -53,7 +53,7 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
         request: inspect_pb2.DescribeRequest,
         context: grpc.aio.ServicerContext[inspect_pb2.DescribeRequest, inspect_pb2.DescribeReply],
     ) -> inspect_pb2.DescribeReply:
-        """Tell who this node is, what it believes of the cluster, and what its replicas hold."""
+        """Report this node's identity, its view of the cluster, and the state of its replicas."""
         node, image = self._node, self._node.image
         registration = image.brokers.get(node.config.node_id)
         return inspect_pb2.DescribeReply(
@@ -65,8 +65,10 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
             controller_epoch=node.controller_epoch,
             broker_epoch=node.broker_epoch,
             fenced=registration is None or registration.fenced,
-            partitions=[] if request.brief else [_held(replica, image) for replica in node.replicas or ()],
-            known=_least_healthy(image) if request.brief else _known(image),
+            partitions=[]
+            if request.brief
+            else [_local_replica_state(replica, image) for replica in node.replicas or ()],
+            known=_least_healthy(image) if request.brief else _all_partition_states(image),
         )
 
     async def TraceState(
@@ -74,12 +76,12 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
         request: inspect_pb2.TraceStateRequest,
         context: grpc.aio.ServicerContext[inspect_pb2.TraceStateRequest, inspect_pb2.TraceStateReply],
     ) -> inspect_pb2.TraceStateReply:
-        """Write it before the reply is sent."""
+        """Emit the node's state as trace events before responding."""
         self._node.trace_state()
         return inspect_pb2.TraceStateReply()
 
 
-def _held(replica: Partition, image: MetadataImage) -> inspect_pb2.ReplicaState:
+def _local_replica_state(replica: Partition, image: MetadataImage) -> inspect_pb2.ReplicaState:
     state = image.partition(replica.topic_partition)
     return inspect_pb2.ReplicaState(
         topic=replica.topic_partition.topic,
@@ -97,9 +99,9 @@ def _held(replica: Partition, image: MetadataImage) -> inspect_pb2.ReplicaState:
     )
 
 
-def _known(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
+def _all_partition_states(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
     return [
-        _believed(TopicPartition(name, number), state)
+        _partition_state(TopicPartition(name, number), state)
         for name in sorted(image.topics)
         for number, state in enumerate(image.topics[name].partitions)
     ]
@@ -110,11 +112,11 @@ def _least_healthy(image: MetadataImage) -> list[inspect_pb2.ReplicaState]:
     for name, topic in image.topics.items():
         health = [(state.leader != NO_NODE, len(state.isr) - len(state.replicas)) for state in topic.partitions]
         number = health.index(min(health))
-        found.append(_believed(TopicPartition(name, number), topic.partitions[number]))
+        found.append(_partition_state(TopicPartition(name, number), topic.partitions[number]))
     return found
 
 
-def _believed(partition: TopicPartition, state: PartitionState) -> inspect_pb2.ReplicaState:
+def _partition_state(partition: TopicPartition, state: PartitionState) -> inspect_pb2.ReplicaState:
     return inspect_pb2.ReplicaState(
         topic=partition.topic,
         partition=partition.partition,

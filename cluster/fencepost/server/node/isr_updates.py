@@ -16,14 +16,14 @@ from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import IsrProposal, IsrResponse, Partition, Replicas
 
 RETRY_MS = 50
-"""The pause before a request that nobody answered, or that must be repeated, is sent again."""
+"""The backoff before retrying a request that failed or got a retriable error."""
 
 _logger = logging.getLogger(__name__)
 _Unsent = tuple[Partition, IsrProposal]
 
 
 class IsrUpdates:
-    """Sends what the partitions of one broker propose."""
+    """Sends the ISR proposals of one broker's partitions."""
 
     def __init__(
         self,
@@ -42,12 +42,12 @@ class IsrUpdates:
         self._broker_epoch = broker_epoch
         self._check_interval_ms = max(1, configs.integer("replica.lag.time.max.ms") // 2)
         self._timeout_ms = configs.integer("broker.session.timeout.ms")
-        self._wanted = asyncio.Event()
+        self._has_proposals = asyncio.Event()
         self._unsent: dict[tuple[TopicId, int], _Unsent] = {}
-        replicas.on_isr_change = self._wanted.set
+        replicas.on_isr_change = self._has_proposals.set
 
     async def run(self) -> None:
-        """Look for laggards from time to time and send proposals as they come, until cancelled."""
+        """Check ISRs periodically and send proposals as they arrive, until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self._check())
             tasks.create_task(self._send())
@@ -59,15 +59,15 @@ class IsrUpdates:
 
     async def _send(self) -> None:
         while True:
-            await self._wanted.wait()
-            self._wanted.clear()
+            await self._has_proposals.wait()
+            self._has_proposals.clear()
             self._collect()
             if self._unsent and not await self._send_once():
-                self._wanted.set()
+                self._has_proposals.set()
                 await asyncio.sleep(RETRY_MS / 1000)
 
     def _collect(self) -> None:
-        """Add new proposals, and drop those that metadata has overtaken."""
+        """Add new proposals, and drop those that newer metadata has superseded."""
         for partition in self._replicas.take_isr_changes():
             proposal = partition.pending_isr_change
             if proposal is not None:
@@ -80,27 +80,27 @@ class IsrUpdates:
         }
 
     async def _send_once(self) -> bool:
-        """Ask the controller once. Return whether everything is answered for good."""
+        """Send one request. Return whether no proposal needs a retry."""
         sent = dict(self._unsent)
         try:
             reply = await self._client.call("AlterPartition", self._request(sent), timeout_ms=self._timeout_ms)
         except KafkaError as error:
             _logger.info("could not send %d ISR changes to a controller: %s", len(sent), error)
             return False
-        assert isinstance(reply, AlterPartitionReply), "a call is answered with its own reply"
+        assert isinstance(reply, AlterPartitionReply), "unexpected response type"
         if reply.status.error_code != ErrorCode.NONE:
             _logger.info("the controller rejected ISR changes: %s", ErrorCode(reply.status.error_code).name)
             return False
-        answered = {(UUID(bytes=row.topic_id), row.partition): _answer(row) for row in reply.partitions}
-        return self._take(sent, answered)
+        responses = {(UUID(bytes=row.topic_id), row.partition): _to_isr_response(row) for row in reply.partitions}
+        return self._handle_responses(sent, responses)
 
-    def _take(
-        self, sent: Mapping[tuple[TopicId, int], _Unsent], answered: Mapping[tuple[TopicId, int], IsrResponse]
+    def _handle_responses(
+        self, sent: Mapping[tuple[TopicId, int], _Unsent], responses: Mapping[tuple[TopicId, int], IsrResponse]
     ) -> bool:
         now_ms = self._clock.monotonic_ms()
         for key, (partition, proposal) in sent.items():
-            answer = answered.get(key)
-            if answer is not None and partition.on_alter_partition_response(proposal, answer, now_ms):
+            response = responses.get(key)
+            if response is not None and partition.on_alter_partition_response(proposal, response, now_ms):
                 del self._unsent[key]
         return not self._unsent
 
@@ -120,7 +120,7 @@ class IsrUpdates:
         return request
 
 
-def _answer(row: AlterPartitionResult) -> IsrResponse:
+def _to_isr_response(row: AlterPartitionResult) -> IsrResponse:
     return IsrResponse(
         ErrorCode(row.error_code),
         NodeId(row.leader_id),

@@ -15,7 +15,7 @@ from fencepost.server.replication import Partition, Replicas
 from fencepost.server.storage import DirtyRange, compact, dirty_range
 
 PAUSE_MS = 2
-"""Between two steps, each of which is some milliseconds of work: clients come first."""
+"""The pause between compaction steps, which take a few milliseconds each, so that clients are served."""
 
 _logger = logging.getLogger(__name__)
 
@@ -30,7 +30,7 @@ class LogCleaner:
         self._uncleanable: dict[tuple[TopicId, int], None] = {}
 
     async def run(self) -> None:
-        """Compact what is worth it, then look again every `log.cleaner.backoff.ms`, until cancelled."""
+        """Compact all logs that are due, and check again every `log.cleaner.backoff.ms`, until cancelled."""
         while self._is_enabled:
             await asyncio.sleep(self._replicas.configs.integer("log.cleaner.backoff.ms") / 1000)
             found = self._filthiest()
@@ -39,35 +39,35 @@ class LogCleaner:
                 found = self._filthiest()
 
     def _filthiest(self) -> tuple[Partition, DirtyRange] | None:
-        """Return the log that is due for compaction and has the largest part to compact."""
+        """Return the log with the highest dirty ratio among those due for compaction."""
         now_ms = self._runtime.clock.wall_ms()
         best: tuple[Partition, DirtyRange] | None = None
         for partition in self._replicas:
             if not partition.is_compacted or _key(partition) in self._uncleanable:
                 continue
-            dirt = dirty_range(partition.log, partition.last_stable_offset, now_ms)
-            if dirt.is_due(partition.log.settings.cleaning) and (best is None or dirt.ratio > best[1].ratio):
-                best = partition, dirt
+            dirty = dirty_range(partition.log, partition.last_stable_offset, now_ms)
+            if dirty.is_due(partition.log.settings.cleaning) and (best is None or dirty.ratio > best[1].ratio):
+                best = partition, dirty
         return best
 
-    async def _clean(self, partition: Partition, dirt: DirtyRange) -> None:
+    async def _clean(self, partition: Partition, dirty: DirtyRange) -> None:
         log = partition.log
         topic, number = partition.topic_partition
         before_bytes = log.size_bytes
-        self._tell(CompactionBegan(topic, number, dirt.first_offset, dirt.end_offset))
-        if await self._compacted(partition, dirt):
+        self._trace(CompactionBegan(topic, number, dirty.first_offset, dirty.end_offset))
+        if await self._compact(partition, dirty):
             end_offset, active_offset = log.cleaning.cleaned_offset or 0, log.segments[-1].base_offset
             sizes = before_bytes, log.size_bytes
-            self._tell(LogCompacted(topic, number, dirt.first_offset, end_offset, active_offset, *sizes))
+            self._trace(LogCompacted(topic, number, dirty.first_offset, end_offset, active_offset, *sizes))
         else:
-            self._tell(CompactionAbandoned(topic, number))
+            self._trace(CompactionAbandoned(topic, number))
 
-    async def _compacted(self, partition: Partition, dirt: DirtyRange) -> bool:
-        """Drive a compaction; False when it came to no end."""
+    async def _compact(self, partition: Partition, dirty: DirtyRange) -> bool:
+        """Run a compaction, and return whether it completed."""
         log = partition.log
-        steps = compact(log, dirt, self._runtime.clock.wall_ms())
+        steps = compact(log, dirty, self._runtime.clock.wall_ms())
         try:
-            # A topic may be deleted, or a disk fail, while this waits: the log is not to be touched then.
+            # The topic may be deleted or the disk may fail between steps, after which the log must not be used.
             while partition.is_online:
                 path = next(steps, _DONE)
                 if path is _DONE:
@@ -76,22 +76,22 @@ class LogCleaner:
                     await self._runtime.disk.sync(path)
                 await asyncio.sleep(PAUSE_MS / 1000)
         except KafkaError as error:
-            # Records that cannot be read: Kafka, too, leaves such a log alone until the broker starts again.
+            # The log has unreadable records. As in Kafka, it is marked uncleanable until the broker restarts.
             _logger.error("%s cannot be compacted: %s", partition.topic_partition, error)
             self._uncleanable[_key(partition)] = None
             return False
         except DiskError as error:
-            partition.disk_failed(error)  # nothing happens when it is offline already
+            partition.disk_failed(error)  # does nothing if it is already offline
             return False
-        return partition.is_online and (log.cleaning.cleaned_offset or 0) > dirt.first_offset
+        return partition.is_online and (log.cleaning.cleaned_offset or 0) > dirty.first_offset
 
-    def _tell(self, event: TraceEvent) -> None:
+    def _trace(self, event: TraceEvent) -> None:
         if self._runtime.tracer.enabled:
             self._runtime.tracer.emit(event)
 
 
 _DONE = ""
-"""No path: the compaction has ended."""
+"""A sentinel path that marks the end of the compaction."""
 
 
 def _key(partition: Partition) -> tuple[TopicId, int]:

@@ -20,7 +20,7 @@ _logger = logging.getLogger(__name__)
 
 
 class LogFlusher:
-    """Syncs the logs of one broker; those who wait for the same log share a sync."""
+    """Flushes the logs of one broker. Concurrent callers for the same log share one sync."""
 
     def __init__(self, runtime: Runtime, replicas: Replicas) -> None:
         self._runtime = runtime
@@ -28,10 +28,9 @@ class LogFlusher:
         self._running: dict[tuple[TopicId, int], asyncio.Task[None]] = {}
 
     async def flush(self, partition: Partition) -> None:
-        """Return when everything that is in the log now survives a loss of power.
+        """Wait until all records currently in the log are durable.
 
-        Raises DiskError when the disk refuses, and when the partition is offline already, for whatever reason: nobody
-        will sync it then.
+        Raises DiskError if the sync fails, or if the partition is offline for any reason and so will never be synced.
         """
         target = partition.log_end_offset
         while partition.log.recovery_point < min(target, partition.log_end_offset):
@@ -40,7 +39,7 @@ class LogFlusher:
             await result_of(self._sync_once(partition))
 
     def _sync_once(self, partition: Partition) -> asyncio.Task[None]:
-        """Return the sync under way, which may be too old for whoever asks, or begin one."""
+        """Return the sync in progress, which may not cover the caller's records, or start a new one."""
         key = (partition.topic_id, partition.topic_partition.partition)
         running = self._running.get(key)
         if running is None:
@@ -50,7 +49,7 @@ class LogFlusher:
         return running
 
     async def _sync(self, partition: Partition) -> None:
-        losses = partition.log.cleaning.invalidations
+        invalidations = partition.log.cleaning.invalidations
         flushed_before = partition.log.recovery_point
         try:
             flush = partition.log.begin_flush()
@@ -61,13 +60,13 @@ class LogFlusher:
                 self._runtime.tracer.emit(LogFlushed(*partition.topic_partition, partition.log.recovery_point))
             partition.flushed(self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
         except DiskError as error:
-            # A log that was deleted under the sync, or a part of it, has nothing to be synced there any more.
-            if partition.is_online and losses == partition.log.cleaning.invalidations:
+            # The error is expected if the log or one of its segments was deleted during the sync.
+            if partition.is_online and invalidations == partition.log.cleaning.invalidations:
                 partition.disk_failed(error)
                 raise
 
     async def run(self) -> None:
-        """Sync closed segments and what is older than `flush.ms`, until cancelled."""
+        """Flush closed segments and records older than `flush.ms`, until cancelled."""
         while True:
             await asyncio.sleep(self._interval_ms() / 1000)
             now_ms = self._runtime.clock.wall_ms()
@@ -76,7 +75,7 @@ class LogFlusher:
                     await self._flush_or_log(partition)
 
     async def flush_all(self) -> None:
-        """Sync every log: the broker is about to stop gracefully."""
+        """Flush every log before a graceful shutdown."""
         for partition in self._replicas:
             if partition.is_online:
                 await self._flush_or_log(partition)

@@ -1,10 +1,10 @@
 """Persists the highest metadata log position that a broker has applied.
 
-Controllers that lost their metadata, or restored an old copy of them, know of fewer topics than the brokers hold. The
-checkpoint tells such a controller from the one that this broker followed before (`metadata_follower`).
+Controllers that lost their metadata, or restored an old copy, know fewer topics than the brokers have on disk. The
+checkpoint lets `metadata_follower` detect such a controller.
 
-It is written before a log directory is made, every few seconds, and at a stop: no log on this disk is of newer metadata
-than it names.
+It is written before a log directory is created, every few seconds, and at shutdown. No log on this disk was therefore
+created by metadata newer than the checkpoint.
 """
 
 from __future__ import annotations
@@ -23,21 +23,21 @@ _logger = logging.getLogger(__name__)
 
 
 class MetadataEnd(NamedTuple):
-    """An entry of the metadata log: its offset, 0 for none, and the controller epoch that wrote it."""
+    """A position in the metadata log: an entry's offset (0 for none) and the controller epoch that wrote it."""
 
     offset: int
     epoch: int
 
 
 class MetadataCheckpoint:
-    """The newest entry that this broker has applied, as its disk knows it."""
+    """The persisted position of the last metadata entry that this broker applied."""
 
     def __init__(self, disk: Disk) -> None:
         self._disk = disk
         self.end = _read(disk)
 
     def save(self, image: MetadataImage) -> None:
-        """Write down an image's end when it is news. A disk that refuses costs only knowledge."""
+        """Persist the image's position if it is newer. A failed write only leaves the checkpoint stale."""
         if image.offset <= self.end.offset:
             return
         line = f"{METADATA_TOPIC} 0 {image.epoch} {image.offset}"
@@ -50,7 +50,7 @@ class MetadataCheckpoint:
 
 
 def _read(disk: Disk) -> MetadataEnd:
-    """Return what was written last; nothing when the file is missing or damaged, which is only less knowledge."""
+    """Return the checkpointed position. A missing or corrupt file is safe to treat as offset 0."""
     for line in read_checkpoint(disk, METADATA_CHECKPOINT_FILE) or ():
         numbers = line.split()[2:]
         if len(numbers) == 2 and all(number.isdigit() for number in numbers):

@@ -40,7 +40,7 @@ _BACKOFF_MS_MAX = 100
 
 
 class MetadataFollower:
-    """This broker's view of the cluster, which may be old but never goes back."""
+    """This broker's view of the cluster. It may be stale, but never moves backwards."""
 
     def __init__(
         self,
@@ -59,87 +59,87 @@ class MetadataFollower:
         self._listeners: list[Callable[[MetadataDelta], None]] = [] if on_delta is None else [on_delta]
         self._preparations: list[Callable[[MetadataDelta], Awaitable[None]]] = []
         self._progress = Condition()
-        # The controller speaks twice in this time, so whoever is silent for longer is gone or cut off.
-        self._silence_ms_max = configs.integer("controller.quorum.fetch.timeout.ms")
+        # The controller sends two keep-alives in this time, so a longer silence means it is down or unreachable.
+        self._fetch_timeout_ms = configs.integer("controller.quorum.fetch.timeout.ms")
 
     def listen(
         self, on_delta: Callable[[MetadataDelta], None], prepare: Callable[[MetadataDelta], Awaitable[None]]
     ) -> None:
-        """Have every later delta told, in order, as soon as the image has it; `prepare` is awaited before."""
+        """Register callbacks for later deltas. `prepare` is awaited before the image changes, and `on_delta` after."""
         self._listeners.append(on_delta)
         self._preparations.append(prepare)
 
-    async def when(self, holds: Callable[[MetadataImage], bool], timeout_ms: int | None = None) -> bool:
-        """Return True as soon as the image satisfies a predicate, False when it does not within `timeout_ms`."""
-        return await self._progress.wait_for(lambda: holds(self.image), timeout_ms)
+    async def when(self, predicate: Callable[[MetadataImage], bool], timeout_ms: int | None = None) -> bool:
+        """Wait until the image satisfies a predicate. Return False after `timeout_ms`."""
+        return await self._progress.wait_for(lambda: predicate(self.image), timeout_ms)
 
     async def run(self) -> None:
-        """Follow until cancelled.
+        """Fetch metadata until cancelled.
 
-        Raises KafkaError when this broker has just started and the controllers know less than it did before. One that
-        runs already goes on with what it knows.
+        Raises KafkaError if the broker has just started and the controllers are behind its checkpoint. A running broker
+        keeps its current image instead.
         """
         backoff_ms = _BACKOFF_MS_MIN
         while True:
-            asked = self._client.believed
-            if await self._follow(asked):
+            voter_id = self._client.target
+            if await self._follow(voter_id):
                 backoff_ms = _BACKOFF_MS_MIN
             self.active_controller = NO_NODE
             await asyncio.sleep(backoff_ms / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
 
-    async def _follow(self, asked: NodeId) -> bool:
-        """Follow one voter until it is active no more or silent; return whether it ever was active."""
+    async def _follow(self, voter_id: NodeId) -> bool:
+        """Fetch from one voter until it resigns or times out. Return whether it was ever active."""
         known = max(self.checkpoint.end, MetadataEnd(self.image.offset, self.image.epoch))
         request = rpc.FollowMetadataRequest(
             broker_id=self._node_id, next_offset=self.image.offset + 1, known_offset=known.offset
         )
-        call = self._client.stub(asked).FollowMetadata(request)
+        call = self._client.stub(voter_id).FollowMetadata(request)
         was_active = False
-        goes_on: bool | None = None  # from what this broker knows; its first update tells
-        # A controller that was deposed without knowing knows less, too, but not for longer than this.
-        reject_at_ms: int | None = self._runtime.clock.monotonic_ms() + 2 * self._silence_ms_max
-        watch = IdleTimeout(call, self._silence_ms_max)
+        is_consistent: bool | None = None  # whether its log extends this broker's; set by the first update
+        # A deposed controller may also be behind, but it resigns before this deadline.
+        reject_at_ms: int | None = self._runtime.clock.monotonic_ms() + 2 * self._fetch_timeout_ms
+        idle_timeout = IdleTimeout(call, self._fetch_timeout_ms)
         try:
             while True:
-                watch.heard()
+                idle_timeout.reset()
                 update = await call.read()
-                watch.pause()
+                idle_timeout.pause()
                 if not isinstance(update, rpc.MetadataUpdate):  # grpc.aio.EOF
-                    self._client.distrust(asked)
+                    self._client.on_failure(voter_id)
                     return was_active
                 if update.status.error_code == ErrorCode.NOT_CONTROLLER:
-                    self._client.learn(asked, update.status)
+                    self._client.on_not_controller(voter_id, update.status)
                     return was_active
                 was_active = True
-                self.active_controller = asked
-                self._client.confirm(asked)
-                if goes_on is None:
-                    goes_on = _goes_on_from(known, update)
-                if goes_on:
+                self.active_controller = voter_id
+                self._client.confirm(voter_id)
+                if is_consistent is None:
+                    is_consistent = _is_consistent_with(known, update)
+                if is_consistent:
                     await self._apply(update)
                 elif reject_at_ms is not None and self._runtime.clock.monotonic_ms() >= reject_at_ms:
-                    self._refuse(asked, known, update)
+                    self._reject_controller(voter_id, known, update)
                     reject_at_ms = None
         except asyncio.CancelledError as error:
-            reason = watch.explain(error)  # which raises it again when this task is to end
-            _logger.debug("stopped fetching metadata from controller %d: %s", asked, reason)
-            self._client.distrust(asked)
+            reason = idle_timeout.cancellation_reason(error)  # re-raises if this task was cancelled
+            _logger.debug("stopped fetching metadata from controller %d: %s", voter_id, reason)
+            self._client.on_failure(voter_id)
             return was_active
         except grpc.aio.AioRpcError:
-            self._client.distrust(asked)
+            self._client.on_failure(voter_id)
             return was_active
         finally:
-            watch.close()
+            idle_timeout.close()
             call.cancel()
 
-    def _refuse(self, controller: NodeId, known: MetadataEnd, update: rpc.MetadataUpdate) -> None:
-        """Say that a controller has lost metadata. Raises KafkaError when this broker has nothing to go on with."""
-        has = f"ends at entry {update.high_watermark}"
+    def _reject_controller(self, controller: NodeId, known: MetadataEnd, update: rpc.MetadataUpdate) -> None:
+        """Report that a controller has lost metadata. Raises KafkaError if this broker has no image to fall back on."""
+        mismatch = f"ends at entry {update.high_watermark}"
         if update.high_watermark >= known.offset:
-            has = f"differs at entry {known.offset}"
+            mismatch = f"differs at entry {known.offset}"
         text = (
-            f"the metadata log of controller {controller} {has}, and this broker has followed it to entry "
+            f"the metadata log of controller {controller} {mismatch}, and this broker has followed it to entry "
             f"{known.offset}: most controllers lost {METADATA_DIRECTORY}, or restored an old copy. This broker keeps "
             f"its data and stops fetching metadata. Restore that directory on the controllers. Or remove "
             f"{METADATA_CHECKPOINT_FILE} from the data directory of each broker and start it again: it then uses the "
@@ -170,10 +170,10 @@ class MetadataFollower:
         self._progress.notify_all()
 
 
-def _goes_on_from(known: MetadataEnd, update: rpc.MetadataUpdate) -> bool:
-    """Whether a controller, by its first update, has the log that this broker has followed up to `known`.
+def _is_consistent_with(known: MetadataEnd, update: rpc.MetadataUpdate) -> bool:
+    """Whether a controller's first update shows that its log contains the position `known`.
 
-    Where the log begins later by now, only the epoch of its snapshot can be compared: epochs never fall.
+    If that entry has been replaced by a snapshot, only the snapshot's epoch can be checked. It must not be lower.
     """
     if update.high_watermark < known.offset:
         return False

@@ -24,14 +24,14 @@ from fencepost.server.storage import check_identity
 _logger = logging.getLogger(__name__)
 
 _RPC_GRACE_SECONDS = 0.2
-"""How long calls of peers may go on when a node stops: they are retried elsewhere anyway."""
+"""How long in-flight RPCs may run when a node stops. It is short because peers retry elsewhere."""
 
 
 class Node:
     """A broker, a controller, or both (combined mode)."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
-        """Read what is on the disk. Raises KafkaError when it is damaged, another node's, or the config is wrong."""
+        """Load the state on disk. Raises KafkaError if it is corrupt or another node's, or the config is invalid."""
         configs = config.configs()
         check_identity(runtime.disk, config.cluster_id, config.node_id)
         self.config = config
@@ -40,12 +40,12 @@ class Node:
         self.controller_role = ControllerRole(config, runtime, configs) if config.is_controller else None
         self.broker_role = BrokerRole(config, runtime, configs) if config.is_broker else None
         self._stop_requested = asyncio.Event()
-        self._is_in_a_hurry = False
+        self._skips_handoff = False
 
     async def run(self) -> None:
-        """Serve until a stop is requested, then leave gracefully.
+        """Serve until a stop is requested, then shut down gracefully.
 
-        Raises OSError when an address is taken, and whatever makes it impossible to go on (a failing disk of a voter).
+        Raises OSError if an address is in use, and propagates fatal errors such as a voter's disk failure.
         """
         if self._runtime.tracer.enabled:
             self._runtime.tracer.emit(NodeStarted(self.config.node_id, self.config.roles, self.config.rack))
@@ -59,20 +59,20 @@ class Node:
                 for role in roles:
                     role.cancel()
         finally:
-            await server.stop(None if self._is_in_a_hurry else _RPC_GRACE_SECONDS)
+            await server.stop(None if self._skips_handoff else _RPC_GRACE_SECONDS)
         if self._runtime.tracer.enabled:
             self._runtime.tracer.emit(NodeStopped())
 
     def request_stop(self) -> None:
-        """Ask the node to stop; `run` returns when it has.
+        """Request a shutdown. `run` returns when it is complete.
 
-        Asked again, it no longer waits for others to take over what it leads, which they cannot when all of them are
-        being stopped. Its logs are still closed cleanly.
+        A second request skips the leadership handoff, which cannot succeed if all nodes are stopping. The logs are
+        still closed cleanly.
         """
         if self._stop_requested.is_set():
-            self._is_in_a_hurry = True
+            self._skips_handoff = True
             for role in self._roles:
-                role.hurry()
+                role.skip_handoff()
         self._stop_requested.set()
 
     def expect_cluster_stop(self) -> None:
@@ -80,16 +80,16 @@ class Node:
         if self.broker_role is not None:
             self.broker_role.stops_with_cluster = True
 
-    # --- what is shown of it ----------------------------------------------------------------------
+    # --- inspection -------------------------------------------------------------------------------
 
     def trace_state(self) -> None:
-        """Tell the trace how things stand, for a listener who comes late."""
+        """Emit the current state as trace events, for a subscriber that attached late."""
         self._runtime.tracer.emit(self._configured)
         trace_state(self._runtime.tracer, self.image, self.controller_role, self.broker_role)
 
     @property
     def ready(self) -> bool:
-        """Whether a broker has been unfenced, or a controller knows who leads."""
+        """Whether a broker has been unfenced, or a controller knows the quorum leader."""
         if self.broker_role is not None:
             return self.broker_role.lifecycle.ready.is_set()
         return self.active_controller != NO_NODE
@@ -109,7 +109,7 @@ class Node:
 
     @property
     def active_controller(self) -> NodeId:
-        """Who leads the quorum, as this node believes; NO_NODE when it does not know."""
+        """The quorum leader as known to this node, or NO_NODE."""
         if self.controller_role is not None:
             return self.controller_role.quorum.leader_id
         assert self.broker_role is not None, "a node has at least one role"
@@ -125,7 +125,7 @@ class Node:
         """The epoch of a broker's registration; NO_EPOCH before there is one."""
         return self.broker_role.lifecycle.broker_epoch if self.broker_role is not None else NO_EPOCH
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- internals --------------------------------------------------------------------------------
 
     @property
     def _roles(self) -> tuple[ControllerRole | BrokerRole, ...]:
@@ -137,7 +137,7 @@ class Node:
             role.register(server)
 
     async def _stop_roles(self) -> None:
-        """The broker first: its hand-over needs a controller, which may be in this very process."""
+        """Stop the broker first: its controlled shutdown needs a controller, which may be in this process."""
         _logger.info("stopping %s", self.config.name)
         for role in reversed(self._roles):
             await role.stop()

@@ -14,7 +14,7 @@ from fencepost.server.node.runtime import Runtime
 
 
 class PeerClient:
-    """Calls to other brokers. Build it on the loop; `close` ends its channels."""
+    """Sends requests to other brokers. Construct it on the event loop, and call `close` when done."""
 
     def __init__(self, node_id: NodeId, runtime: Runtime, image: Callable[[], MetadataImage]) -> None:
         self._node_id = node_id
@@ -23,18 +23,20 @@ class PeerClient:
         self._channels: dict[NodeId, tuple[Endpoint, grpc.aio.Channel]] = {}
         self._services: dict[str, tuple[Callable[[grpc.aio.Channel], Any], object]] = {}
 
-    def know(self, stub: Callable[[grpc.aio.Channel], Any], own: object, methods: Sequence[str]) -> None:
-        """Learn how to ask for methods: with a stub of others, and of this broker's `own` service directly."""
-        self._services |= dict.fromkeys(methods, (stub, own))
+    def register_service(
+        self, stub: Callable[[grpc.aio.Channel], Any], local_service: object, methods: Sequence[str]
+    ) -> None:
+        """Route `methods` through `stub` for other brokers, and directly to `local_service` for this one."""
+        self._services |= dict.fromkeys(methods, (stub, local_service))
 
     async def call(self, broker: NodeId, method: str, request: Any, *, timeout_ms: int) -> Any:
-        """Return a broker's reply. Raises KafkaError(NETWORK_EXCEPTION) when there is none in time.
+        """Return a broker's response. Raises KafkaError(NETWORK_EXCEPTION) if there is none in time.
 
-        The request may have been carried out all the same.
+        The request may still have been applied.
         """
-        make_stub, own = self._services[method]
+        make_stub, local_service = self._services[method]
         if broker == self._node_id:
-            return await getattr(own, method)(request, None)
+            return await getattr(local_service, method)(request, None)
         stub = make_stub(await self._channel(broker))
         try:
             return await getattr(stub, method)(request, timeout=timeout_ms / 1000)
@@ -42,7 +44,6 @@ class PeerClient:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} did not respond to {method}") from error
 
     async def close(self) -> None:
-        """Close all channels."""
         channels, self._channels = self._channels, {}
         for _, channel in channels.values():
             await channel.close()
@@ -51,11 +52,11 @@ class PeerClient:
         registration = self._image().brokers.get(broker)
         if registration is None:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} is not registered")
-        known = self._channels.get(broker)
-        if known is not None and known[0] == registration.rpc:
-            return known[1]
+        cached = self._channels.get(broker)
+        if cached is not None and cached[0] == registration.rpc:
+            return cached[1]
         channel = self._runtime.channel(broker, registration.rpc.host, registration.rpc.port)
         self._channels[broker] = (registration.rpc, channel)
-        if known is not None:
-            await known[1].close()
+        if cached is not None:
+            await cached[1].close()
         return channel

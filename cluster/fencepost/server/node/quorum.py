@@ -30,7 +30,7 @@ from fencepost.server.raft import (
     VoterStatus,
 )
 
-_NO_COPY = (
+_LOST_LOG_MESSAGE = (
     "this controller lost %s and is waiting to copy it from a leader. If a majority of controllers lost it, no "
     "leader can be elected: stop them, copy the directory without its quorum-state from one that has it to the others, "
     "and start them again"
@@ -43,26 +43,26 @@ _REMINDER_MS = 60_000
 
 
 class QuorumListener(Protocol):
-    """The state machine above the log. All calls are synchronous, on the loop, and in log order."""
+    """The state machine on top of the log. All calls are synchronous, on the event loop, and in log order."""
 
     def on_snapshot(self, data: bytes, index: int, term: int) -> None:
-        """Forget everything and take this state, which stands for all entries up to `index`."""
+        """Replace all state with a snapshot that covers the entries up to `index`."""
 
     def on_committed(self, entries: Sequence[Entry]) -> None:
-        """Apply entries, no-ops included."""
+        """Apply committed entries, including no-ops."""
 
     def on_leader(self, term: int) -> None:
-        """This voter leads `term`, and everything before its own no-op has been applied."""
+        """Called when this voter leads `term` and has applied all entries before its own no-op."""
 
     def on_resigned(self, term: int) -> None:
-        """This voter no longer leads `term`; comes once after each `on_leader`."""
+        """Called once after each `on_leader`, when this voter no longer leads `term`."""
 
     def take_snapshot(self) -> bytes:
-        """Return the state after everything applied so far."""
+        """Serialize the state as of the last applied entry."""
 
 
 class Quorum:
-    """The running voter. Reads its files when it is built: KafkaError(KAFKA_STORAGE_ERROR) when they are damaged."""
+    """A running voter. The constructor reads its files, and raises KafkaError(KAFKA_STORAGE_ERROR) on corruption."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs, listener: QuorumListener) -> None:
         self._runtime = runtime
@@ -83,45 +83,45 @@ class Quorum:
         }
         self.servicer = RaftService(self._receive)
         self._proposals: dict[int, tuple[int, asyncio.Future[int]]] = {}
-        self._announced_term: int | None = None  # led, and the listener knows
+        self._announced_term: int | None = None  # the term passed to the listener's `on_leader`
         self._unsynced = asyncio.Event()
         self._resigned = asyncio.Event()
         self._is_running = False
-        self._may_lack_leader_ms = runtime.clock.monotonic_ms() + 2 * self._settings.fetch_timeout_ms
-        self._carry_out_is_due = False
+        self._next_lost_log_report_ms = runtime.clock.monotonic_ms() + 2 * self._settings.fetch_timeout_ms
+        self._is_processing_scheduled = False
         self._timer: asyncio.TimerHandle | None = None
         self._failure: asyncio.Future[None] | None = None
 
-    # --- what is known
+    # --- state
 
     @property
     def leader_id(self) -> NodeId:
-        """The leader of the current term; NO_NODE while it has not been heard."""
+        """The leader of the current term, or NO_NODE if it is unknown."""
         return self._node.leader_id
 
     @property
     def term(self) -> int:
-        """The current Raft term: the controller epoch of whoever leads it."""
+        """The current Raft term, which is also the controller epoch."""
         return self._node.term
 
     @property
     def is_leader(self) -> bool:
-        """Whether this voter leads, as far as it knows."""
+        """Whether this voter considers itself the leader."""
         return self._node.is_leader
 
     @property
     def commit_index(self) -> int:
-        """The last entry known to be committed."""
+        """The index of the last entry known to be committed."""
         return self._node.commit_index
 
     @property
     def last_index(self) -> int:
-        """The last entry of this voter's log."""
+        """The index of the last entry in this voter's log."""
         return self._node.last_index
 
     @property
     def doubt_ms(self) -> int:
-        """For how long another voter may have led without this leader's knowledge."""
+        """How long another voter may have been the leader without this leader noticing."""
         return self._node.doubt_ms(self._runtime.clock.monotonic_ms())
 
     def entries(self, first_index: int, max_bytes: int) -> tuple[Entry, ...] | None:
@@ -133,20 +133,20 @@ class Quorum:
         return self._node.term_at(index)
 
     def snapshot(self) -> Snapshot | None:
-        """Return the latest snapshot; there is one when entries were replaced."""
+        """Return the latest snapshot. One exists whenever the log has been compacted."""
         return self._node.snapshot
 
     def status(self) -> tuple[VoterStatus, ...]:
-        """Return how far each voter is; only a leader knows."""
+        """Return each voter's replication progress, which only a leader tracks."""
         return self._node.status()
 
-    # --- what is asked
+    # --- commands
 
     def propose(self, data: bytes) -> asyncio.Future[int]:
-        """Propose an entry. The future has its index once the listener has applied it.
+        """Propose an entry. The future resolves to its index once the listener has applied it.
 
-        It fails with KafkaError(NOT_CONTROLLER) when this voter does not lead, or stops leading first: then the
-        entry may or may not be committed later. KafkaError(RECORD_LIST_TOO_LARGE) when it is too large to propose.
+        It fails with KafkaError(NOT_CONTROLLER) if this voter is not the leader or loses leadership first, in which
+        case the entry may still be committed later. An oversized entry fails with RECORD_LIST_TOO_LARGE.
         """
         future: asyncio.Future[int] = asyncio.get_running_loop().create_future()
         if len(data) > RAFT_ENTRY_BYTES_MAX:
@@ -158,24 +158,24 @@ class Quorum:
             future.set_exception(KafkaError(ErrorCode.NOT_CONTROLLER, "this node does not lead the metadata quorum"))
             return future
         self._proposals[index] = (self._node.term, future)
-        self._carry_out_soon()
+        self._schedule_processing()
         return future
 
     async def transfer_leadership(self) -> None:
-        """Hand leadership to the best follower and return when it is gone, or after an election timeout."""
+        """Transfer leadership to the most up-to-date follower, waiting at most one election timeout."""
         if not self._is_running:
             return
         if self._node.transfer(NO_NODE, self._runtime.clock.monotonic_ms()) == NO_NODE:
-            return  # does not lead, or leads alone
+            return  # not the leader, or the only voter
         self._resigned.clear()
-        self._carry_out()
+        self._process()
         try:
             await asyncio.wait_for(self._resigned.wait(), self._settings.election_timeout_ms / 1000)
         except TimeoutError:
-            return  # nobody took over in time: the others will elect somebody when this voter is gone
+            return  # the other voters will hold an election once this one is gone
 
     async def run(self) -> None:
-        """Take part in the quorum until cancelled. A voter whose disk fails stops: DiskError, in an ExceptionGroup."""
+        """Participate in the quorum until cancelled. A disk failure raises DiskError inside an ExceptionGroup."""
         loop = asyncio.get_running_loop()
         self._failure = loop.create_future()
         if (latest := self._node.snapshot) is not None:
@@ -186,7 +186,7 @@ class Quorum:
                 tasks.create_task(self._sync_log(), name="raft-sync")
                 for peer_id, peer in self._peers.items():
                     tasks.create_task(peer.run(), name=f"raft-peer-{peer_id}")
-                self._unsynced.set()  # what a killed process left is not durable yet
+                self._unsynced.set()  # a killed process may have left unsynced entries
                 self._tick()
                 await self._failure
         finally:
@@ -195,28 +195,28 @@ class Quorum:
                 self._timer.cancel()
             self._fail_proposals()
 
-    # --- inputs of the core
+    # --- inputs to the Raft core
 
     def _receive(self, message: Message) -> None:
         if self._is_running:
-            self._carry_out(lambda now_ms: self._node.step(message, now_ms))
+            self._process(lambda now_ms: self._node.step(message, now_ms))
 
     def _tick(self) -> None:
         self._timer = None
         if self._is_running:
-            self._carry_out(self._node.tick)
+            self._process(self._node.tick)
             if self._node.is_replaced and self._node.leader_id == NO_NODE:
-                self._say_what_is_missing()
+                self._report_lost_log()
 
-    def _say_what_is_missing(self) -> None:
-        """Tell once why this voter takes no part in elections, when it has waited long for their outcome."""
+    def _report_lost_log(self) -> None:
+        """Log why this voter cannot take part in elections, if there has been no leader for a long time."""
         now_ms = self._runtime.clock.monotonic_ms()
-        if now_ms >= self._may_lack_leader_ms:
-            _logger.error(_NO_COPY, METADATA_DIRECTORY)
-            self._may_lack_leader_ms = now_ms + _REMINDER_MS
+        if now_ms >= self._next_lost_log_report_ms:
+            _logger.error(_LOST_LOG_MESSAGE, METADATA_DIRECTORY)
+            self._next_lost_log_report_ms = now_ms + _REMINDER_MS
 
     def _arm_timer(self) -> None:
-        """Sleep until the core's next deadline. A deadline that moved away is looked at when the old one comes."""
+        """Schedule a tick at the core's next deadline. If the deadline moved later, the earlier timer is kept."""
         loop = asyncio.get_running_loop()
         delay_s = max(self._node.next_tick_ms - self._runtime.clock.monotonic_ms(), 0) / 1000
         if self._timer is not None:
@@ -225,30 +225,30 @@ class Quorum:
             self._timer.cancel()
         self._timer = loop.call_later(delay_s, self._tick)
 
-    def _carry_out_soon(self) -> None:
-        """Carry effects out after this step of the loop, so that proposals made together travel together."""
-        if not self._carry_out_is_due:
-            self._carry_out_is_due = True
-            asyncio.get_running_loop().call_soon(self._carry_out_due)
+    def _schedule_processing(self) -> None:
+        """Process the core's output in the next loop iteration, so that concurrent proposals are batched."""
+        if not self._is_processing_scheduled:
+            self._is_processing_scheduled = True
+            asyncio.get_running_loop().call_soon(self._process_scheduled)
 
-    def _carry_out_due(self) -> None:
-        self._carry_out_is_due = False
+    def _process_scheduled(self) -> None:
+        self._is_processing_scheduled = False
         if self._is_running:
-            self._carry_out()
+            self._process()
 
-    # --- effects of the core
+    # --- outputs of the Raft core
 
-    def _carry_out(self, cause: Callable[[int], None] | None = None) -> None:
-        """Let the core take an input, if there is one, and do what it asks, until it asks nothing more.
+    def _process(self, step: Callable[[int], None] | None = None) -> None:
+        """Pass an optional input to the core, then process its output until there is none.
 
-        A failure of either ends `run`: nothing may be sent after it.
+        A failure in either step ends `run`, because no message may be sent afterwards.
         """
         try:
-            if cause is not None:
-                cause(self._runtime.clock.monotonic_ms())
-            self._carry_out_one(self._node.ready())
+            if step is not None:
+                step(self._runtime.clock.monotonic_ms())
+            self._handle_ready(self._node.ready())
             while self._node.applied_index < self._node.commit_index:
-                self._carry_out_one(self._node.ready())
+                self._handle_ready(self._node.ready())
         except DiskError as failure:
             self._halt(failure)
         except BaseException as failure:
@@ -262,7 +262,7 @@ class Quorum:
         if self._failure is not None and not self._failure.done():
             self._failure.set_exception(failure)
 
-    def _carry_out_one(self, ready: Ready) -> None:
+    def _handle_ready(self, ready: Ready) -> None:
         if ready.hard_state is not None:
             self._storage.save_hard_state(ready.hard_state)
         if ready.snapshot is not None:
@@ -280,9 +280,9 @@ class Quorum:
                 self._runtime.tracer.emit(event)
         for message in ready.messages:
             self._peers[message.target].send(message)
-        self._notice_resignation()
+        self._check_resignation()
         if ready.snapshot is not None:
-            self._unsynced.set()  # the log it replaced can be deleted
+            self._unsynced.set()  # the replaced log can be deleted
             self._listener.on_snapshot(ready.snapshot.data, ready.snapshot.last_index, ready.snapshot.last_term)
         if ready.committed:
             self._apply(ready.committed)
@@ -292,14 +292,14 @@ class Quorum:
         for entry in entries:
             term, future = self._proposals.pop(entry.index, (0, None))
             if future is not None and not future.done():
-                assert term == entry.term, "a leader's entries are committed under its own term or not at all"
+                assert term == entry.term, "a proposal must commit in the term it was proposed in"
                 future.set_result(entry.index)
             if entry.kind is EntryKind.NO_OP and self._node.is_leader and entry.term == self._node.term:
                 self._announced_term = entry.term
                 self._listener.on_leader(entry.term)
 
-    def _notice_resignation(self) -> None:
-        """Tell the listener and whoever waits that this voter leads no more."""
+    def _check_resignation(self) -> None:
+        """Notify the listener and fail pending proposals if this voter has lost leadership."""
         if self._proposals and not self._node.is_leader:
             self._fail_proposals()
         if not self._node.is_leader:
@@ -319,10 +319,10 @@ class Quorum:
                 reason = "this node stopped leading the metadata quorum; the change may or may not have been made"
                 future.set_exception(KafkaError(ErrorCode.NOT_CONTROLLER, reason))
 
-    # --- the disk
+    # --- storage
 
     async def _sync_log(self) -> None:
-        """Sync whenever there is something to sync; one sync covers all that was written before it began."""
+        """Sync the log whenever it has new entries. One sync covers all writes that precede it."""
         while True:
             await self._unsynced.wait()
             self._unsynced.clear()
@@ -330,16 +330,16 @@ class Quorum:
             if not self._storage.is_synced:
                 await self._runtime.disk.sync(sync.path)
             if not self._is_running:
-                return  # a failure came in the same moment: nothing may be stored or sent after it
+                return  # the voter failed during the sync, so nothing more may be stored or sent
             self._storage.finish_sync(sync)
             if self._runtime.tracer.enabled:
                 self._runtime.tracer.emit(RaftSynced(sync.index, sync.term))
             self._node.on_synced(sync.index, sync.term)
             self._take_snapshot_if_due()
-            self._carry_out()
+            self._process()
 
     def _take_snapshot_if_due(self) -> None:
-        """Replace applied entries by a snapshot when the log has grown enough (called while no sync is under way)."""
+        """Replace applied entries with a snapshot if the log has grown enough. No sync may be in progress."""
         node = self._node
         index = node.applied_index
         if self._storage.wal_bytes_since_snapshot <= self._snapshot_due_bytes or index <= node.base_index:

@@ -20,22 +20,22 @@ _BACKOFF_MS_MAX = 500
 
 
 class RaftPeer:
-    """One peer. `send` never waits: a peer that is cut off or stopped holds up nobody else."""
+    """The sender for one peer. `send` never blocks, so an unreachable peer does not delay the others."""
 
     def __init__(self, runtime: Runtime, voter: Voter, stale_after_ms: int) -> None:
         self._runtime = runtime
         self._voter = voter
         self._stale_after_ms = stale_after_ms
         self._queue: deque[tuple[int, Message]] = deque(maxlen=RAFT_MESSAGES_QUEUED_MAX)
-        self._filled = asyncio.Event()
+        self._has_messages = asyncio.Event()
         self._call_number = 0
         self._has_sent = False
         self._last_sent: tuple[int, Message] | None = None
 
     def send(self, message: Message) -> None:
-        """Queue a message; when the queue is full the oldest goes."""
+        """Queue a message, dropping the oldest if the queue is full."""
         self._queue.append((self._runtime.clock.monotonic_ms(), message))
-        self._filled.set()
+        self._has_messages.set()
 
     async def run(self) -> None:
         """Keep a stream open until cancelled."""
@@ -50,26 +50,26 @@ class RaftPeer:
                 try:
                     await call
                 except grpc.aio.AioRpcError:
-                    self._send_last_again()  # unreachable, restarting or cut off: the next call will tell
+                    self._requeue_last()  # the peer is unreachable or restarting; retry on a new call
                 finally:
-                    self._call_number += 1  # from now on its generator takes no message away
+                    self._call_number += 1  # stops this call's generator from consuming messages
                     call.cancel()
                 backoff_ms = _BACKOFF_MS_MIN if self._has_sent else min(2 * backoff_ms, _BACKOFF_MS_MAX)
                 await asyncio.sleep(backoff_ms / 1000)
         finally:
             await channel.close()
 
-    def _send_last_again(self) -> None:
-        """Put the last message back: a call takes one even when it reaches nobody.
+    def _requeue_last(self) -> None:
+        """Requeue the last message, because a call consumes one even if it fails to connect.
 
-        A voter that starts before its peers asks them once, and would then wait for an election timeout. Raft does
-        not mind a message that comes twice.
+        Otherwise a voter that starts before its peers would lose its vote request and wait for an election timeout.
+        Raft tolerates duplicate messages.
         """
         if self._last_sent is not None and len(self._queue) < RAFT_MESSAGES_QUEUED_MAX:
             self._queue.appendleft(self._last_sent)
 
     async def _outgoing(self, call_number: int) -> AsyncIterator[RaftMessage]:
-        """Yield messages for one call; the generator of an earlier call must not take them away."""
+        """Yield the messages for one call, and stop once a newer call has started."""
         while call_number == self._call_number:
             while self._queue and call_number == self._call_number:
                 queued_ms, message = self._queue.popleft()
@@ -77,5 +77,5 @@ class RaftPeer:
                     self._last_sent = (queued_ms, message)
                     yield to_protobuf(message)
                     self._has_sent = True
-            self._filled.clear()
-            await self._filled.wait()
+            self._has_messages.clear()
+            await self._has_messages.wait()

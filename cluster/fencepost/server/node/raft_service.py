@@ -12,7 +12,7 @@ from fencepost.server.raft import Message, from_protobuf
 
 
 class RaftService(RaftServicer):
-    """Hands every message to `receive`, in the order of its stream."""
+    """Passes each message to `receive`, in stream order."""
 
     def __init__(self, receive: Callable[[Message], None]) -> None:
         self._receive = receive
@@ -20,7 +20,7 @@ class RaftService(RaftServicer):
     async def Deliver(
         self, request_iterator: AsyncIterator[RaftMessage], context: grpc.aio.ServicerContext[RaftMessage, DeliverReply]
     ) -> DeliverReply:
-        """Take messages until the peer ends the stream or the connection breaks."""
+        """Receive messages until the peer ends the stream or the connection breaks."""
         async for received in request_iterator:
             try:
                 message = from_protobuf(received)

@@ -28,19 +28,19 @@ _logger = logging.getLogger(__name__)
 
 
 class FetchFailed(Exception):
-    """The stream is of no more use: begin another."""
+    """The fetch stream failed and must be reopened."""
 
 
 class ReplicaFetcher:
     """Fetches from one leader.
 
-    `endpoint` is where the leader listens, None while that is unknown. `flush` makes a partition's log durable.
+    `endpoint` returns the leader's address, or None while it is unknown. `flush` makes a partition's log durable.
     """
 
     def __init__(
         self,
         leader: NodeId,
-        feed: FetcherState,
+        state: FetcherState,
         runtime: Runtime,
         configs: Configs,
         *,
@@ -48,7 +48,7 @@ class ReplicaFetcher:
         broker_epoch: Callable[[], int],
         flush: Callable[[Partition], Awaitable[None]],
     ) -> None:
-        self.feed = feed
+        self.state = state
         self._leader = leader
         self._runtime = runtime
         self._endpoint = endpoint
@@ -57,18 +57,18 @@ class ReplicaFetcher:
         self._wait_ms_max = configs.integer("replica.fetch.wait.max.ms")
         self._bytes_max = configs.integer("replica.fetch.response.max.bytes")
         self._backoff_max_ms = max(FIRST_BACKOFF_MS, configs.integer("replica.fetch.backoff.ms"))
-        # A leader that is paused or cut off keeps its connection: only a deadline notices.
+        # A paused or partitioned leader keeps its connection open, so only a timeout detects it.
         self._deadline_ms = self._wait_ms_max + configs.integer("broker.session.timeout.ms") // 2
         self._backoff_ms = FIRST_BACKOFF_MS
         self._channel: grpc.aio.Channel | None = None
         self._connected_to: Endpoint | None = None
-        self._nudged = asyncio.Event()
-        self._writing = asyncio.Lock()
-        self._unanswered = 0
+        self._woken = asyncio.Event()
+        self._write_lock = asyncio.Lock()
+        self._in_flight = 0
 
-    def nudge(self) -> None:
-        """The feed has news that should not wait until the leader lets go of the fetch that it holds."""
-        self._nudged.set()
+    def wake_up(self) -> None:
+        """Send changed partitions now, without waiting for the leader to complete the delayed fetch."""
+        self._woken.set()
 
     async def run(self) -> None:
         """Fetch until cancelled."""
@@ -77,7 +77,7 @@ class ReplicaFetcher:
                 try:
                     await self._fetch()
                 except FetchFailed as failure:
-                    # A leader that is down is asked ten times a second: once is enough for the log.
+                    # A leader that is down is retried ten times a second. Log only the first failure at INFO.
                     level = logging.INFO if self._backoff_ms == FIRST_BACKOFF_MS else logging.DEBUG
                     _logger.log(level, "restarting the fetcher for broker %d: %s", self._leader, failure)
                 await asyncio.sleep(self._backoff_ms / 1000)
@@ -88,32 +88,32 @@ class ReplicaFetcher:
     async def _fetch(self) -> None:
         """Fetch over one stream until it fails. Raises FetchFailed."""
         call = ReplicationStub(await self._connect()).Fetch()
-        self.feed.restart()
-        self._unanswered = 0
-        nudging = asyncio.ensure_future(self._nudge_leader(call))
-        watch = IdleTimeout(call, self._deadline_ms)
+        self.state.restart()
+        self._in_flight = 0
+        wakeup_task = asyncio.ensure_future(self._send_on_wakeup(call))
+        idle_timeout = IdleTimeout(call, self._deadline_ms)
         try:
             while True:
-                response = await self._exchange(call, watch)
+                response = await self._exchange(call, idle_timeout)
                 if response.error_code != NO_ERROR:
                     raise FetchFailed(ErrorCode(response.error_code).name)
-                self._take(response)
-                watch.heard()
+                self._handle_response(response)
+                idle_timeout.reset()
         finally:
-            watch.close()
-            nudging.cancel()
+            idle_timeout.close()
+            wakeup_task.cancel()
             call.cancel()
 
-    async def _exchange(self, call: FetchCall, watch: IdleTimeout) -> FetchResponse:
-        """Send the next fetch and wait for a response. Raises FetchFailed, whatever way the stream ended."""
+    async def _exchange(self, call: FetchCall, idle_timeout: IdleTimeout) -> FetchResponse:
+        """Send the next fetch and wait for a response. Raises FetchFailed if the stream ends for any reason."""
         try:
-            # After a nudge one fetch is outstanding already; what moved is acknowledged all the same.
-            if self._unanswered == 0 or self.feed.has_pending_changes:
-                unsynced = self.feed.unsynced()
+            # After a wakeup, one fetch is already in flight. Changed positions still need to be acknowledged.
+            if self._in_flight == 0 or self.state.has_pending_changes:
+                unsynced = self.state.unsynced()
                 if unsynced:
-                    watch.pause()
+                    idle_timeout.pause()
                     await self._sync(unsynced)
-                    watch.heard()
+                    idle_timeout.reset()
                 await self._send(call)
             response = await call.read()
         except grpc.aio.AioRpcError as error:
@@ -121,47 +121,47 @@ class ReplicaFetcher:
         except asyncio.InvalidStateError as error:
             raise FetchFailed("the stream is closed") from error
         except asyncio.CancelledError as error:
-            raise FetchFailed(watch.explain(error)) from error
+            raise FetchFailed(idle_timeout.cancellation_reason(error)) from error
         if response is grpc.aio.EOF:
             raise FetchFailed("the leader ended the stream")
-        assert isinstance(response, FetchResponse), "a stream carries its own messages"
-        self._unanswered -= 1
+        assert isinstance(response, FetchResponse), "unexpected response type"
+        self._in_flight -= 1
         return response
 
-    def _take(self, response: FetchResponse) -> None:
+    def _handle_response(self, response: FetchResponse) -> None:
         self._backoff_ms = FIRST_BACKOFF_MS
-        self.feed.receive(response, self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
+        self.state.receive(response, self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
 
     async def _sync(self, unsynced: Sequence[Partition]) -> None:
-        """Make durable what the next fetch could not acknowledge otherwise."""
+        """Flush the partitions that the next fetch cannot acknowledge until they are durable."""
         for partition in unsynced:
             try:
                 await self._flush(partition)
-            except DiskError as error:  # it is offline now, and the feed will be told
+            except DiskError as error:  # the partition is now offline and will be removed
                 _logger.error("%s could not be synced: %s", partition.topic_partition, error)
 
-    async def _nudge_leader(self, call: FetchCall) -> None:
-        """Send a second fetch when there is news: the leader answers the first one at once."""
+    async def _send_on_wakeup(self, call: FetchCall) -> None:
+        """Send a second fetch when partitions change, which makes the leader complete the first one immediately."""
         while True:
-            await self._nudged.wait()
-            self._nudged.clear()
-            await self._sync(self.feed.unsynced())
-            if self.feed.has_pending_changes and self._unanswered == 1:
+            await self._woken.wait()
+            self._woken.clear()
+            await self._sync(self.state.unsynced())
+            if self.state.has_pending_changes and self._in_flight == 1:
                 try:
                     await self._send(call)
                 except (grpc.aio.AioRpcError, asyncio.InvalidStateError):
-                    return  # whoever reads finds out too
+                    return  # the reading task gets the same error
 
     async def _send(self, call: FetchCall) -> None:
-        async with self._writing:
-            request = self.feed.request(
+        async with self._write_lock:
+            request = self.state.request(
                 self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._runtime.clock.monotonic_ms()
             )
-            self._unanswered += 1
+            self._in_flight += 1
             await call.write(request)
 
     async def _connect(self) -> grpc.aio.Channel:
-        """Return a channel to where the leader listens now. Raises FetchFailed when that is unknown."""
+        """Return a channel to the leader's current address. Raises FetchFailed if that is unknown."""
         endpoint = self._endpoint()
         if endpoint is None:
             raise FetchFailed("it is not registered")

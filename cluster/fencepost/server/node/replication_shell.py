@@ -31,7 +31,7 @@ _logger = logging.getLogger(__name__)
 
 
 class ReplicationShell:
-    """The moving parts around `replicas`. `servicer` is to be registered with the node's gRPC server."""
+    """The background tasks that drive `replicas`. Register `servicer` with the node's gRPC server."""
 
     def __init__(
         self,
@@ -56,7 +56,7 @@ class ReplicationShell:
         self._isr_updates = IsrUpdates(config.node_id, runtime, configs, replicas, client, broker_epoch=broker_epoch)
         self._fetchers: dict[NodeId, tuple[ReplicaFetcher, asyncio.Task[None]]] = {}
         self._following: dict[tuple[TopicId, int], NodeId] = {}
-        self._has_begun = False
+        self._is_initialized = False
         self._failed: asyncio.Future[None] | None = None
         self._reconciling: asyncio.Handle | None = None
         replicas.on_role_change = self._reconcile_soon
@@ -65,10 +65,10 @@ class ReplicationShell:
         replicas.on_deleted_logs = self._has_deleted_logs.set
 
     async def run(self) -> None:
-        """Keep everything going until cancelled. A bug in any part ends all of it, with that part's exception.
+        """Run all tasks until cancelled. An exception in one task cancels the others and propagates.
 
-        So does a disk that fails, as in Kafka when the only log directory has failed: a broker that went on would
-        keep leading in everybody's eyes what it can no longer write. Raises DiskError or KafkaError then.
+        A disk failure is also fatal and raises DiskError or KafkaError, as in Kafka when the only log directory fails.
+        Otherwise the broker would remain the leader of partitions that it cannot write.
         """
         self._failed = asyncio.get_running_loop().create_future()
         try:
@@ -90,33 +90,33 @@ class ReplicationShell:
             self._following.clear()
 
     async def close(self) -> bool:
-        """Leave everything on disk as a clean stop does, and return whether the disk let us. Call it after `run`."""
+        """Flush and close all logs for a clean shutdown, and return whether that succeeded. Call it after `run`."""
         await self._flusher.flush_all()
         self._metadata_checkpoint.save(self._replicas.image)
         await in_turns(self._replicas.delete_files())
         return self._replicas.close()
 
     async def flush(self, partition: Partition) -> None:
-        """Return when all that is in a partition's log survives a loss of power. Raises DiskError."""
+        """Wait until all records in a partition's log are durable. Raises DiskError."""
         await self._flusher.flush(partition)
 
     async def prepare(self, delta: MetadataDelta) -> None:
-        """Make ready for a delta that `on_delta` hears next. What takes long is done while clients are served."""
-        if self._has_begun:
+        """Do the slow work for the next `on_delta` in steps, so that clients are still served."""
+        if self._is_initialized:
             self._save_before_new_logs(delta)
             await in_turns(self._replicas.create_logs(delta, self._runtime.clock.wall_ms()))
 
     def on_delta(self, delta: MetadataDelta) -> None:
-        """Take committed metadata into force: roles first, then who is fetched from.
+        """Apply committed metadata: first the roles, then the fetchers.
 
-        A broker that starts is told the whole history, entry by entry, and must not live through it again: nothing
-        happens until its own registration is part of the image, and then all of it is one change.
+        A starting broker replays the whole metadata log, and must not take on each historical role. Deltas are ignored
+        until the image includes its own registration, and that image is then applied as a single delta.
         """
-        if not self._has_begun:
-            own = delta.image_after.brokers.get(self._node_id)
-            if own is None or own.broker_epoch != self._broker_epoch():
+        if not self._is_initialized:
+            registration = delta.image_after.brokers.get(self._node_id)
+            if registration is None or registration.broker_epoch != self._broker_epoch():
                 return
-            self._has_begun = True
+            self._is_initialized = True
             self._replicas.rename_stray_logs(delta.image_after, self._runtime.clock.wall_ms())
             delta = delta_between(MetadataImage.empty(delta.image_after.cluster_id), delta.image_after)
             self._save_before_new_logs(delta)
@@ -125,11 +125,11 @@ class ReplicationShell:
         self._reconcile()
 
     def _save_before_new_logs(self, delta: MetadataDelta) -> None:
-        """Remember how far the metadata go before there is a log that older ones do not know."""
-        if any(self._is_new_here(key, delta.image_before) for key, _ in delta.changed_partitions):
+        """Checkpoint the metadata position before creating a log that older metadata does not contain."""
+        if any(self._is_newly_assigned(key, delta.image_before) for key, _ in delta.changed_partitions):
             self._metadata_checkpoint.save(delta.image_after)
 
-    def _is_new_here(self, topic_partition: TopicPartition, before: MetadataImage) -> bool:
+    def _is_newly_assigned(self, topic_partition: TopicPartition, before: MetadataImage) -> bool:
         state = before.partition(topic_partition)
         return state is None or self._node_id not in state.replicas
 
@@ -157,8 +157,8 @@ class ReplicationShell:
                 if before.get(replica) != size_bytes:
                     topic, number = replica.topic_partition
                     changed.setdefault(topic, {})[number] = size_bytes
-            for topic, of_topic in changed.items():
-                tracer.emit(LogSizesChanged(topic, tuple(of_topic), tuple(of_topic.values())))
+            for topic, topic_sizes in changed.items():
+                tracer.emit(LogSizesChanged(topic, tuple(topic_sizes), tuple(topic_sizes.values())))
 
     async def _delete_files(self) -> None:
         while True:
@@ -169,12 +169,12 @@ class ReplicationShell:
     # --- fetchers ---------------------------------------------------------------------------------
 
     def _reconcile_soon(self) -> None:
-        """A replica changed in the middle of something else, such as a response from its leader."""
+        """Defer reconciliation, because a role can change in the middle of handling a fetch response."""
         if self._reconciling is None:
             self._reconciling = asyncio.get_running_loop().call_soon(self._reconcile)
 
     def _reconcile(self) -> None:
-        """Bring the fetchers in line with the roles: each partition is fetched from its leader or from nobody."""
+        """Update the fetchers to match the roles, so that each follower partition is fetched from its leader."""
         self._reconciling = None
         touched: dict[NodeId, None] = {}
         for partition in self._replicas.take_role_changes():
@@ -182,25 +182,25 @@ class ReplicationShell:
             old = self._following.pop(key, NO_NODE)
             new = self._replicas.leader_of(partition)
             if old not in (NO_NODE, new):
-                self._fetchers[old][0].feed.unfollow(partition)
+                self._fetchers[old][0].state.unfollow(partition)
                 touched[old] = None
             if new != NO_NODE:
                 self._following[key] = new
-                self._fetcher(new).feed.follow(partition)
+                self._fetcher(new).state.follow(partition)
                 touched[new] = None
         for leader in touched:
-            self._nudge_or_stop(leader)
+            self._wake_or_stop(leader)
 
-    def _nudge_or_stop(self, leader: NodeId) -> None:
+    def _wake_or_stop(self, leader: NodeId) -> None:
         fetcher, task = self._fetchers[leader]
-        if len(fetcher.feed) > 0:
-            fetcher.nudge()
+        if len(fetcher.state) > 0:
+            fetcher.wake_up()
         else:
             task.cancel()
             del self._fetchers[leader]
 
     def _fetcher(self, leader: NodeId) -> ReplicaFetcher:
-        """Return the fetcher of a leader; begin one when there is none."""
+        """Return the fetcher for a leader, starting it if necessary."""
         if leader in self._fetchers:
             return self._fetchers[leader][0]
         fetcher = ReplicaFetcher(

@@ -21,11 +21,11 @@ class RpcServer(Protocol):
     """A gRPC server that is listening."""
 
     async def stop(self, grace: float | None) -> None:
-        """Refuse new calls, give running ones `grace` seconds, then cancel them."""
+        """Reject new calls, give running ones `grace` seconds, then cancel them."""
 
 
 class Runtime(Protocol):
-    """The outside of one node."""
+    """The environment of one node."""
 
     clock: Clock
     disk: Disk
@@ -34,15 +34,15 @@ class Runtime(Protocol):
     request_faults: RequestFaults
 
     def channel(self, peer: NodeId, host: str, port: int) -> grpc.aio.Channel:
-        """Open a channel to a peer; nothing is sent yet. The peer's id is what link faults go by."""
+        """Open a lazily connected channel to a peer. Link faults are matched by the peer's ID."""
 
     async def serve_rpc(self, host: str, port: int, register: Callable[[grpc.aio.Server], None]) -> RpcServer:
-        """Listen for peers. `register` adds the servicers. Raises OSError, naming the address, when it is taken."""
+        """Listen for peers. `register` adds the servicers. Raises OSError with the address if it is in use."""
 
     async def listen(
         self, protocol_factory: Callable[[], asyncio.BaseProtocol], host: str, port: int, tls: TlsSettings | None
     ) -> asyncio.AbstractServer:
-        """Listen for Kafka clients, which speak TLS where there are settings for it.
+        """Listen for Kafka clients, with TLS if `tls` is set.
 
-        Raises OSError, naming the address, when it is taken.
+        Raises OSError with the address if it is in use.
         """

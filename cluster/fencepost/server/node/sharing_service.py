@@ -14,27 +14,27 @@ from fencepost.server.broker import (
     serve_write_state,
 )
 
-_Context = Any  # nothing is asked of the RPC's context
+_Context = Any  # the RPC context is unused
 
 
 class SharingService(ShareStatesServicer):
-    """Serves other brokers, and this one."""
+    """Serves requests from other brokers and from this one."""
 
     def __init__(self, broker: BrokerContext) -> None:
         self._broker = broker
 
     async def ReadState(self, request: rpc.ReadStateRequest, context: _Context) -> rpc.ShareStateReply:
-        """Tell what is kept of a share partition."""
+        """Return the persisted state of a share partition."""
         return await serve_read_state(self._broker, request)
 
     async def WriteState(self, request: rpc.WriteStateRequest, context: _Context) -> rpc.ShareStateReply:
-        """Keep what a leader has come to."""
+        """Persist a share partition leader's state changes."""
         return await serve_write_state(self._broker, request)
 
     async def BeginState(self, request: rpc.BeginStateRequest, context: _Context) -> rpc.ShareStateReply:
-        """Let a group begin elsewhere."""
+        """Initialize a share partition at a new start offset."""
         return await serve_begin_state(self._broker, request)
 
     async def DeleteState(self, request: rpc.DeleteStateRequest, context: _Context) -> rpc.ShareStateReply:
-        """Forget a share partition."""
+        """Delete the state of a share partition."""
         return await serve_delete_state(self._broker, request)

@@ -24,7 +24,7 @@ from fencepost.server.replication import Partition
 def trace_state(
     tracer: Tracer, image: MetadataImage, controller: ControllerRole | None, broker: BrokerRole | None
 ) -> None:
-    """Tell the state of a node: its metadata, and what its roles hold."""
+    """Emit the node's metadata and the state of each of its roles."""
     if controller is not None:
         _trace_voter(tracer, controller)
     trace_delta(tracer, delta_between(MetadataImage.empty(image.cluster_id), image))
@@ -32,7 +32,7 @@ def trace_state(
         return
     for replica in broker.replicas:
         _trace_replica(tracer, replica)
-    for event in broker.coordinated():
+    for event in broker.coordinator_events():
         tracer.emit(event)
     broker.trace_connections()
     if broker.lifecycle.ready.is_set():
@@ -42,10 +42,10 @@ def trace_state(
 def _trace_voter(tracer: Tracer, role: ControllerRole) -> None:
     quorum = role.quorum
     last_term = quorum.term_at(quorum.last_index)
-    is_what = "leader" if quorum.is_leader else "follower"
+    role_name = "leader" if quorum.is_leader else "follower"
     tracer.emit(
         RaftRoleChanged(
-            quorum.term, is_what, quorum.leader_id, quorum.last_index, -1 if last_term is None else last_term
+            quorum.term, role_name, quorum.leader_id, quorum.last_index, -1 if last_term is None else last_term
         )
     )
     snapshot = quorum.snapshot()
@@ -53,8 +53,8 @@ def _trace_voter(tracer: Tracer, role: ControllerRole) -> None:
     terms = [
         (index, term) for index in range(first, quorum.last_index + 1) if (term := quorum.term_at(index)) is not None
     ]
-    for (index, term), (_, following) in pairwise([*terms, (0, -1)]):
-        if term != following:  # the last entry of its term
+    for (index, term), (_, next_term) in pairwise([*terms, (0, -1)]):
+        if term != next_term:  # the last entry of its term
             tracer.emit(RaftSynced(index, term))
     tracer.emit(RaftCommitted(quorum.term, quorum.commit_index))
     if role.controller.term is not None:
@@ -62,15 +62,15 @@ def _trace_voter(tracer: Tracer, role: ControllerRole) -> None:
 
 
 def _trace_replica(tracer: Tracer, replica: Partition) -> None:
-    place, log = replica.topic_partition, replica.log
+    topic_partition, log = replica.topic_partition, replica.log
     ends = [*(entry.start_offset for entry in log.epochs[1:]), log.log_end_offset]
     for entry, end in zip(log.epochs, ends, strict=False):
         first = max(entry.start_offset, log.log_start_offset)
         if first < end:
-            tracer.emit(BatchAppended(*place, replica.role_name, first, end - 1, entry.epoch))
+            tracer.emit(BatchAppended(*topic_partition, replica.role_name, first, end - 1, entry.epoch))
     replica.trace_role()
-    tracer.emit(LogFlushed(*place, log.recovery_point))
+    tracer.emit(LogFlushed(*topic_partition, log.recovery_point))
     for follower in () if replica.leadership is None else replica.leadership.followers.values():
         if follower.log_end_offset >= 0:
-            known = follower.node_id, follower.log_end_offset, replica.leader_epoch
-            tracer.emit(FollowerProgressed(*place, *known))
+            progress = follower.node_id, follower.log_end_offset, replica.leader_epoch
+            tracer.emit(FollowerProgressed(*topic_partition, *progress))

@@ -72,7 +72,7 @@ class FollowerSession:
         self.is_behind = False
         """Whether records were already available when the last request arrived: producers are ahead of this follower.
         """
-        self.gathered_bytes = 0
+        self.appended_bytes = 0
         """Bytes appended since the last response."""
         self._follower = NodeId(-1)
         self._broker_epoch = -1
@@ -148,7 +148,7 @@ class FollowerSession:
             position.partition.detach_stream(self._follower, position.listener)
 
     def _on_partition_changed(self, key: PartitionKey, is_urgent: bool, appended_bytes: int) -> None:
-        self.gathered_bytes += appended_bytes
+        self.appended_bytes += appended_bytes
         if key in self._in_flight or key in self._throttled:
             return  # the follower's next request re-evaluates this partition
         if key in self._pending and not is_urgent:
@@ -186,7 +186,7 @@ class FollowerSession:
         """Build a possibly empty response from the pending partitions: up to `max_bytes`, but at least one batch."""
         response = FetchResponse(error_code=self._error)
         self.is_urgent = self.is_behind = False
-        self.gathered_bytes = 0
+        self.appended_bytes = 0
         if self._error is not NO_ERROR:
             self._error = NO_ERROR
             return response
