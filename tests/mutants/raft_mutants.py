@@ -12,14 +12,14 @@ from fencepost.server.raft import HardState, RaftNode, RaftStorage
 from fencepost.server.raft.follower import Follower
 from fencepost.server.raft.log import RaftLog
 from fencepost.server.raft.majority import replicated_index
-from fencepost.server.raft.roles import Role
+from fencepost.server.raft.roles import RaftRole
 
 
 def vote_twice_in_a_term(patch: pytest.MonkeyPatch) -> None:
     """A voter grants a second vote in the same term."""
 
     def may_vote_for(node: RaftNode, candidate: NodeId) -> bool:
-        if isinstance(node._holder, Follower):
+        if isinstance(node._role_state, Follower):
             node._state.voted_for = NO_NODE
         return node._state.voted_for in (NO_NODE, candidate)
 
@@ -79,7 +79,7 @@ def campaign_without_asking(patch: pytest.MonkeyPatch) -> None:
     original = RaftNode._become_pre_candidate
 
     def become_pre_candidate(node: RaftNode) -> None:
-        if node.role is Role.FOLLOWER:
+        if node.role is RaftRole.FOLLOWER:
             node._become_candidate(leadership_transfer=True)
         else:
             original(node)

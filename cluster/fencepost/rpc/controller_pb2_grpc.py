@@ -213,7 +213,7 @@ class ControllerServicer:
         raise NotImplementedError('Method not implemented!')
 
     def FollowMetadata(self, request, context):
-        """Committed metadata from an offset on, for as long as the controller is active.
+        """Streams committed metadata from an offset while the controller is active.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -37,7 +37,7 @@ class InspectServicer:
         raise NotImplementedError('Method not implemented!')
 
     def TraceState(self, request, context):
-        """Write into the node's trace how things stand, for a listener who comes late.
+        """Emits the node's current state as trace events, for a subscriber that attached late.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

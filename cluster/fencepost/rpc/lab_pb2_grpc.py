@@ -46,14 +46,14 @@ class LabServicer:
     """Missing associated documentation comment in .proto file."""
 
     def SetLinkRules(self, request, context):
-        """Put these rules in force, in place of all that were.
+        """Replaces all link rules.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetNodeRules(self, request, context):
-        """The same for the rules about this node alone.
+        """Replaces all rules that affect only this node.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -67,14 +67,14 @@ class LabServicer:
         raise NotImplementedError('Method not implemented!')
 
     def LosePower(self, request, context):
-        """End as if the power went: note what is not synced, and be gone without an answer.
+        """Simulates a power loss: records which data is unsynced, then exits without responding.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Watch(self, request, context):
-        """Write a trace from now on, of what a page shows; or write none any more.
+        """Starts or stops tracing the events that the web UI shows.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -102,7 +102,7 @@ Global___MetadataRecord: _TypeAlias = MetadataRecord  # noqa: Y015
 
 @_typing.final
 class MetadataBatch(_message.Message):
-    """What one Raft entry holds: the records of one decision, applied together or not at all."""
+    """The contents of one Raft entry: the records of one controller operation, applied atomically."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -240,7 +240,7 @@ class PartitionChangeRecord(_message.Message):
     topic_id: _builtins.bytes
     partition_id: _builtins.int
     leader: _builtins.int
-    """present: also raises the leader epoch by one"""
+    """present: also bumps the leader epoch"""
     leader_recovery_state: _builtins.int
     @_builtins.property
     def isr(self) -> Global___Replicas:
@@ -352,7 +352,7 @@ Global___Endpoint: _TypeAlias = Endpoint  # noqa: Y015
 
 @_typing.final
 class Listener(_message.Message):
-    """A listener for clients beside the main one, which has no name here."""
+    """An additional client listener. The main listener has no name here."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -402,7 +402,7 @@ class RegisterBrokerRecord(_message.Message):
     def rpc(self) -> Global___Endpoint: ...
     @_builtins.property
     def listeners(self) -> _containers.RepeatedCompositeFieldContainer[Global___Listener]:
-        """besides `kafka`"""
+        """in addition to `kafka`"""
 
     def __init__(
         self,
@@ -495,7 +495,7 @@ class ConfigRecord(_message.Message):
     resource_name: _builtins.str
     name: _builtins.str
     value: _builtins.str
-    """absent: back to the default"""
+    """absent: revert to the default"""
     def __init__(
         self,
         *,
@@ -631,7 +631,7 @@ Global___ClientQuotaRecord: _TypeAlias = ClientQuotaRecord  # noqa: Y015
 
 @_typing.final
 class UserScramCredentialRecord(_message.Message):
-    """What is kept of a user's password (RFC 5802): the password does not follow from it."""
+    """A user's SCRAM credential (RFC 5802). The password cannot be derived from it."""
 
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -690,7 +690,7 @@ Global___RemoveUserScramCredentialRecord: _TypeAlias = RemoveUserScramCredential
 
 @_typing.final
 class AccessControlEntry(_message.Message):
-    """The numbers are those of Kafka's protocol."""
+    """The enum values are those of Kafka's protocol."""
 
     DESCRIPTOR: _descriptor.Descriptor
 

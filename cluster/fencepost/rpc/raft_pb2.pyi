@@ -30,7 +30,7 @@ class _EntryKindEnumTypeWrapper(_enum_type_wrapper._EnumTypeWrapper[_EntryKind.V
     ENTRY_KIND_NO_OP: _EntryKind.ValueType  # 1
     """a leader's first entry in its term (paper, section 8)"""
     ENTRY_KIND_VOTERS: _EntryKind.ValueType  # 2
-    """which disk each voter has (KIP-853); the data is VoterDisks"""
+    """the voters' directory IDs (KIP-853); the data is VoterDisks"""
 
 class EntryKind(_EntryKind, metaclass=_EntryKindEnumTypeWrapper): ...
 
@@ -39,7 +39,7 @@ ENTRY_KIND_DATA: EntryKind.ValueType  # 0
 ENTRY_KIND_NO_OP: EntryKind.ValueType  # 1
 """a leader's first entry in its term (paper, section 8)"""
 ENTRY_KIND_VOTERS: EntryKind.ValueType  # 2
-"""which disk each voter has (KIP-853); the data is VoterDisks"""
+"""the voters' directory IDs (KIP-853); the data is VoterDisks"""
 Global___EntryKind: _TypeAlias = EntryKind  # noqa: Y015
 
 @_typing.final
@@ -93,7 +93,7 @@ class VoterDisk(_message.Message):
     DIRECTORY_ID_FIELD_NUMBER: _builtins.int
     node_id: _builtins.int
     directory_id: _builtins.bytes
-    """16 random bytes, drawn when a voter finds an empty disk"""
+    """16 random bytes, generated when a voter starts with an empty disk"""
     def __init__(
         self,
         *,
@@ -173,7 +173,7 @@ class RequestVote(_message.Message):
     leadership_transfer: _builtins.bool
     """campaign on TimeoutNow: may disrupt a live leader"""
     directory_id: _builtins.bytes
-    """whose vote is wanted: the voter with this disk; empty when none is known"""
+    """the receiver's directory ID as known to the candidate; empty if unknown"""
     def __init__(
         self,
         *,
@@ -201,7 +201,7 @@ class RequestVoteReply(_message.Message):
     pre_vote: _builtins.bool
     granted: _builtins.bool
     directory_id: _builtins.bytes
-    """the disk by which the candidate is known; empty when none is"""
+    """the candidate's directory ID as known to the voter; empty if unknown"""
     def __init__(
         self,
         *,
@@ -263,15 +263,15 @@ class AppendEntriesReply(_message.Message):
     DIRECTORY_ID_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     match_index: _builtins.int
-    """on success: last index known to agree"""
+    """on success: the last index known to match"""
     reject_index: _builtins.int
-    """on refusal: the prev_log_index that was refused"""
+    """on rejection: the rejected prev_log_index"""
     hint_index: _builtins.int
-    """on refusal: where the leader should look next (fast backtracking)"""
+    """on rejection: where the leader should probe next (fast backtracking)"""
     hint_term: _builtins.int
     round: _builtins.int
     directory_id: _builtins.bytes
-    """the disk that has it"""
+    """the follower's directory ID"""
     def __init__(
         self,
         *,

@@ -26,8 +26,8 @@ class RaftServicer:
     """Missing associated documentation comment in .proto file."""
 
     def Deliver(self, request_iterator, context):
-        """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so nothing is answered;
-        messages of one stream arrive in order.
+        """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so messages are not acknowledged.
+        The messages of one stream arrive in order.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -32,16 +32,16 @@ class RaftStub:
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> RaftAsyncStub: ...
     Deliver: _grpc.StreamUnaryMultiCallable[_raft_pb2.RaftMessage, _raft_pb2.DeliverReply]
-    """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so nothing is answered;
-    messages of one stream arrive in order.
+    """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so messages are not acknowledged.
+    The messages of one stream arrive in order.
     """
 
 @_typing.type_check_only
 class RaftAsyncStub(RaftStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
     Deliver: _aio.StreamUnaryMultiCallable[_raft_pb2.RaftMessage, _raft_pb2.DeliverReply]  # type: ignore[assignment]
-    """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so nothing is answered;
-    messages of one stream arrive in order.
+    """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so messages are not acknowledged.
+    The messages of one stream arrive in order.
     """
 
 class RaftServicer(metaclass=_abc_1.ABCMeta):
@@ -51,8 +51,8 @@ class RaftServicer(metaclass=_abc_1.ABCMeta):
         request_iterator: _MaybeAsyncIterator[_raft_pb2.RaftMessage],
         context: _ServicerContext,
     ) -> _typing.Union[_raft_pb2.DeliverReply, _abc.Awaitable[_raft_pb2.DeliverReply]]:
-        """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so nothing is answered;
-        messages of one stream arrive in order.
+        """One long-lived stream for each ordered pair of voters. Raft tolerates loss, so messages are not acknowledged.
+        The messages of one stream arrive in order.
         """
 
 def add_RaftServicer_to_server(servicer: RaftServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

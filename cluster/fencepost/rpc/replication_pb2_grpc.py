@@ -27,7 +27,7 @@ class ReplicationServicer:
 
     def Fetch(self, request_iterator, context):
         """One long-lived stream for each (follower, leader) pair, one outstanding request.
-        A stream is a fetch session (KIP-227): a partition that a request does not name keeps its last position.
+        A stream is a fetch session (KIP-227): a partition that a request omits keeps its last position.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

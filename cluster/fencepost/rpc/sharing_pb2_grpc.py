@@ -53,7 +53,7 @@ class ShareStatesServicer:
         raise NotImplementedError('Method not implemented!')
 
     def BeginState(self, request, context):
-        """An admin lets a group begin elsewhere.
+        """Initializes a share partition at the start offset that an admin request chose.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

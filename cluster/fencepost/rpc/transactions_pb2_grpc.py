@@ -31,14 +31,14 @@ class TransactionsServicer:
     """Missing associated documentation comment in .proto file."""
 
     def WriteMarkers(self, request, context):
-        """A coordinator to the leaders: a transaction has ended, write its markers (Kafka: WriteTxnMarkers).
+        """From a coordinator to the leaders: write the markers of an ended transaction (Kafka: WriteTxnMarkers).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddPartitions(self, request, context):
-        """A leader to the coordinator: is this partition part of the transaction, or let it be (Kafka: AddPartitionsToTxn).
+        """From a leader to the coordinator: verify or add a partition of a transaction (Kafka: AddPartitionsToTxn).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

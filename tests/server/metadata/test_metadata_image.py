@@ -1,4 +1,4 @@
-"""Records fold into images; images compare, travel as snapshots, and tell their changes."""
+"""Applying records to images, and the deltas, snapshots and trace events that result."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ NODES = (NodeId(1), NodeId(2))
 
 
 class Recorder:
-    """A tracer that keeps what it hears."""
+    """A tracer that records all events."""
 
     enabled = True
 
@@ -86,27 +86,27 @@ def full_image() -> MetadataImage:
     return image
 
 
-def test_an_image_survives_as_a_snapshot_and_equal_images_are_equal_bytes() -> None:
+def test_snapshot_round_trips_and_is_deterministic() -> None:
     image = full_image()
     data = write_snapshot(image)
     assert read_snapshot(data, image.offset, image.epoch) == image
     assert write_snapshot(read_snapshot(data, 4, 2)) == data
 
 
-def test_topics_and_brokers_are_in_order_whatever_the_order_of_their_records() -> None:
+def test_topics_and_brokers_are_sorted_regardless_of_record_order() -> None:
     image = full_image()
     assert list(image.topics) == ["audit", "orders"] and list(image.brokers) == [1, 2]
-    assert [str(where) for where, _ in image.partitions()] == ["audit-0", "orders-0", "orders-1", "orders-2"]
+    assert [str(key) for key, _ in image.partitions()] == ["audit-0", "orders-0", "orders-1", "orders-2"]
 
 
-def test_an_image_never_changes() -> None:
+def test_applying_records_does_not_modify_previous_image() -> None:
     image = full_image()
     before = write_snapshot(image)
     after, _ = apply_batch(image, [leader_change(1, 2), unfenced(1, 2), removed(OTHER)], 5, 2)
     assert write_snapshot(image) == before != write_snapshot(after)
 
 
-def test_a_leader_in_a_change_is_a_new_leader_epoch_and_every_change_a_partition_epoch() -> None:
+def test_change_bumps_partition_epoch_and_leader_change_bumps_leader_epoch() -> None:
     image, delta = apply_batch(full_image(), [leader_change(1, NO_NODE)], 5, 2)
     state = image.partition(TopicPartition("orders", 1))
     assert state is not None
@@ -116,17 +116,17 @@ def test_a_leader_in_a_change_is_a_new_leader_epoch_and_every_change_a_partition
     state = image.partition(TopicPartition("orders", 1))
     assert state is not None
     assert (state.isr, state.leader_epoch, state.partition_epoch) == ((2,), 1, 2)
-    assert [str(where) for where, _ in delta.changed_partitions] == ["orders-1"]
+    assert [str(key) for key, _ in delta.changed_partitions] == ["orders-1"]
 
 
-def test_an_empty_list_in_a_change_is_a_change() -> None:
+def test_change_can_set_empty_isr() -> None:
     change = pb.PartitionChangeRecord(topic_id=ORDERS.bytes, partition_id=0, isr=pb.Replicas())
     image, _ = apply_batch(full_image(), [pb.MetadataRecord(partition_change=change)], 5, 2)
     state = image.partition(TopicPartition("orders", 0))
     assert state is not None and state.isr == ()
 
 
-def test_a_batch_without_records_moves_the_offset_only() -> None:
+def test_empty_batch_only_advances_offset() -> None:
     image = full_image()
     after, delta = apply_batch(image, [], 5, 3)
     assert (after.offset, after.epoch) == (5, 3)
@@ -134,7 +134,7 @@ def test_a_batch_without_records_moves_the_offset_only() -> None:
     assert delta.changed_partitions == delta.deleted_topics == delta.changed_brokers == delta.changed_configs == ()
 
 
-def test_a_delta_says_what_changed_and_nothing_else() -> None:
+def test_delta_contains_only_changes() -> None:
     image = full_image()
     records = [unfenced(1, 2), removed(OTHER), config_record(TOPIC_RESOURCE, "orders", "retention.ms", None)]
     after, delta = apply_batch(image, records, 5, 2)
@@ -144,11 +144,11 @@ def test_a_delta_says_what_changed_and_nothing_else() -> None:
     assert delta_between(image, after) == delta
 
 
-def test_a_topic_deleted_and_created_again_is_both_in_one_delta() -> None:
+def test_recreated_topic_is_both_deleted_and_changed_in_delta() -> None:
     again = UUID(int=3)
     image, delta = apply_batch(full_image(), [removed(ORDERS), *topic("orders", again)], 5, 2)
     assert [deleted.topic_id for deleted in delta.deleted_topics] == [ORDERS]
-    assert [(str(where), state.topic_id) for where, state in delta.changed_partitions] == [("orders-0", again)]
+    assert [(str(key), state.topic_id) for key, state in delta.changed_partitions] == [("orders-0", again)]
     assert image.topic_by_id(ORDERS) is None and image.topic_by_id(again) is not None
     assert image.topic_configs("orders") == {}
 
@@ -166,28 +166,28 @@ def test_a_topic_deleted_and_created_again_is_both_in_one_delta() -> None:
         [pb.MetadataRecord()],
     ],
 )
-def test_a_record_that_does_not_fit_is_a_bug(records: list[pb.MetadataRecord]) -> None:
+def test_inconsistent_record_raises(records: list[pb.MetadataRecord]) -> None:
     with pytest.raises(AssertionError):
         apply_batch(full_image(), records, 5, 2)
 
 
-def test_nothing_is_applied_twice_or_by_an_earlier_leader() -> None:
+def test_replayed_offset_or_older_epoch_raises() -> None:
     for offset, epoch in ((4, 2), (3, 2), (5, 1)):
         with pytest.raises(AssertionError):
             apply_batch(full_image(), [], offset, epoch)
 
 
-def test_the_trace_tells_every_change_once() -> None:
+def test_each_change_is_traced_once() -> None:
     image = full_image()
     recorder = Recorder()
     _, delta = apply_batch(image, [unfenced(1, 2), leader_change(0, 2), removed(OTHER)], 5, 2)
     trace_delta(recorder, delta)
-    told = [(event.kind, getattr(event, "state", getattr(event, "leader", None))) for event in recorder.events]
-    assert told == [("TopicDeleted", None), ("BrokerStateChanged", "unfenced"), ("PartitionMetadataApplied", 2)]
+    traced = [(event.kind, getattr(event, "state", getattr(event, "leader", None))) for event in recorder.events]
+    assert traced == [("TopicDeleted", None), ("BrokerStateChanged", "unfenced"), ("PartitionMetadataApplied", 2)]
     assert {getattr(event, "metadata_offset", None) for event in recorder.events} == {5}
 
 
-def test_a_broker_that_registers_again_is_told_as_registered() -> None:
+def test_reregistered_broker_is_traced_as_registered() -> None:
     recorder = Recorder()
     image, _ = apply_batch(full_image(), [unfenced(1, 2)], 5, 2)
     _, delta = apply_batch(image, [broker(1, 6)], 6, 2)

@@ -1,4 +1,4 @@
-"""The flag that writes the interaction tests anew, so that a change of behaviour is reviewed as a diff."""
+"""The flag that regenerates the interaction transcripts, so that a behavior change is reviewed as a diff."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ import pytest
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
-        "--rewrite", action="store_true", help="write the output in tests/server/raft/interaction/*.txt as it is now"
+        "--rewrite", action="store_true", help="regenerate the expected output in tests/server/raft/interaction/*.txt"
     )

@@ -31,7 +31,7 @@ ELECTION_TIMEOUT_MS = 150
 
 
 class Watcher(Protocol):
-    """Whoever looks at the cluster after each step."""
+    """An observer that is called after each step."""
 
     def on_ready(self, voter: Voter, ready: Ready) -> None: ...
     def on_applied(self, voter: Voter, entry: Entry) -> None: ...
@@ -57,7 +57,7 @@ class Voter:
         self._rng = rng
         self._watcher = watcher
         self._sync: Sync | None = None
-        self.durable_index = 0  # what a loss of power would leave
+        self.durable_index = 0  # the last entry that would survive a power loss
 
     def start(self, now_ms: int, with_quorum: bool = False) -> None:
         assert not self.is_alive
@@ -77,12 +77,12 @@ class Voter:
             self.disk.lose_power_raggedly(self._rng)
 
     @property
-    def disks_on_disk(self) -> dict[NodeId, UUID]:
-        """Which disk each voter has, as far as a loss of power would leave it."""
+    def durable_directory_ids(self) -> dict[NodeId, UUID]:
+        """The directory IDs in the durable part of this voter's log."""
         return {} if self.has_empty_disk else dict(self.node._state.log.voter_disks.until(self.durable_index))
 
     def lose_disk(self) -> None:
-        """End, and come back with an empty disk when it is started again."""
+        """Crash and wipe the disk."""
         self.is_alive = False
         self.disk = MemoryDisk()
         self.has_empty_disk = True
@@ -97,7 +97,7 @@ class Voter:
             self._sync = self.storage.begin_sync()
 
     def finish_sync(self) -> None:
-        """The sync that was begun returns: only what was written before it began is covered."""
+        """Complete the sync in progress. It covers only the writes that preceded it."""
         self.begin_sync()
         sync, self._sync = self._sync, None
         assert sync is not None
@@ -109,7 +109,7 @@ class Voter:
         self.node.on_synced(sync.index, sync.term)
 
     def take_snapshot(self) -> None:
-        """Compact the log; a sync under way must have returned, as in the real shell."""
+        """Compact the log, unless a sync is in progress, as `Quorum` does."""
         index = self.node.applied_index
         if self._sync is not None or index == self.node.base_index:
             return
@@ -118,8 +118,8 @@ class Voter:
         self.storage.delete_retired()
         self.durable_index = self.node.last_index
 
-    def carry_out(self) -> Iterator[Message]:
-        """Persist, then send, then apply: what the real shell does."""
+    def process_ready(self) -> Iterator[Message]:
+        """Persist, send and apply, in the same order as `Quorum`."""
         while True:
             ready = self.node.ready()
             if ready.hard_state is not None:
@@ -145,7 +145,7 @@ class Voter:
 
 
 def text_of(entry: Entry) -> str:
-    """What an entry says to the state machine; nothing when it is the quorum's own affair."""
+    """Return an entry's data as text, or an empty string for Raft's internal entries."""
     return entry.data.decode() if entry.kind is EntryKind.DATA else ""
 
 
@@ -155,12 +155,12 @@ def read_state(data: bytes) -> list[tuple[int, int, str]]:
 
 
 class Cluster:
-    """Voters 1 to n, and the messages under way between them, oldest first."""
+    """Voters 1 to n, and the messages in flight between them, oldest first."""
 
     def __init__(self, voters: int, rng: Random, watcher: Watcher) -> None:
         ids = tuple(NodeId(number) for number in range(1, voters + 1))
         self.now_ms = 1_000
-        self.under_way: list[Message] = []
+        self.in_flight: list[Message] = []
         self._watcher = watcher
         self.voters = {voter_id: Voter(voter_id, ids, rng, watcher) for voter_id in ids}
         for voter in self.voters.values():
@@ -176,35 +176,35 @@ class Cluster:
 
     @property
     def may_lose_disk(self) -> bool:
-        """Whether the quorum has begun, and everybody has made good a disk that was lost before.
+        """Whether the quorum is bootstrapped and has recovered from any earlier disk loss.
 
-        Then everybody knows everybody, and each disk holds the entry that names it.
+        Each voter's durable log then has the directory IDs of all voters, including its own current one.
         """
         return all(
-            voter.disks_on_disk.keys() == self.voters.keys()
-            and voter.disks_on_disk[voter_id] == voter.node._state.directory_id
+            voter.durable_directory_ids.keys() == self.voters.keys()
+            and voter.durable_directory_ids[voter_id] == voter.node._state.directory_id
             for voter_id, voter in self.voters.items()
         )
 
     def settle(self, voter: Voter) -> None:
-        """Carry a voter's effects out and look at everybody."""
+        """Process a voter's effects, then check the invariants on all voters."""
         if voter.is_alive:
-            self.under_way += voter.carry_out()
+            self.in_flight += voter.process_ready()
         self._watcher.on_step(self.alive)
 
     def deliver(self, message: Message) -> None:
-        """Hand a message over, as bytes; a dead voter hears nothing."""
+        """Deliver a message through serialization. A message to a stopped voter is dropped."""
         voter = self.voters[message.target]
         if voter.is_alive:
-            travelled = RaftMessage.FromString(to_protobuf(message).SerializeToString())
-            voter.node.step(from_protobuf(travelled), self.now_ms)
+            received = RaftMessage.FromString(to_protobuf(message).SerializeToString())
+            voter.node.step(from_protobuf(received), self.now_ms)
             self.settle(voter)
 
     def deliver_all(self) -> None:
-        """Deliver and sync until nothing is under way."""
-        while self.under_way or any(voter.has_unsynced for voter in self.alive):
-            while self.under_way:
-                self.deliver(self.under_way.pop(0))
+        """Deliver and sync until no message is in flight."""
+        while self.in_flight or any(voter.has_unsynced for voter in self.alive):
+            while self.in_flight:
+                self.deliver(self.in_flight.pop(0))
             for voter in self.alive:
                 self.sync(voter)
 
@@ -223,13 +223,13 @@ class Cluster:
         return chosen
 
     def time_out(self, voter: Voter) -> None:
-        """Let time pass for one voter only, until it has something to do."""
+        """Advance the clock to one voter's next deadline, and tick only that voter."""
         self.now_ms = max(self.now_ms, voter.node.next_tick_ms)
         voter.node.tick(self.now_ms)
         self.settle(voter)
 
     def elapse(self, duration_ms: int) -> None:
-        """Let time pass for all; nothing is delivered meanwhile."""
+        """Advance the clock and tick all voters, without delivering messages."""
         end_ms = self.now_ms + duration_ms
         while due := [voter for voter in self.alive if voter.node.next_tick_ms <= end_ms]:
             voter = min(due, key=lambda voter: (voter.node.next_tick_ms, voter.voter_id))
@@ -243,12 +243,12 @@ class Cluster:
         self.settle(voter)
 
     def elect(self, voter_id: int) -> Voter:
-        """Make one voter lead by letting its patience end first, with a network in good order."""
+        """Elect a voter by timing it out first, on a reliable network."""
         voter = self.voters[NodeId(voter_id)]
         for _ in range(50):
             if voter.node.is_leader:
                 break
-            self.now_ms += FETCH_TIMEOUT_MS  # nobody's lease on an old leader holds any more
+            self.now_ms += FETCH_TIMEOUT_MS  # every voter's contact with the old leader has expired
             self.time_out(voter)
             self.deliver_all()
         assert voter.node.is_leader

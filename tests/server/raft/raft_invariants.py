@@ -18,7 +18,7 @@ class Violation(Exception):
 
 
 class Invariant:
-    """Looks at what a voter does (`on_...`) and at all living voters after each step (`on_step`)."""
+    """Observes each voter's actions (`on_...`), and all running voters after each step (`on_step`)."""
 
     def on_ready(self, voter: Voter, ready: Ready) -> None: ...
     def on_applied(self, voter: Voter, entry: Entry) -> None: ...
@@ -27,7 +27,7 @@ class Invariant:
     def on_disk_lost(self, voter: Voter) -> None: ...
     def on_step(self, voters: list[Voter]) -> None: ...
 
-    def demand(self, holds: bool, text: str) -> None:
+    def require(self, holds: bool, text: str) -> None:
         if not holds:
             raise Violation(self, text)
 
@@ -42,11 +42,11 @@ class ElectionSafety(Invariant):
         for voter in voters:
             if voter.node.is_leader:
                 first = self._leaders.setdefault(voter.node.term, voter.voter_id)
-                self.demand(first == voter.voter_id, f"{first} and {voter.voter_id} lead term {voter.node.term}")
+                self.require(first == voter.voter_id, f"{first} and {voter.voter_id} lead term {voter.node.term}")
 
 
 class OneVote(Invariant):
-    """A voter grants at most one candidate its vote in a term, whatever it forgot in between."""
+    """A voter votes for at most one candidate per term, even across restarts."""
 
     def __init__(self) -> None:
         self._votes: dict[tuple[NodeId, int], NodeId] = {}
@@ -55,17 +55,17 @@ class OneVote(Invariant):
         for message in ready.messages:
             body = message.body
             if isinstance(body, RequestVoteReply) and body.granted and not body.pre_vote:
-                self._note(voter, message.term, message.target)
+                self._record(voter, message.term, message.target)
             elif isinstance(body, RequestVote) and not body.pre_vote:
-                self._note(voter, message.term, voter.voter_id)
+                self._record(voter, message.term, voter.voter_id)
 
-    def _note(self, voter: Voter, term: int, candidate: NodeId) -> None:
+    def _record(self, voter: Voter, term: int, candidate: NodeId) -> None:
         first = self._votes.setdefault((voter.voter_id, term), candidate)
-        self.demand(first == candidate, f"{voter.voter_id} voted for {first} and {candidate} in term {term}")
+        self.require(first == candidate, f"{voter.voter_id} voted for {first} and {candidate} in term {term}")
 
 
 class TermMonotonic(Invariant):
-    """No voter speaks under a term older than one it acknowledged before, not even after a crash."""
+    """The term in a voter's messages never decreases, even after a crash."""
 
     def __init__(self) -> None:
         self._terms: dict[NodeId, int] = {}
@@ -75,10 +75,10 @@ class TermMonotonic(Invariant):
 
     def on_ready(self, voter: Voter, ready: Ready) -> None:
         for message in ready.messages:
-            asks = isinstance(message.body, RequestVote | RequestVoteReply) and message.body.pre_vote
-            if not asks:  # a pre-vote is about a term that nobody is in yet
+            is_pre_vote = isinstance(message.body, RequestVote | RequestVoteReply) and message.body.pre_vote
+            if not is_pre_vote:  # a pre-vote carries a prospective term
                 seen = self._terms.get(voter.voter_id, 0)
-                self.demand(message.term >= seen, f"{voter.voter_id} went from term {seen} to {message.term}")
+                self.require(message.term >= seen, f"{voter.voter_id} went from term {seen} to {message.term}")
                 self._terms[voter.voter_id] = message.term
 
 
@@ -93,7 +93,7 @@ class LeaderAppendOnly(Invariant):
             key = (voter.voter_id, voter.node.term)
             end = self._ends.get(key, 0)
             appends = not ready.entries or end == 0 or ready.entries[0].index == end + 1
-            self.demand(appends, f"leader {voter.voter_id} rewrote its log before {end}")
+            self.require(appends, f"leader {voter.voter_id} rewrote its log before {end}")
             self._ends[key] = voter.node.last_index
 
 
@@ -111,11 +111,11 @@ class LogMatching(Invariant):
             previous_term = voter.node.term_at(entry.index - 1)
             known = self._known.setdefault((entry.index, entry.term), (previous_term, entry.data))
             same = known == (previous_term, entry.data)
-            self.demand(same, f"entry {entry.index} of term {entry.term} differs on {voter.voter_id}")
+            self.require(same, f"entry {entry.index} of term {entry.term} differs on {voter.voter_id}")
 
 
 class CommitMonotonic(Invariant):
-    """While a voter runs, its commit index does not go back; it applies entries one after the other."""
+    """A running voter's commit index never decreases."""
 
     def __init__(self) -> None:
         self._commits: dict[NodeId, int] = {}
@@ -127,23 +127,23 @@ class CommitMonotonic(Invariant):
         for voter in voters:
             seen = self._commits[voter.voter_id]
             commit_index = voter.node.commit_index
-            self.demand(commit_index >= seen, f"{voter.voter_id} went from commit index {seen} to {commit_index}")
+            self.require(commit_index >= seen, f"{voter.voter_id} went from commit index {seen} to {commit_index}")
             self._commits[voter.voter_id] = commit_index
 
 
 class AcknowledgedIsDurable(Invariant):
-    """Nothing is acknowledged before the disk holds it."""
+    """An entry is acknowledged only after it is synced."""
 
     def on_ready(self, voter: Voter, ready: Ready) -> None:
         for message in ready.messages:
             if isinstance(message.body, AppendEntriesReply) and message.body.success:
                 held = voter.durable_index
                 claimed = message.body.match_index
-                self.demand(claimed <= held, f"{voter.voter_id} acknowledged {claimed}, its disk holds {held}")
+                self.require(claimed <= held, f"{voter.voter_id} acknowledged {claimed}, its disk holds {held}")
 
 
 class LeaderCompleteness(Invariant):
-    """What was committed in a term is in the log of every leader of a later term."""
+    """An entry committed in one term is in the log of every leader of a later term."""
 
     def __init__(self) -> None:
         self._committed: dict[int, tuple[int, int]] = {}  # index -> its term, and the term it was committed in
@@ -161,29 +161,29 @@ class LeaderCompleteness(Invariant):
             for index, (entry_term, committed_in) in self._committed.items():
                 if committed_in < term and index > voter.node.base_index:
                     has = voter.node.term_at(index) == entry_term
-                    self.demand(has, f"leader {voter.voter_id} of term {term} lacks committed entry {index}")
+                    self.require(has, f"leader {voter.voter_id} of term {term} lacks committed entry {index}")
 
 
 class StateMachineSafety(Invariant):
-    """No two voters apply different entries at one index, be it as an entry or within a snapshot."""
+    """No two voters apply different entries at the same index, whether directly or through a snapshot."""
 
     def __init__(self) -> None:
         self.applied: dict[int, tuple[int, str]] = {}
 
     def on_applied(self, voter: Voter, entry: Entry) -> None:
-        self._note(voter, entry.index, entry.term, text_of(entry))
+        self._record(voter, entry.index, entry.term, text_of(entry))
 
     def on_installed(self, voter: Voter, snapshot: Snapshot) -> None:
         for index, term, text in read_state(snapshot.data):
-            self._note(voter, index, term, text)
+            self._record(voter, index, term, text)
 
-    def _note(self, voter: Voter, index: int, term: int, text: str) -> None:
+    def _record(self, voter: Voter, index: int, term: int, text: str) -> None:
         first = self.applied.setdefault(index, (term, text))
-        self.demand(first == (term, text), f"{voter.voter_id} applied {(term, text)} at {index}, others {first}")
+        self.require(first == (term, text), f"{voter.voter_id} applied {(term, text)} at {index}, others {first}")
 
 
 class Invariants:
-    """All of them, or `only` one, as one watcher. The order makes causes come before consequences."""
+    """Checks all invariants, or `only` one. They are ordered so that a cause is reported before its consequences."""
 
     def __init__(self, only: str | None = None) -> None:
         self.state_machine_safety = StateMachineSafety()

@@ -1,7 +1,7 @@
-"""Random schedules: a seed decides what is delivered, twice, late or never, who crashes, and what the disk forgets.
+"""Random schedules: a seed decides which messages are duplicated, delayed or dropped, and which voters and disks fail.
 
-Swarm: the weight of each kind of trouble is itself drawn from the seed, so that some runs are calm and some are not.
-A run has two phases: safety under faults, then everything is healed and progress is demanded.
+The weight of each fault type also comes from the seed (swarm testing), so runs vary in intensity. A run has two phases:
+safety under faults, then liveness after all faults are healed.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from raft_invariants import Invariants
 
 from fencepost.base.ids import NodeId
 
-_UNDER_WAY_MAX = 200
+_IN_FLIGHT_MAX = 200
 
 
 class Schedule:
@@ -49,12 +49,12 @@ class Schedule:
         return weight * self.rng.choice((0, 0.3, 1, 3))
 
     def run(self, steps: int) -> None:
-        """Phase one: any trouble, every invariant after each step."""
+        """Phase one: inject random faults, and check every invariant after each step."""
         for action in self.rng.choices(self._actions, self._weights, k=steps):
             action()
 
     def recover(self) -> None:
-        """Phase two: heal everything; a leader must come, commit, and bring everybody to the same state."""
+        """Phase two: heal all faults. A leader must be elected and commit, and all voters must converge."""
         cluster = self.cluster
         self._blocked.clear()
         for voter in cluster.voters.values():
@@ -64,7 +64,7 @@ class Schedule:
             cluster.deliver_all()
             if all(voter.applied and voter.applied[-1][2] == "last" for voter in cluster.alive):
                 break
-            # Proposed again and again: the first leader found may be one that is about to be deposed.
+            # Propose repeatedly, because the first leader found may be about to be deposed.
             if len(cluster.leaders) == 1 and cluster.leaders[0].node.last_index == cluster.leaders[0].node.commit_index:
                 cluster.propose(cluster.leaders[0], "last")
             cluster.elapse(30)
@@ -72,29 +72,29 @@ class Schedule:
         assert states[0] and states[0][-1][2] == "last", "nothing was committed although everything is healed"
         assert all(state == states[0] for state in states), "voters applied different histories"
 
-    # --- what can happen
+    # --- actions
 
     def _voter(self) -> Voter | None:
         return self.rng.choice(self.cluster.alive) if self.cluster.alive else None
 
     def _deliver(self) -> None:
-        under_way = self.cluster.under_way
-        if not under_way:
+        in_flight = self.cluster.in_flight
+        if not in_flight:
             return
-        # Mostly in order; now and then something overtakes.
-        position = self.rng.randrange(0, len(under_way)) if self.rng.random() < 0.2 else 0
-        message = under_way.pop(position)
+        # Usually deliver in order, and sometimes reorder.
+        position = self.rng.randrange(0, len(in_flight)) if self.rng.random() < 0.2 else 0
+        message = in_flight.pop(position)
         if not self._blocked.get((message.source, message.target)):
             self.cluster.deliver(message)
-        del under_way[: max(0, len(under_way) - _UNDER_WAY_MAX)]
+        del in_flight[: max(0, len(in_flight) - _IN_FLIGHT_MAX)]
 
     def _duplicate(self) -> None:
-        if self.cluster.under_way:
-            self.cluster.under_way.append(self.rng.choice(self.cluster.under_way))
+        if self.cluster.in_flight:
+            self.cluster.in_flight.append(self.rng.choice(self.cluster.in_flight))
 
     def _drop(self) -> None:
-        if self.cluster.under_way:
-            self.cluster.under_way.pop(self.rng.randrange(0, len(self.cluster.under_way)))
+        if self.cluster.in_flight:
+            self.cluster.in_flight.pop(self.rng.randrange(0, len(self.cluster.in_flight)))
 
     def _pass_time(self) -> None:
         self.cluster.elapse(self.rng.choice((1, 5, 10, 30, 100)))

@@ -1,4 +1,4 @@
-"""Situations for tests that are built message by message: a quiet cluster, a made-up log, a message and its answer."""
+"""Helpers for tests that are built message by message: an idle cluster, a prepared log, and single exchanges."""
 
 from __future__ import annotations
 
@@ -12,27 +12,27 @@ from fencepost.server.raft import Entry, EntryKind, HardState, Message, RaftStor
 from fencepost.server.raft.messages import AppendEntriesReply, Body
 
 
-def make(voters: int = 3) -> Cluster:
+def make_cluster(voters: int = 3) -> Cluster:
     return Cluster(voters, Random("paper"), Invariants())
 
 
-def hand(cluster: Cluster, source: int, target: int, term: int, body: Body) -> list[Body]:
-    """Give a voter one message and return its answers to the sender, whatever its disk; nobody else hears anything."""
-    cluster.under_way.clear()
+def exchange(cluster: Cluster, source: int, target: int, term: int, body: Body) -> list[Body]:
+    """Deliver one message and return the responses to its sender, without directory IDs. Drop all other messages."""
+    cluster.in_flight.clear()
     cluster.deliver(Message(NodeId(source), NodeId(target), term, body))
-    answers = answers_to(cluster, source)
-    cluster.under_way.clear()
-    return answers
+    responses = responses_to(cluster, source)
+    cluster.in_flight.clear()
+    return responses
 
 
-def answers_to(cluster: Cluster, source: int) -> list[Body]:
-    """What is under way to a voter, without saying from which disk it comes."""
-    bodies = [message.body for message in cluster.under_way if message.target == source]
+def responses_to(cluster: Cluster, source: int) -> list[Body]:
+    """Return the messages in flight to a voter, with the directory IDs of append responses removed."""
+    bodies = [message.body for message in cluster.in_flight if message.target == source]
     return [body._replace(directory_id=None) if isinstance(body, AppendEntriesReply) else body for body in bodies]
 
 
 def with_log(cluster: Cluster, voter_id: int, terms: list[int], term: int = 0) -> Voter:
-    """Restart a voter whose disk holds entries of these terms; it is in the last of them unless told otherwise."""
+    """Restart a voter with entries of the given terms. Its term is that of the last entry, or `term` if higher."""
     voter = cluster.voters[NodeId(voter_id)]
     storage = RaftStorage(voter.disk)
     storage.save_hard_state(HardState(max([*terms, term])))

@@ -20,21 +20,21 @@ from fencepost.server.raft import METADATA_DIRECTORY, Entry, EntryKind, Message,
 from fencepost.server.raft.messages import AppendEntries
 
 PORT = 9090
-ENOUGH_S = 5.0
+TIMEOUT_S = 5.0
 
 
 class Register:
-    """A state machine: the list of what was committed, and a diary of what the quorum told it."""
+    """A state machine that records committed values and the listener calls it receives."""
 
     def __init__(self) -> None:
         self.values: list[str] = []
-        self.diary: list[str] = []
+        self.calls: list[str] = []
         self.index = 0
 
     def on_snapshot(self, data: bytes, index: int, term: int) -> None:
         self.values = data.decode().split(",") if data else []
         self.index = index
-        self.diary.append(f"snapshot {index}")
+        self.calls.append(f"snapshot {index}")
 
     def on_committed(self, entries: Sequence[Entry]) -> None:
         for entry in entries:
@@ -44,10 +44,10 @@ class Register:
                 self.values.append(entry.data.decode())
 
     def on_leader(self, term: int) -> None:
-        self.diary.append(f"leader {term} after {self.index}")
+        self.calls.append(f"leader {term} after {self.index}")
 
     def on_resigned(self, term: int) -> None:
-        self.diary.append(f"resigned {term}")
+        self.calls.append(f"resigned {term}")
 
     def take_snapshot(self) -> bytes:
         return ",".join(self.values).encode()
@@ -95,7 +95,7 @@ class Controllers:
         return process
 
     async def leader(self, *among: str) -> str:
-        """Return who leads and has told its listener; fail when nobody does for long."""
+        """Return the leader once it has committed its whole log. Fail on timeout."""
 
         def leads(name: str) -> bool:
             quorum = self.quorums.get(name)
@@ -105,15 +105,15 @@ class Controllers:
         return next(name for name in among or self.quorums if leads(name))
 
     async def settle(self) -> None:
-        """Wait until every living voter has applied the same."""
+        """Wait until all running voters have the same leader and commit index."""
         await until(lambda: len({(one.commit_index, one.leader_id) for one in self.quorums.values()}) == 1)
 
 
-async def until(is_so: Callable[[], bool]) -> None:
-    """Look again every 10 virtual milliseconds; fail when it takes too long."""
-    async with asyncio.timeout(ENOUGH_S):
+async def until(predicate: Callable[[], bool]) -> None:
+    """Poll every 10 virtual milliseconds, and fail on timeout."""
+    async with asyncio.timeout(TIMEOUT_S):
         while True:
-            if is_so():
+            if predicate():
                 return
             await asyncio.sleep(0.01)
 
@@ -122,7 +122,7 @@ def simulate(main: Callable[[Simulation], Awaitable[None]], seed: int = 1) -> Si
     return run_simulation(main, seed, virtual_time_limit_s=120)
 
 
-def test_a_proposal_is_done_once_it_was_applied_everywhere_in_order() -> None:
+def test_proposals_are_applied_in_order_on_all_voters() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         leader = controllers.quorums[await controllers.leader()]
@@ -133,14 +133,14 @@ def test_a_proposal_is_done_once_it_was_applied_everywhere_in_order() -> None:
         await controllers.settle()
         for register in controllers.registers.values():
             assert register.values == [f"v{number}" for number in range(20)]
-        assert controllers.registers["c1"].diary == ["leader 1 after 1"]
+        assert controllers.registers["c1"].calls == ["leader 1 after 1"]
         assert [voter.match_index for voter in leader.status()] == [indexes[-1]] * 3
         assert controllers.quorums["c2"].status() == ()
 
     simulate(main)
 
 
-def test_a_single_voter_leads_at_once() -> None:
+def test_single_voter_becomes_leader_immediately() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 1)
         before_us = simulation.now_us()
@@ -152,7 +152,7 @@ def test_a_single_voter_leads_at_once() -> None:
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_killed_leader_is_replaced_and_what_it_acknowledged_stays(seed: int) -> None:
+def test_committed_entries_survive_leader_kill(seed: int) -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         first = await controllers.leader()
@@ -169,8 +169,8 @@ def test_a_killed_leader_is_replaced_and_what_it_acknowledged_stays(seed: int) -
     simulate(main, seed)
 
 
-@pytest.mark.parametrize("forgetful", [("c1",), ("c1", "c2"), ("c1", "c2", "c3")])
-def test_voters_that_have_forgotten_their_votes_go_on_with_their_logs(forgetful: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("without_vote", [("c1",), ("c1", "c2"), ("c1", "c2", "c3")])
+def test_voters_without_quorum_state_keep_their_logs(without_vote: tuple[str, ...]) -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         leader = await controllers.leader()
@@ -178,7 +178,7 @@ def test_voters_that_have_forgotten_their_votes_go_on_with_their_logs(forgetful:
         await controllers.settle()
         for name in ("c1", "c2", "c3"):
             controllers.kill(name)
-        for name in forgetful:
+        for name in without_vote:
             simulation.machine(name).disk.delete(f"{METADATA_DIRECTORY}/quorum-state")
         for name in ("c1", "c2", "c3"):
             controllers.start(name)
@@ -190,7 +190,7 @@ def test_voters_that_have_forgotten_their_votes_go_on_with_their_logs(forgetful:
     simulate(main)
 
 
-def test_proposals_of_a_deposed_leader_fail_with_not_controller() -> None:
+def test_proposals_of_deposed_leader_fail_with_not_controller() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         first = await controllers.leader()
@@ -198,39 +198,39 @@ def test_proposals_of_a_deposed_leader_fail_with_not_controller() -> None:
         others = [name for name in controllers.quorums if name != first]
         for name in others:
             controllers.process(name).pause()
-        future = old.propose(b"in vain")
-        with pytest.raises(KafkaError) as refusal:
+        future = old.propose(b"dropped")
+        with pytest.raises(KafkaError) as raised:
             await future
-        assert refusal.value.code is ErrorCode.NOT_CONTROLLER
+        assert raised.value.code is ErrorCode.NOT_CONTROLLER
         assert not old.is_leader and old.leader_id == NO_NODE, "CheckQuorum deposed it"
-        assert controllers.registers[first].diary[-1] == "resigned 1"
+        assert controllers.registers[first].calls[-1] == "resigned 1"
         with pytest.raises(KafkaError):
-            await old.propose(b"refused at once")
+            await old.propose(b"rejected")
         for name in others:
             controllers.process(name).resume()
-        assert await controllers.quorums[await controllers.leader()].propose(b"heard")
+        assert await controllers.quorums[await controllers.leader()].propose(b"later")
 
     simulate(main)
 
 
-def test_a_stopped_peer_holds_up_nobody() -> None:
+def test_paused_peer_does_not_block_commits() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         leader = await controllers.leader()
-        silent = next(name for name in controllers.quorums if name != leader)
-        controllers.process(silent).pause()
+        paused = next(name for name in controllers.quorums if name != leader)
+        controllers.process(paused).pause()
         for number in range(300):
             async with asyncio.timeout(0.2):
                 await controllers.quorums[leader].propose(b"%d" % number)
-        controllers.process(silent).resume()
+        controllers.process(paused).resume()
         await asyncio.sleep(2)
         await controllers.settle()
-        assert controllers.registers[silent].values == [str(number) for number in range(300)]
+        assert controllers.registers[paused].values == [str(number) for number in range(300)]
 
     simulate(main)
 
 
-def test_leadership_is_handed_over_without_a_pause() -> None:
+def test_leadership_transfer_needs_no_timeout() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         first = await controllers.leader()
@@ -239,12 +239,12 @@ def test_leadership_is_handed_over_without_a_pause() -> None:
         second = await controllers.leader()
         assert second != first
         assert simulation.now_us() - before_us < 100_000, "no timeout had to pass"
-        assert controllers.registers[first].diary == ["leader 1 after 1", "resigned 1"]
+        assert controllers.registers[first].calls == ["leader 1 after 1", "resigned 1"]
 
     simulate(main)
 
 
-def test_a_grown_log_is_replaced_by_a_snapshot_and_read_back(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_log_is_snapshotted_and_restored(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fencepost.server.raft.node.RAFT_ENTRIES_KEPT", 2)
 
     async def main(simulation: Simulation) -> None:
@@ -265,7 +265,7 @@ def test_a_grown_log_is_replaced_by_a_snapshot_and_read_back(monkeypatch: pytest
         await asyncio.sleep(2)
         await controllers.settle()
         assert controllers.registers[late].values == values
-        assert any(line.startswith("snapshot") for line in controllers.registers[late].diary)
+        assert any(line.startswith("snapshot") for line in controllers.registers[late].calls)
         controllers.kill(first)
         controllers.start(first)
         await asyncio.sleep(2)
@@ -275,10 +275,10 @@ def test_a_grown_log_is_replaced_by_a_snapshot_and_read_back(monkeypatch: pytest
     simulate(main)
 
 
-def test_a_snapshot_that_no_message_could_carry_is_not_taken(
+def test_snapshot_above_message_limit_is_skipped(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """The log stays whole instead: who starts late is sent entries, and nobody waits for what cannot come."""
+    """The log is kept instead, so a late voter receives entries and does not wait for an unsendable snapshot."""
     monkeypatch.setattr("fencepost.server.raft.node.RAFT_ENTRIES_KEPT", 2)
     monkeypatch.setattr("fencepost.server.node.quorum.RAFT_SNAPSHOT_BYTES_MAX", 1500)
     taken: list[int] = []
@@ -312,22 +312,22 @@ def test_a_snapshot_that_no_message_could_carry_is_not_taken(
 
     simulate(main)
     assert "no snapshot is taken" in caplog.text
-    assert sum(size > 1500 for size in taken) < 10, "nor is it tried at every entry"
+    assert sum(size > 1500 for size in taken) < 10, "it is not retried for every entry"
 
 
-def test_what_is_too_large_is_refused_before_it_is_written() -> None:
+def test_oversized_proposal_is_rejected_before_append() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 1)
         quorum = controllers.quorums[await controllers.leader()]
-        with pytest.raises(KafkaError) as refusal:
+        with pytest.raises(KafkaError) as raised:
             await quorum.propose(bytes(2 * 1024 * 1024))
-        assert refusal.value.code is ErrorCode.RECORD_LIST_TOO_LARGE
+        assert raised.value.code is ErrorCode.RECORD_LIST_TOO_LARGE
         assert quorum.last_index == 1
 
     simulate(main)
 
 
-def test_a_voter_whose_disk_fails_stops_and_says_nothing_more() -> None:
+def test_voter_stops_after_disk_failure() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         leader = controllers.quorums[await controllers.leader()]
@@ -342,7 +342,7 @@ def test_a_voter_whose_disk_fails_stops_and_says_nothing_more() -> None:
     simulate(main)
 
 
-def test_a_sync_that_returns_with_the_failure_of_the_disk_changes_nothing_any_more(
+def test_sync_completing_after_disk_failure_commits_nothing(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async def main(simulation: Simulation) -> None:
@@ -352,7 +352,7 @@ def test_a_sync_that_returns_with_the_failure_of_the_disk_changes_nothing_any_mo
         returned = asyncio.get_running_loop().create_future()
         monkeypatch.setattr(leader._runtime.disk, "sync", lambda path: returned)
         stored = leader.propose(b"stored")
-        await asyncio.sleep(0.01)  # c2 has it; this voter's own disk decides
+        await asyncio.sleep(0.01)  # c2 has synced it, so the commit depends on the leader's own sync
         assert not stored.done()
         simulation.machine("c1").faults.replace([DiskRule("c1", "full")])
         lost = leader.propose(b"lost")
@@ -365,8 +365,8 @@ def test_a_sync_that_returns_with_the_failure_of_the_disk_changes_nothing_any_mo
     simulate(main)
 
 
-def test_a_voter_that_meets_the_impossible_stops_and_says_nothing_more() -> None:
-    """Two leaders in a term: somebody has forgotten a vote. Whoever notices must not go on from half a step."""
+def test_voter_stops_after_assertion_failure() -> None:
+    """Two leaders in one term mean that a vote was lost. The voter must not continue from a half-finished step."""
 
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
@@ -386,8 +386,8 @@ def test_a_voter_that_meets_the_impossible_stops_and_says_nothing_more() -> None
     simulate(main)
 
 
-def test_an_idle_quorum_wakes_up_for_heartbeats_only() -> None:
-    """Simulation speed depends on it: no polling. Measured in steps of the loop for each heartbeat and peer."""
+def test_idle_quorum_wakes_only_for_heartbeats() -> None:
+    """Polling would slow down simulations. This counts event loop steps per heartbeat and peer."""
 
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
@@ -400,7 +400,7 @@ def test_an_idle_quorum_wakes_up_for_heartbeats_only() -> None:
     simulate(main)
 
 
-def test_one_seed_gives_one_trace() -> None:
+def test_same_seed_gives_same_trace() -> None:
     async def main(simulation: Simulation) -> None:
         controllers = Controllers(simulation, 3)
         first = await controllers.leader()
@@ -414,19 +414,17 @@ def test_one_seed_gives_one_trace() -> None:
 
 @pytest.mark.parametrize("late", [("c2", "c3"), ("c1",)], ids=["peers", "first"])
 @pytest.mark.parametrize("late_ms", [3, 20, 60, 110, 300])
-def test_a_new_quorum_waits_for_no_election_timeout_when_its_voters_start_one_after_another(
-    late: tuple[str, ...], late_ms: int
-) -> None:
-    async def story(simulation: Simulation) -> None:
+def test_new_quorum_with_staggered_starts_elects_without_election_timeout(late: tuple[str, ...], late_ms: int) -> None:
+    async def main(simulation: Simulation) -> None:
         timeouts = {"controller_quorum_fetch_timeout_ms": "2000", "controller_quorum_election_timeout_ms": "1000"}
         controllers = Controllers(simulation, 3, **timeouts)
         for name in late:
             simulation.machine(name).kill()
-        await asyncio.sleep(late_ms / 1000)  # who was there has tried to reach them, and could not
+        await asyncio.sleep(late_ms / 1000)  # the running voters have tried and failed to connect
         for name in late:
             controllers.start(name)
         began_s = asyncio.get_running_loop().time()
         assert await controllers.leader() == "c1"
         assert asyncio.get_running_loop().time() - began_s < 0.7
 
-    simulate(story)
+    simulate(main)

@@ -1,4 +1,4 @@
-"""Messages survive the journey through protobuf, and nonsense is a ValueError."""
+"""Messages round-trip through protobuf, and malformed input raises ValueError."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ BODIES: list[Body] = [
 
 
 @pytest.mark.parametrize("body", BODIES, ids=lambda body: type(body).__name__)
-def test_a_message_arrives_as_it_was_sent(body: Body) -> None:
+def test_message_round_trips(body: Body) -> None:
     message = Message(NodeId(1), NodeId(2), 7, body)
     assert from_protobuf(RaftMessage.FromString(to_protobuf(message).SerializeToString())) == message
 
 
-def test_nonsense_is_an_error_and_not_a_message() -> None:
+def test_malformed_message_raises_value_error() -> None:
     with pytest.raises(ValueError, match="without a body"):
         from_protobuf(RaftMessage(source=1, target=2, term=3))
     unknown = SentEntry(index=1, term=1, kind=SentEntryKind.ValueType(9))

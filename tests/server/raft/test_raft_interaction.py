@@ -1,7 +1,7 @@
-"""Readable conversations between voters: `interaction/*.txt` holds commands and what they bring about.
+"""Data-driven tests: `interaction/*.txt` holds commands and their expected output.
 
-To see what a change does: `pytest tests/server/raft --rewrite`, then read the diff. A block is a command, `----`, and
-its output up to an empty line. Lines that begin with `#` are kept.
+To see the effect of a change, run `pytest tests/server/raft --rewrite` and read the diff. A block is a command, `----`,
+and its output up to an empty line. Lines that begin with `#` are kept.
 """
 
 from __future__ import annotations
@@ -25,72 +25,70 @@ from fencepost.server.raft.messages import (
     RequestVoteReply,
 )
 
-CONVERSATIONS = sorted((Path(__file__).parent / "interaction").glob("*.txt"))
+TRANSCRIPTS = sorted((Path(__file__).parent / "interaction").glob("*.txt"))
 
 
-@pytest.mark.parametrize("path", CONVERSATIONS, ids=lambda path: path.stem)
-def test_voters_behave_as_written_down(
-    path: Path, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.mark.parametrize("path", TRANSCRIPTS, ids=lambda path: path.stem)
+def test_output_matches_transcript(path: Path, request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fencepost.server.raft.node.RAFT_ENTRIES_KEPT", 0)
     written = path.read_text()
-    found = play(written)
+    found = run_transcript(written)
     if request.config.getoption("--rewrite", default=False):
         path.write_text(found)
     else:
-        assert found == written, "if this is meant, run `pytest tests/server/raft --rewrite` and review the diff"
+        assert found == written, "if this is intended, run `pytest tests/server/raft --rewrite` and review the diff"
 
 
-def test_a_conversation_that_goes_another_way_is_noticed() -> None:
-    written = CONVERSATIONS[0].read_text()
-    assert play(written.replace("follower", "leader")) != written.replace("follower", "leader")
+def test_altered_transcript_does_not_match() -> None:
+    written = TRANSCRIPTS[0].read_text()
+    assert run_transcript(written.replace("follower", "leader")) != written.replace("follower", "leader")
 
 
-def play(text: str) -> str:
-    """Run all commands of a conversation and return it with the output they have now."""
-    stage = Stage()
+def run_transcript(text: str) -> str:
+    """Run a transcript's commands, and return the transcript with their actual output."""
+    interpreter = Interpreter()
     blocks = []
     for block in text.strip().split("\n\n"):
         lines = block.split("\n")
         notes = [line for line in lines if line.startswith("#")]
         commands = [line for line in lines[: lines.index("----")] if line not in notes] if "----" in lines else []
-        output = [line for command in commands for line in gather(stage.command(command))] or ["(nothing)"]
+        output = [line for command in commands for line in collapse(interpreter.command(command))] or ["(nothing)"]
         blocks.append("\n".join([*notes, *commands, "----", *output] if commands else notes))
     return "\n\n".join(blocks) + "\n"
 
 
-def gather(lines: Iterator[str]) -> list[str]:
-    """Say only once what a command brings about several times."""
+def collapse(lines: Iterator[str]) -> list[str]:
+    """Collapse repeated lines into one line with a count."""
     counts: dict[str, int] = {}
     for line in lines:
         counts[line] = counts.get(line, 0) + 1
     return [f"{line} ({count} times)" if count > 1 else line for line, count in counts.items()]
 
 
-class Stage:
-    """Carries out commands on a cluster. Voter 1 is `1`; `1-2` is the way from voter 1 to voter 2."""
+class Interpreter:
+    """Runs commands on a cluster. `1` is voter 1, and `1-2` is the link from voter 1 to voter 2."""
 
     def __init__(self) -> None:
         self._cluster = Cluster(1, Random("stage"), Invariants())
-        self._told: dict[NodeId, int] = {}
+        self._reported: dict[NodeId, int] = {}
 
     def command(self, line: str) -> Iterator[str]:
-        """Yield what the command brought about."""
+        """Run a command and yield its output."""
         name, *arguments = line.split()
-        under_way = list(self._cluster.under_way)
+        in_flight = list(self._cluster.in_flight)
         if name == "cluster":
             self._cluster = Cluster(int(arguments[0]), Random("stage"), Invariants())
-            self._told.clear()
+            self._reported.clear()
             return
         if name in ("deliver", "drop"):
-            yield from self._deliver(arguments, keeps=name == "deliver")
+            yield from self._deliver(arguments, delivers=name == "deliver")
             return
         if name == "status":
             yield from (self._status(voter) for voter in self._cluster.voters.values())
             return
         self._act(name, arguments)
-        yield from self._news()
-        for message in self._cluster.under_way[len(under_way) :]:
+        yield from self._new_events()
+        for message in self._cluster.in_flight[len(in_flight) :]:
             yield f"  sent {describe(message)}"
 
     def _act(self, name: str, arguments: list[str]) -> None:
@@ -103,7 +101,7 @@ class Stage:
             case "elect":
                 cluster.elect(voter.voter_id)
                 for other in cluster.voters.values():
-                    self._told[other.voter_id] = len(other.events)
+                    self._reported[other.voter_id] = len(other.events)
             case "timeout":
                 cluster.time_out(voter)
             case "propose":
@@ -116,7 +114,7 @@ class Stage:
                 cluster.transfer(voter, int(arguments[1]))
             case "kill" | "power-off":
                 voter.crash(loses_power=name == "power-off")
-                cluster.under_way = [one for one in cluster.under_way if voter.voter_id not in (one.source, one.target)]
+                cluster.in_flight = [one for one in cluster.in_flight if voter.voter_id not in (one.source, one.target)]
             case "wipe":
                 voter.lose_disk()
             case "start":
@@ -124,29 +122,29 @@ class Stage:
             case _:
                 raise AssertionError(f"unknown command {name!r}")
 
-    def _deliver(self, arguments: list[str], keeps: bool) -> Iterator[str]:
-        """Deliver, or drop, what is under way: on one way, or all of it and the answers, with a sync after each."""
-        while chosen := [one for one in self._cluster.under_way if not arguments or way(one) in arguments]:
+    def _deliver(self, arguments: list[str], delivers: bool) -> Iterator[str]:
+        """Deliver or drop the messages on the given links, or on all. Delivering all also syncs, until idle."""
+        while chosen := [one for one in self._cluster.in_flight if not arguments or link(one) in arguments]:
             for message in chosen:
-                self._cluster.under_way.remove(message)
-                yield f"{'' if keeps else 'lost '}{describe(message)}"
-                if keeps:
+                self._cluster.in_flight.remove(message)
+                yield f"{'' if delivers else 'lost '}{describe(message)}"
+                if delivers:
                     self._cluster.deliver(message)
-                    yield from self._news()
-            if arguments or not keeps:
+                    yield from self._new_events()
+            if arguments or not delivers:
                 return
             for voter in self._cluster.alive:
                 if voter.has_unsynced:
                     self._cluster.sync(voter)
                     yield f"{voter.voter_id} synced"
-                    yield from self._news()
+                    yield from self._new_events()
 
-    def _news(self) -> Iterator[str]:
+    def _new_events(self) -> Iterator[str]:
         for voter in self._cluster.voters.values():
-            told = self._told.get(voter.voter_id, 0)
-            for event in voter.events[told:]:
+            reported = self._reported.get(voter.voter_id, 0)
+            for event in voter.events[reported:]:
                 yield f"  {voter.voter_id} {describe_event(event)}"
-            self._told[voter.voter_id] = len(voter.events)
+            self._reported[voter.voter_id] = len(voter.events)
 
     def _status(self, voter: Voter) -> str:
         if not voter.is_alive:
@@ -158,12 +156,12 @@ class Stage:
         return f"{who} commit={node.commit_index} log={log}"
 
 
-def way(message: Message) -> str:
+def link(message: Message) -> str:
     return f"{message.source}-{message.target}"
 
 
 def describe(message: Message) -> str:
-    """One line for a message, without what does not matter."""
+    """Summarize a message in one line."""
     body = message.body
     match body:
         case RequestVote():
@@ -171,14 +169,14 @@ def describe(message: Message) -> str:
             text = f"{kind} last={body.last_log_index}/{body.last_log_term}"
             text += " transfer" if body.leadership_transfer else ""
         case RequestVoteReply():
-            text = f"{'PreVote' if body.pre_vote else 'Vote'} {'granted' if body.granted else 'refused'}"
+            text = f"{'PreVote' if body.pre_vote else 'Vote'} {'granted' if body.granted else 'rejected'}"
         case AppendEntries():
             prev = f"{body.prev_log_index}/{body.prev_log_term}"
             text = f"Append prev={prev} commit={body.leader_commit} entries={entries(body.entries)}"
         case AppendEntriesReply() if body.success:
             text = f"Accepted match={body.match_index}"
         case AppendEntriesReply():
-            text = f"Refused prev={body.reject_index} hint={body.hint_index}/{body.hint_term}"
+            text = f"Rejected prev={body.reject_index} hint={body.hint_index}/{body.hint_term}"
         case InstallSnapshot(Snapshot(last_index, last_term)):
             text = f"Snapshot last={last_index}/{last_term}"
         case _:

@@ -1,7 +1,7 @@
-"""Every invariant can fail: a bug is planted in the real code, and the right alarm must go off.
+"""Every invariant can fail: each test plants a bug in the real code and expects the matching violation.
 
-Random schedules find most of them within a few seeds; the rarest (figure 8) has a schedule of its own in
-`test_raft_paper`. A planted bug may trip an assertion in the core first; such a seed proves nothing and is skipped.
+Random schedules find most bugs within a few seeds. The rarest (figure 8) has its own schedule in `test_raft_paper`. A
+seed in which the bug first trips an assertion in the core proves nothing, and is skipped.
 """
 
 from __future__ import annotations
@@ -95,19 +95,19 @@ def commit_what_one_voter_has(patch: pytest.MonkeyPatch) -> None:
     patch.setattr("fencepost.server.raft.majority.replicated_index", max)
 
 
-def overwrite_the_own_log(patch: pytest.MonkeyPatch) -> None:
+def overwrite_leader_log(patch: pytest.MonkeyPatch) -> None:
     original = Leader.propose
 
     def propose(leader: Leader, kind: EntryKind, data: bytes) -> int:
         log = leader._state.log
         if kind is EntryKind.DATA and log.last_index > max(leader._state.commit_index, log.base_index):
-            log._cut(log.last_index)
+            log._truncate(log.last_index)
         return original(leader, kind, data)
 
     patch.setattr(Leader, "propose", propose)
 
 
-def trust_a_vote_that_lost_its_disk(patch: pytest.MonkeyPatch) -> None:
+def ignore_directory_id(patch: pytest.MonkeyPatch) -> None:
     original = RaftNode._on_request_vote
 
     def on_request_vote(node: RaftNode, message: Message, request: RequestVote) -> None:
@@ -117,7 +117,7 @@ def trust_a_vote_that_lost_its_disk(patch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize(
-    ("plant", "alarm"),
+    ("plant", "invariant"),
     [
         (vote_twice_in_a_term, "OneVote"),
         (forget_the_vote, "OneVote"),
@@ -127,24 +127,24 @@ def trust_a_vote_that_lost_its_disk(patch: pytest.MonkeyPatch) -> None:
         (skip_the_consistency_check, "LogMatching"),
         (acknowledge_before_the_disk_has_it, "AcknowledgedIsDurable"),
         (commit_what_one_voter_has, "StateMachineSafety"),
-        (overwrite_the_own_log, "LeaderAppendOnly"),
+        (overwrite_leader_log, "LeaderAppendOnly"),
     ],
     ids=lambda value: getattr(value, "__name__", value),
 )
-def test_a_planted_bug_sets_off_its_alarm(plant: Plant, alarm: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_planted_bug_violates_its_invariant(plant: Plant, invariant: str, monkeypatch: pytest.MonkeyPatch) -> None:
     plant(monkeypatch)
     for seed in range(SEEDS_MAX):
         try:
-            Schedule(seed, 3 if seed % 2 else 5, Invariants(only=alarm)).run(STEPS)
+            Schedule(seed, 3 if seed % 2 else 5, Invariants(only=invariant)).run(STEPS)
         except Violation as violation:
-            assert violation.invariant == alarm
+            assert violation.invariant == invariant
             return
         except AssertionError:
-            continue  # the core noticed by itself: rightly so, but that is not what is tested here
-    pytest.fail(f"no {alarm} within {SEEDS_MAX} seeds")
+            continue  # the core's own assertion fired first, which is not what this tests
+    pytest.fail(f"no {invariant} within {SEEDS_MAX} seeds")
 
 
-def test_who_trusts_the_vote_of_a_lost_disk_loses_what_was_committed(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ignoring_directory_id_in_votes_loses_committed_entry(monkeypatch: pytest.MonkeyPatch) -> None:
     def lead_without_the_log() -> None:
         cluster = Cluster(3, Random("lost"), Invariants())
         first, late, lost = cluster.elect(1), cluster.voters[NodeId(2)], cluster.voters[NodeId(3)]
@@ -159,12 +159,12 @@ def test_who_trusts_the_vote_of_a_lost_disk_loses_what_was_committed(monkeypatch
         cluster.deliver_all()
 
     lead_without_the_log()
-    trust_a_vote_that_lost_its_disk(monkeypatch)
+    ignore_directory_id(monkeypatch)
     with pytest.raises(Violation, match="LeaderCompleteness: leader 2"):
         lead_without_the_log()
 
 
-def test_a_commit_index_that_goes_back_is_noticed() -> None:
+def test_decreasing_commit_index_is_detected() -> None:
     cluster = Cluster(1, Schedule(1, 1).rng, Invariants())
     leader = cluster.elect(1)
     watcher = CommitMonotonic()
@@ -174,6 +174,6 @@ def test_a_commit_index_that_goes_back_is_noticed() -> None:
         watcher.on_step([leader])
 
 
-def test_without_a_planted_bug_no_alarm_goes_off() -> None:
+def test_no_invariant_fails_without_planted_bug() -> None:
     for seed in range(5):
         Schedule(seed, voters=3 if seed % 2 else 5).run(STEPS)

@@ -10,7 +10,7 @@ STEPS = 1_500
 
 @pytest.mark.parametrize("seed", range(40))
 def test_three_voters_stay_safe_under_faults_and_recover(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Few entries below a snapshot: followers that fell behind need an InstallSnapshot (paper, section 7).
+    # Keep few entries below a snapshot, so that lagging followers need InstallSnapshot (paper, section 7).
     monkeypatch.setattr("fencepost.server.raft.node.RAFT_ENTRIES_KEPT", seed % 3)
     schedule = Schedule(seed, voters=3)
     schedule.run(STEPS)
@@ -26,13 +26,13 @@ def test_five_voters_stay_safe_under_faults_and_recover(seed: int, monkeypatch: 
 
 
 @pytest.mark.parametrize("seed", range(2_000, 2_004))
-def test_one_voter_needs_nobody(seed: int) -> None:
+def test_single_voter_stays_safe_under_faults_and_recovers(seed: int) -> None:
     schedule = Schedule(seed, voters=1)
     schedule.run(300)
     schedule.recover()
 
 
-def test_one_seed_gives_one_history() -> None:
+def test_same_seed_gives_same_history() -> None:
     def history() -> list[object]:
         schedule = Schedule(7, voters=3)
         schedule.run(500)

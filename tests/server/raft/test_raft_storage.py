@@ -1,4 +1,4 @@
-"""A voter's files: what survives which crash, and what a start refuses."""
+"""A voter's files: what survives each kind of crash, and which corruption prevents startup."""
 
 from __future__ import annotations
 
@@ -26,48 +26,48 @@ def entries(*indexes: int, term: int = 1) -> list[Entry]:
     return [entry(index, term) for index in indexes]
 
 
-def synced(storage: RaftStorage, disk: MemoryDisk) -> None:
+def sync_log(storage: RaftStorage, disk: MemoryDisk) -> None:
     sync = storage.begin_sync()
     disk.mark_synced(sync.path, sync.size_bytes)
     storage.finish_sync(sync)
 
 
-def test_a_new_voter_knows_nothing() -> None:
+def test_empty_disk_restores_empty_state() -> None:
     restored = RaftStorage(MemoryDisk()).restored
     assert (restored.hard_state, restored.snapshot, restored.entries) == (HardState(), None, ())
 
 
-def test_term_and_vote_are_durable_at_once() -> None:
+def test_term_and_vote_are_durable_immediately() -> None:
     disk = MemoryDisk()
     RaftStorage(disk).save_hard_state(HardState(7, NodeId(3)))
     disk.lose_power_raggedly(Random(1))
     assert RaftStorage(disk).restored.hard_state == HardState(7, NodeId(3))
 
 
-def test_synced_entries_survive_a_loss_of_power() -> None:
+def test_synced_entries_survive_power_loss() -> None:
     for seed in range(50):
         disk = MemoryDisk()
         storage = RaftStorage(disk)
         storage.append(entries(1, 2))
-        synced(storage, disk)
+        sync_log(storage, disk)
         storage.append(entries(3, 4))
         disk.lose_power_raggedly(Random(seed))
         restored = list(RaftStorage(disk).restored.entries)
         assert restored[:2] == entries(1, 2) and restored == entries(1, 2, 3, 4)[: len(restored)]
 
 
-def test_what_is_found_at_start_is_not_durable_before_a_sync() -> None:
-    """A killed process leaves entries in the page cache: to acknowledge them unsynced would be a lie."""
+def test_entries_found_at_startup_are_not_durable_until_synced() -> None:
+    """A killed process leaves entries in the page cache, which must not be acknowledged before a sync."""
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1, 2))
     again = RaftStorage(disk)
     assert len(again.restored.entries) == 2 and not again.is_synced
-    synced(again, disk)
+    sync_log(again, disk)
     assert again.is_synced
 
 
-def test_a_rewritten_tail_replaces_the_old_one() -> None:
+def test_rewritten_tail_replaces_old_entries() -> None:
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1, 2, 3))
@@ -78,47 +78,47 @@ def test_a_rewritten_tail_replaces_the_old_one() -> None:
 @settings(max_examples=60, deadline=None)
 @given(cut=st.integers(0, 5 * (FRAME_OVERHEAD_BYTES + 10)), data=st.binary(max_size=30))
 @example(cut=1, data=b"\x05")
-def test_a_tail_torn_at_any_byte_is_cut_and_what_precedes_it_is_intact(cut: int, data: bytes) -> None:
+def test_torn_tail_is_truncated_and_earlier_entries_are_intact(cut: int, data: bytes) -> None:
     disk = MemoryDisk()
     RaftStorage(disk).append(entries(1, 2, 3, 4, 5))
     written = disk.read(WAL, 0, disk.size(WAL))
     disk.truncate(WAL, len(written) - cut)
     disk.append(WAL, [data])
     alike = [old == new for old, new in zip(written, disk.read(WAL, 0, disk.size(WAL)), strict=False)]
-    sound_bytes = [*alike, False].index(False)  # what was appended may be what was cut
-    whole = (sound_bytes - HEADER_SIZE_BYTES) // (FRAME_OVERHEAD_BYTES + 10)
+    valid_bytes = [*alike, False].index(False)  # the appended bytes may equal the truncated ones
+    whole = (valid_bytes - HEADER_SIZE_BYTES) // (FRAME_OVERHEAD_BYTES + 10)
     storage = RaftStorage(disk)
     assert list(storage.restored.entries) == entries(1, 2, 3, 4, 5)[:whole]
     if whole < 5:
-        storage.append(entries(whole + 1, term=2))  # the log goes on after the cut
+        storage.append(entries(whole + 1, term=2))  # appends continue after the truncation
         assert RaftStorage(disk).restored.entries[-1] == entry(whole + 1, 2)
 
 
 @pytest.mark.parametrize("position", range(HEADER_SIZE_BYTES, HEADER_SIZE_BYTES + 2 * (FRAME_OVERHEAD_BYTES + 10), 7))
-def test_damage_to_what_was_synced_is_refused_with_cause_and_remedy(position: int) -> None:
+def test_corrupt_synced_entry_prevents_startup_with_cause_and_remedy(position: int) -> None:
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1, 2))
-    synced(storage, disk)
+    sync_log(storage, disk)
     storage.append(entries(3))
     disk.damage(WAL, position)
-    with pytest.raises(KafkaError, match=r"damaged.*had been synced.*Restore the file") as refusal:
+    with pytest.raises(KafkaError, match=r"damaged.*had been synced.*Restore the file") as raised:
         RaftStorage(disk)
-    assert refusal.value.code is ErrorCode.KAFKA_STORAGE_ERROR
+    assert raised.value.code is ErrorCode.KAFKA_STORAGE_ERROR
 
 
-def test_damage_to_what_was_not_synced_is_a_torn_tail() -> None:
-    """Pages of one unsynced write may reach the disk in any order: a later sound frame alone proves nothing."""
+def test_corrupt_unsynced_entry_is_treated_as_torn_tail() -> None:
+    """The pages of an unsynced write may reach the disk in any order, so a later valid frame alone proves nothing."""
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1))
-    synced(storage, disk)
+    sync_log(storage, disk)
     storage.append(entries(2, 3))
     disk.damage(WAL, HEADER_SIZE_BYTES + FRAME_OVERHEAD_BYTES + 10 + 20)
     assert list(RaftStorage(disk).restored.entries) == entries(1)
 
 
-def test_a_damaged_header_or_snapshot_is_refused_with_a_remedy_that_spares_all_other_data() -> None:
+def test_corrupt_header_or_snapshot_remedy_removes_only_metadata_directory() -> None:
     for name, position in ((f"{1:020}.wal", 10), ("snapshot", 10)):
         disk = MemoryDisk()
         storage = RaftStorage(disk)
@@ -132,9 +132,7 @@ def test_a_damaged_header_or_snapshot_is_refused_with_a_remedy_that_spares_all_o
 
 
 @pytest.mark.parametrize("content", [None, b"", b"[]", b"3", b"{}", b'{"crc": 1}', b"\xff", b'{"term": 4, "crc": 5}'])
-def test_a_voter_that_has_forgotten_its_vote_leaves_out_the_terms_in_which_it_may_have_voted(
-    content: bytes | None, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_voter_with_lost_vote_skips_terms(content: bytes | None, caplog: pytest.LogCaptureFixture) -> None:
     path = f"{METADATA_DIRECTORY}/quorum-state"
     for has_entries in (True, False):
         disk = MemoryDisk()
@@ -153,7 +151,7 @@ def test_a_voter_that_has_forgotten_its_vote_leaves_out_the_terms_in_which_it_ma
         caplog.clear()
 
 
-def test_a_missing_log_is_refused_once_the_voter_has_voted() -> None:
+def test_missing_log_prevents_startup_after_voting() -> None:
     disk = MemoryDisk()
     RaftStorage(disk).save_hard_state(HardState(3, NodeId(1)))
     disk.delete(WAL)
@@ -161,7 +159,7 @@ def test_a_missing_log_is_refused_once_the_voter_has_voted() -> None:
         RaftStorage(disk)
 
 
-def test_a_snapshot_replaces_the_log_and_keeps_what_follows() -> None:
+def test_snapshot_replaces_log_and_keeps_later_entries() -> None:
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1, 2, 3, 4))
@@ -175,7 +173,7 @@ def test_a_snapshot_replaces_the_log_and_keeps_what_follows() -> None:
     assert disk.list(METADATA_DIRECTORY) == [f"{2:020}.wal", "snapshot"]
 
 
-def test_a_crash_between_snapshot_and_new_log_loses_nothing() -> None:
+def test_crash_between_snapshot_and_new_log_loses_nothing() -> None:
     for snapshot_index, kept in ((2, [3]), (3, []), (9, [])):
         disk = MemoryDisk()
         storage = RaftStorage(disk)
@@ -190,7 +188,7 @@ def test_a_crash_between_snapshot_and_new_log_loses_nothing() -> None:
         assert restored.base_index + len(restored.entries) >= snapshot_index
 
 
-def test_a_leaders_snapshot_overrules_a_log_that_disagrees() -> None:
+def test_leader_snapshot_replaces_conflicting_log() -> None:
     disk = MemoryDisk()
     storage = RaftStorage(disk)
     storage.append(entries(1, 2, 3))

@@ -1,4 +1,4 @@
-"""Metadata: records folded into an immutable image, deltas between images, and snapshots of them."""
+"""Cluster metadata: records applied to an immutable image, deltas between images, and snapshots."""
 
 from fencepost.server.metadata.apply import apply_batch
 from fencepost.server.metadata.delta import MetadataDelta, delta_between, trace_delta

@@ -1,6 +1,6 @@
 """Applies metadata records to an image. This is the only place where metadata changes.
 
-A record that does not fit the image is a bug. An assertion stops the node before it can diverge from its peers.
+A record that is inconsistent with the image is a bug. An assertion stops the node before it can diverge from its peers.
 """
 
 from __future__ import annotations
@@ -37,29 +37,29 @@ from fencepost.server.metadata.records import (
 def apply_batch(
     image: MetadataImage, records: Iterable[pb.MetadataRecord], offset: int, epoch: int
 ) -> tuple[MetadataImage, MetadataDelta]:
-    """Fold one batch, the entry at `offset` written in `epoch`, into an image: all of it or, on a bug, nothing.
+    """Apply the batch at `offset`, written in `epoch`, to an image atomically.
 
-    A batch without records (the no-op of a new leader) moves the offset only.
+    A batch without records, such as a new leader's no-op, only advances the offset.
     """
     assert offset > image.offset, f"entry {offset} was applied already: the image is at {image.offset}"
     assert epoch >= image.epoch, f"epoch {epoch} follows {image.epoch}"
-    draft = _Draft(image)
+    builder = _ImageBuilder(image)
     for record in records:
-        draft.apply(record)
-    after = draft.finish(offset, epoch)
+        builder.apply(record)
+    after = builder.finish(offset, epoch)
     return after, delta_between(image, after)
 
 
 def image_of(cluster_id: str, records: Iterable[pb.MetadataRecord], offset: int, epoch: int) -> MetadataImage:
-    """Fold the records of a snapshot into an image of their own."""
-    draft = _Draft(MetadataImage.empty(cluster_id))
+    """Build a new image from the records of a snapshot."""
+    builder = _ImageBuilder(MetadataImage.empty(cluster_id))
     for record in records:
-        draft.apply(record)
-    return draft.finish(offset, epoch)
+        builder.apply(record)
+    return builder.finish(offset, epoch)
 
 
-class _Draft:
-    """An image in the making: parts are copied when they are first touched."""
+class _ImageBuilder:
+    """A mutable image under construction. Each part is copied on its first write."""
 
     def __init__(self, image: MetadataImage) -> None:
         self._image = image
@@ -79,11 +79,11 @@ class _Draft:
 
     def apply(self, record: pb.MetadataRecord) -> None:
         kind = record.WhichOneof("record")
-        assert kind is not None, "a record of a kind that this version does not know"
+        assert kind is not None, "unknown record type"
         _APPLIERS[kind](self, record)
 
     def finish(self, offset: int, epoch: int) -> MetadataImage:
-        """Freeze the draft; parts that nothing touched are shared with the image before."""
+        """Build the new image. Unchanged parts are shared with the previous one."""
         image = self._image
         topics, names = self._finish_topics()
         brokers = image.brokers if self._brokers is None else dict(sorted(self._brokers.items()))
@@ -135,7 +135,7 @@ class _Draft:
             self._configs = dict(self._image.configs)
         return self._configs
 
-    # --- one method for each kind of record ---------------------------------------------------------
+    # --- one method per record type -----------------------------------------------------------------
 
     def topic(self, record: pb.MetadataRecord) -> None:
         name, topic_id = record.topic.name, UUID(bytes=record.topic.topic_id)
@@ -145,7 +145,7 @@ class _Draft:
         names[topic_id] = name
 
     def partition(self, record: pb.MetadataRecord) -> None:
-        key = _without_number(record.partition)
+        key = _without_partition_id(record.partition)
         partition = self._created.get(key) or self._created.setdefault(key, read_partition(record.partition))
         partitions = self._open_partitions(record.partition.topic_id)
         assert record.partition.partition_id == len(partitions), "partitions are created in order"
@@ -156,7 +156,7 @@ class _Draft:
         partitions = self._open_partitions(change.topic_id)
         assert change.partition_id < len(partitions), f"no partition {change.partition_id}"
         before = partitions[change.partition_id]
-        key = _without_number(change), id(before)  # the image or these dicts keep `before` alive
+        key = _without_partition_id(change), id(before)  # the image or these dicts keep `before` alive
         after = self._changed.get(key) or self._changed.setdefault(key, merge_change(before, change))
         partitions[change.partition_id] = after
 
@@ -172,14 +172,14 @@ class _Draft:
 
     def register_broker(self, record: pb.MetadataRecord) -> None:
         broker = read_broker(record.register_broker)
-        known = self._open_brokers().get(broker.broker_id)
-        assert known is None or known.broker_epoch < broker.broker_epoch, "broker epochs only rise"
+        existing = self._open_brokers().get(broker.broker_id)
+        assert existing is None or existing.broker_epoch < broker.broker_epoch, "the broker epoch must increase"
         self._open_brokers()[broker.broker_id] = broker
 
     def broker_registration_change(self, record: pb.MetadataRecord) -> None:
         change = record.broker_registration_change
         broker = self._open_brokers()[change.broker_id]
-        assert broker.broker_epoch == change.broker_epoch, "a change of an older registration"
+        assert broker.broker_epoch == change.broker_epoch, "the change is for a stale registration"
         self._open_brokers()[change.broker_id] = replace(
             broker,
             fenced=change.fenced if change.HasField("fenced") else broker.fenced,
@@ -191,7 +191,7 @@ class _Draft:
     def unregister_broker(self, record: pb.MetadataRecord) -> None:
         change = record.unregister_broker
         broker = self._open_brokers().pop(change.broker_id)
-        assert broker.broker_epoch == change.broker_epoch, "the end of an older registration"
+        assert broker.broker_epoch == change.broker_epoch, "the unregistration is for a stale registration"
 
     def config(self, record: pb.MetadataRecord) -> None:
         change = record.config
@@ -207,7 +207,7 @@ class _Draft:
             self._open_configs().pop(key, None)
 
     def producer_ids(self, record: pb.MetadataRecord) -> None:
-        assert record.producer_ids.next_producer_id > self._next_producer_id, "producer ids are never given twice"
+        assert record.producer_ids.next_producer_id > self._next_producer_id, "producer IDs must not be reused"
         self._next_producer_id = record.producer_ids.next_producer_id
 
     def feature_level(self, record: pb.MetadataRecord) -> None:
@@ -230,12 +230,12 @@ class _Draft:
             self._quotas[entity] = dict(sorted(values.items()))
 
     def user_scram_credential(self, record: pb.MetadataRecord) -> None:
-        given = record.user_scram_credential
-        self._open_scram()[given.name, ScramMechanism(given.mechanism)] = read_scram(given)
+        credential = record.user_scram_credential
+        self._open_scram()[credential.name, ScramMechanism(credential.mechanism)] = read_scram(credential)
 
     def remove_user_scram_credential(self, record: pb.MetadataRecord) -> None:
-        gone = record.remove_user_scram_credential
-        del self._open_scram()[gone.name, ScramMechanism(gone.mechanism)]
+        removal = record.remove_user_scram_credential
+        del self._open_scram()[removal.name, ScramMechanism(removal.mechanism)]
 
     def _open_scram(self) -> dict[tuple[str, ScramMechanism], ScramCredential]:
         if self._scram is None:
@@ -253,32 +253,32 @@ class _Draft:
             self._acls = dict.fromkeys(self._image.acls)
         return self._acls
 
-    def nothing(self, record: pb.MetadataRecord) -> None:
-        """Records that change no part of the image: no-ops."""
+    def no_op(self, record: pb.MetadataRecord) -> None:
+        """A no-op record does not change the image."""
 
 
-def _without_number(record: Message) -> bytes:
+def _without_partition_id(record: Message) -> bytes:
     copy = type(record)()
     copy.CopyFrom(record)
     copy.ClearField("partition_id")
     return copy.SerializeToString()
 
 
-_APPLIERS: Mapping[str, Callable[[_Draft, pb.MetadataRecord], None]] = {
-    "topic": _Draft.topic,
-    "partition": _Draft.partition,
-    "partition_change": _Draft.partition_change,
-    "remove_topic": _Draft.remove_topic,
-    "register_broker": _Draft.register_broker,
-    "broker_registration_change": _Draft.broker_registration_change,
-    "unregister_broker": _Draft.unregister_broker,
-    "config": _Draft.config,
-    "producer_ids": _Draft.producer_ids,
-    "feature_level": _Draft.feature_level,
-    "no_op": _Draft.nothing,
-    "client_quota": _Draft.client_quota,
-    "access_control_entry": _Draft.access_control_entry,
-    "remove_access_control_entry": _Draft.remove_access_control_entry,
-    "user_scram_credential": _Draft.user_scram_credential,
-    "remove_user_scram_credential": _Draft.remove_user_scram_credential,
+_APPLIERS: Mapping[str, Callable[[_ImageBuilder, pb.MetadataRecord], None]] = {
+    "topic": _ImageBuilder.topic,
+    "partition": _ImageBuilder.partition,
+    "partition_change": _ImageBuilder.partition_change,
+    "remove_topic": _ImageBuilder.remove_topic,
+    "register_broker": _ImageBuilder.register_broker,
+    "broker_registration_change": _ImageBuilder.broker_registration_change,
+    "unregister_broker": _ImageBuilder.unregister_broker,
+    "config": _ImageBuilder.config,
+    "producer_ids": _ImageBuilder.producer_ids,
+    "feature_level": _ImageBuilder.feature_level,
+    "no_op": _ImageBuilder.no_op,
+    "client_quota": _ImageBuilder.client_quota,
+    "access_control_entry": _ImageBuilder.access_control_entry,
+    "remove_access_control_entry": _ImageBuilder.remove_access_control_entry,
+    "user_scram_credential": _ImageBuilder.user_scram_credential,
+    "remove_user_scram_credential": _ImageBuilder.remove_user_scram_credential,
 }

@@ -34,10 +34,10 @@ _Key = TypeVar("_Key", int, tuple[int, str])
 
 
 class MetadataDelta(Struct, frozen=True):
-    """The way from one image to another.
+    """The changes from one image to another, ordered by name or ID.
 
-    A topic that was deleted and created again under its name is in `deleted_topics` with its old id, and its
-    new partitions are in `changed_partitions`: react to deletions first. Everything is ordered by name or id.
+    A topic that was deleted and recreated appears in `deleted_topics` with its old ID, and its new partitions are in
+    `changed_partitions`. Apply deletions first.
     """
 
     image_before: MetadataImage
@@ -49,7 +49,7 @@ class MetadataDelta(Struct, frozen=True):
 
 
 def delta_between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
-    """Compare two images. What they share (most of it, as images share their parts) costs one look each."""
+    """Compare two images. Most parts are shared between images, and cost only an identity check."""
     changed: list[tuple[TopicPartition, PartitionState]] = []
     deleted: list[TopicState] = []
     if before.topics is not after.topics:
@@ -72,11 +72,11 @@ def delta_between(before: MetadataImage, after: MetadataImage) -> MetadataDelta:
 def _changed_partitions(old: TopicState | None, new: TopicState) -> list[tuple[TopicPartition, PartitionState]]:
     if old is new:
         return []
-    known = old.partitions if old is not None and old.topic_id == new.topic_id else ()
+    previous = old.partitions if old is not None and old.topic_id == new.topic_id else ()
     return [
         (TopicPartition(new.name, number), partition)
         for number, partition in enumerate(new.partitions)
-        if number >= len(known) or (known[number] is not partition and known[number] != partition)
+        if number >= len(previous) or (previous[number] is not partition and previous[number] != partition)
     ]
 
 
@@ -89,7 +89,7 @@ def _changed_keys(before: Mapping[_Key, object], after: Mapping[_Key, object]) -
 
 
 def trace_delta(tracer: Tracer, delta: MetadataDelta) -> None:
-    """Tell what this node just learned. Every node calls it once for each delta that it applies."""
+    """Emit the trace events for a delta. Each node calls this once per delta that it applies."""
     if not tracer.enabled:
         return
     offset = delta.image_after.offset
@@ -132,22 +132,22 @@ def trace_delta(tracer: Tracer, delta: MetadataDelta) -> None:
 
 
 def without_secrets(configs: Mapping[str, str]) -> tuple[str, ...]:
-    """Return broker configs as `name=value`. An unknown name may hold a secret, so it is left out too."""
+    """Return broker configs as `name=value`, omitting sensitive ones and unknown ones, which may hold secrets."""
     public = (name for name in configs if name in DEFINITIONS and not DEFINITIONS[name].is_sensitive)
     return tuple(f"{name}={configs[name]}" for name in public)
 
 
 def broker_transitions(before: BrokerRegistration | None, after: BrokerRegistration | None) -> list[str]:
-    """Return what a learner would say happened to a broker, in order."""
+    """Return the names of the state transitions between two registrations of a broker, in order."""
     if after is None:
         return ["unregistered"]
     states = []
-    was_fenced, was_leaving = (before.fenced, before.in_controlled_shutdown) if before else (True, False)
+    was_fenced, was_shutting_down = (before.fenced, before.in_controlled_shutdown) if before else (True, False)
     if before is None or before.broker_epoch != after.broker_epoch:
         states.append("registered")
-        was_fenced, was_leaving = True, False
+        was_fenced, was_shutting_down = True, False
     if was_fenced != after.fenced:
         states.append("fenced" if after.fenced else "unfenced")
-    if after.in_controlled_shutdown and not was_leaving:
+    if after.in_controlled_shutdown and not was_shutting_down:
         states.append("shutting-down")
     return states

@@ -19,7 +19,7 @@ SHARE_FEATURE = "share.version"
 
 
 class Feature(Struct, frozen=True):
-    """The levels of a feature that this version knows, both included; a new cluster begins with `initial`."""
+    """The inclusive range of supported levels of a feature. A new cluster starts at `initial`."""
 
     oldest: int
     newest: int
@@ -27,23 +27,23 @@ class Feature(Struct, frozen=True):
 
 
 FEATURES: Mapping[str, Feature] = {
-    # Kafka's 3.3-IV3 to 4.2-IV1. The records here have one form, whatever the level.
+    # Kafka's 3.3-IV3 to 4.2-IV1. The record format here is the same at every level.
     METADATA_FEATURE: Feature(7, 29, 29),
-    # KIP-853: voters are known by their disks.
+    # KIP-853: voters are identified by directory ID.
     "kraft.version": Feature(0, 1, 1),
-    # KIP-966. A cluster that was started with eligible.leader.replicas.enable=false begins with 0.
+    # KIP-966. A cluster started with eligible.leader.replicas.enable=false has level 0.
     ELR_FEATURE: Feature(0, 1, 1),
     # KIP-848: at 0 the brokers coordinate classic groups only.
     GROUP_FEATURE: Feature(0, 1, 1),
     # KIP-932: at 0 there are no share groups.
     SHARE_FEATURE: Feature(0, 1, 1),
-    # KIP-890. It is for clients to read: from 2 on their producers change their epoch with every transaction.
+    # KIP-890. Clients read this: from level 2, producers bump their epoch with every transaction.
     "transaction.version": Feature(0, 2, 2),
 }
 
 
 def feature_level(image: MetadataImage, configs: Configs, name: str) -> int:
-    """Return the level of a feature that is in effect; 0 means off."""
+    """Return the effective level of a feature. 0 means disabled."""
     level = image.features.get(name)
     if level is not None:
         return level
@@ -53,5 +53,5 @@ def feature_level(image: MetadataImage, configs: Configs, name: str) -> int:
 
 
 def elr_is_enabled(image: MetadataImage, configs: Configs) -> bool:
-    """Whether replicas that left the ISR with everything committed are remembered (KIP-966)."""
+    """Whether eligible leader replicas are tracked (KIP-966)."""
     return feature_level(image, configs, ELR_FEATURE) >= 1

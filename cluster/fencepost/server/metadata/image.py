@@ -25,29 +25,28 @@ GROUP_RESOURCE = 32
 """Kafka's `ConfigResource.Type.GROUP`."""
 
 RECOVERED = 0
-"""Kafka's `LeaderRecoveryState`: the leader has whatever was committed."""
+"""Kafka's `LeaderRecoveryState`: the leader needs no recovery."""
 
 RECOVERING = 1
-"""The leader was elected uncleanly and has not said yet that it has recovered (KIP-704)."""
+"""The leader was elected uncleanly and has not yet reported that it has recovered (KIP-704)."""
 
 QuotaEntity = tuple[tuple[str, str | None], ...]
-"""Whom a quota is for (KIP-546): pairs of a type and a name, by type; no name means everybody without a quota."""
+"""A quota entity (KIP-546): (type, name) pairs sorted by type. A name of None is the default entity."""
 
 QUOTA_ENTITY_TYPES = ("client-id", "user")
 
 QUOTA_KEYS = ("consumer_byte_rate", "producer_byte_rate")
-"""The quotas that have an effect, in bytes a second and for each broker."""
+"""The enforced quotas, in bytes per second per broker."""
 
-_NOTHING: Mapping[str, str] = MappingProxyType({})
+_EMPTY: Mapping[str, str] = MappingProxyType({})
 
 
 class PartitionState(Struct, frozen=True):
-    """One partition, as the controller decided it (Kafka's `PartitionRegistration`).
+    """The controller's state of one partition (Kafka: `PartitionRegistration`).
 
-    `leader_epoch` rises when a leader is elected, also when the leader becomes nobody; `partition_epoch`
-    rises with every change. `eligible_leader_replicas` left the ISR with every committed record and may
-    lead although they are not in it (KIP-966); `last_known_elr` is the last leader of a partition that has
-    nobody of either kind left.
+    `leader_epoch` is bumped when the leader changes, including to none, and `partition_epoch` on every change.
+    `eligible_leader_replicas` left the ISR with every committed record, and can still be elected (KIP-966).
+    `last_known_elr` holds the last leader of a partition whose ISR and ELR are both empty.
     """
 
     topic_id: TopicId
@@ -64,17 +63,16 @@ class PartitionState(Struct, frozen=True):
 
     @property
     def preferred_leader(self) -> NodeId:
-        """The first replica of the assignment, where leadership returns to."""
+        """The first replica of the assignment, which a preferred election chooses."""
         return self.replicas[0]
 
     @property
     def has_leader(self) -> bool:
-        """Whether somebody leads."""
         return self.leader != NO_NODE
 
 
 class TopicState(Struct, frozen=True):
-    """A topic; a partition's number is its place in `partitions`."""
+    """A topic. `partitions` is indexed by partition number."""
 
     name: str
     topic_id: TopicId
@@ -82,16 +80,18 @@ class TopicState(Struct, frozen=True):
 
 
 class Endpoint(Struct, frozen=True):
-    """Where a listener can be reached."""
+    """The address of a listener."""
 
     host: str
     port: int
 
 
 class BrokerRegistration(Struct, frozen=True):
-    """A broker that registered. `incarnation_id` is new at each start of its process, `broker_epoch` at each
-    registration; a request that carries another epoch comes from the past. `kafka` is where the main listener can be
-    reached, `listeners` has the others by name."""
+    """A registered broker.
+
+    `incarnation_id` changes with each process start, and `broker_epoch` with each registration. A request with another
+    epoch is stale. `kafka` is the main listener's address, and `listeners` has the others by name.
+    """
 
     broker_id: NodeId
     incarnation_id: UUID
@@ -104,21 +104,20 @@ class BrokerRegistration(Struct, frozen=True):
     listeners: Mapping[str, Endpoint] = field(default_factory=dict)
 
     def endpoint(self, listener: str) -> Endpoint:
-        """Return where clients of a listener reach this broker; the main listener when it has none of that name."""
+        """Return the address of the named listener, or of the main listener if there is no such name."""
         return self.listeners.get(listener, self.kafka)
 
     @property
     def is_active(self) -> bool:
-        """Whether it may lead partitions and join an ISR: neither fenced nor on its way out."""
+        """Whether the broker may lead partitions and join an ISR: it is neither fenced nor in controlled shutdown."""
         return not self.fenced and not self.in_controlled_shutdown
 
 
 class MetadataImage(Struct, frozen=True):
-    """All metadata at `offset`, the Raft index of the last entry it includes; 0 when it includes none.
+    """All metadata as of `offset`, the Raft index of the last applied entry (0 if there is none).
 
-    `topics` and `brokers` are ordered by name and id, so that reading them gives the same order everywhere.
-    `configs` is keyed by resource type and name, `client_quotas` by whom they are for, `scram_credentials` by the
-    user's name and the mechanism.
+    `topics` and `brokers` are sorted by name and ID, so that iteration order is the same on every node. `configs` is
+    keyed by resource type and name, `client_quotas` by entity, and `scram_credentials` by user name and mechanism.
     """
 
     offset: int
@@ -140,37 +139,37 @@ class MetadataImage(Struct, frozen=True):
         return cls(0, 0, cluster_id)
 
     def partition(self, topic_partition: TopicPartition) -> PartitionState | None:
-        """Return a partition by name; None when there is no such topic or no such number."""
+        """Return a partition's state, or None if the topic or partition does not exist."""
         topic = self.topics.get(topic_partition.topic)
         if topic is None or not 0 <= topic_partition.partition < len(topic.partitions):
             return None
         return topic.partitions[topic_partition.partition]
 
     def topic_by_id(self, topic_id: TopicId) -> TopicState | None:
-        """Return a topic by its id; None when it was deleted or never existed."""
+        """Return a topic by ID, or None if it was deleted or never existed."""
         name = self.topic_names.get(topic_id)
         return None if name is None else self.topics[name]
 
     def partitions(self) -> Iterator[tuple[TopicPartition, PartitionState]]:
-        """Go through all partitions, by topic name and number."""
+        """Iterate over all partitions in order of topic name and number."""
         for topic in self.topics.values():
             for number, partition in enumerate(topic.partitions):
                 yield TopicPartition(topic.name, number), partition
 
     def topic_configs(self, name: str) -> Mapping[str, str]:
-        """Return what was set on a topic itself, without defaults."""
-        return self.configs.get((TOPIC_RESOURCE, name), _NOTHING)
+        """Return a topic's config overrides, without defaults."""
+        return self.configs.get((TOPIC_RESOURCE, name), _EMPTY)
 
     def broker_configs(self, broker_id: int | None) -> Mapping[str, str]:
-        """Return what was set at run time on one broker, or with None on all of them."""
-        return self.configs.get((BROKER_RESOURCE, "" if broker_id is None else str(broker_id)), _NOTHING)
+        """Return a broker's dynamic configs, or the cluster-wide defaults if `broker_id` is None."""
+        return self.configs.get((BROKER_RESOURCE, "" if broker_id is None else str(broker_id)), _EMPTY)
 
     def group_configs(self, group_id: str) -> Mapping[str, str]:
-        """Return what was set at run time on a group."""
-        return self.configs.get((GROUP_RESOURCE, group_id), _NOTHING)
+        """Return a group's dynamic configs."""
+        return self.configs.get((GROUP_RESOURCE, group_id), _EMPTY)
 
     def live_brokers(self) -> tuple[BrokerRegistration, ...]:
-        """Return the brokers that clients may talk to: those that are not fenced, by id."""
+        """Return the unfenced brokers, which clients may connect to, in order of ID."""
         return tuple(broker for broker in self.brokers.values() if not broker.fenced)
 
     def is_active(self, broker_id: int) -> bool:

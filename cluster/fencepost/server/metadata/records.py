@@ -14,7 +14,7 @@ from fencepost.server.metadata.image import BrokerRegistration, Endpoint, Partit
 
 
 def partition_record(partition_id: int, partition: PartitionState) -> pb.MetadataRecord:
-    """Write a whole partition."""
+    """Build the record that creates a partition with its full state."""
     return pb.MetadataRecord(
         partition=pb.PartitionRecord(
             topic_id=partition.topic_id.bytes,
@@ -34,7 +34,6 @@ def partition_record(partition_id: int, partition: PartitionState) -> pb.Metadat
 
 
 def read_partition(record: pb.PartitionRecord) -> PartitionState:
-    """Read a whole partition."""
     return PartitionState(
         topic_id=UUID(bytes=record.topic_id),
         replicas=_nodes(record.replicas),
@@ -51,14 +50,14 @@ def read_partition(record: pb.PartitionRecord) -> PartitionState:
 
 
 def merge_change(partition: PartitionState, change: pb.PartitionChangeRecord) -> PartitionState:
-    """Return the partition after a change: every change raises the partition epoch, a leader the leader epoch too."""
-    elects = change.HasField("leader")
+    """Apply a change record. It bumps the partition epoch, and also the leader epoch if it sets a leader."""
+    sets_leader = change.HasField("leader")
     return PartitionState(
         topic_id=partition.topic_id,
         replicas=_changed(partition.replicas, change.replicas, change.HasField("replicas")),
         isr=_changed(partition.isr, change.isr, change.HasField("isr")),
-        leader=NodeId(change.leader) if elects else partition.leader,
-        leader_epoch=partition.leader_epoch + elects,
+        leader=NodeId(change.leader) if sets_leader else partition.leader,
+        leader_epoch=partition.leader_epoch + sets_leader,
         partition_epoch=partition.partition_epoch + 1,
         eligible_leader_replicas=_changed(
             partition.eligible_leader_replicas,
@@ -77,7 +76,6 @@ def merge_change(partition: PartitionState, change: pb.PartitionChangeRecord) ->
 
 
 def broker_record(broker: BrokerRegistration) -> pb.MetadataRecord:
-    """Write a registration."""
     return pb.MetadataRecord(
         register_broker=pb.RegisterBrokerRecord(
             broker_id=broker.broker_id,
@@ -97,7 +95,6 @@ def broker_record(broker: BrokerRegistration) -> pb.MetadataRecord:
 
 
 def read_broker(record: pb.RegisterBrokerRecord) -> BrokerRegistration:
-    """Read a registration."""
     return BrokerRegistration(
         broker_id=NodeId(record.broker_id),
         incarnation_id=UUID(bytes=record.incarnation_id),
@@ -112,31 +109,31 @@ def read_broker(record: pb.RegisterBrokerRecord) -> BrokerRegistration:
 
 
 def read_listeners(listeners: Iterable[pb.Listener]) -> Mapping[str, Endpoint]:
-    """Read where the listeners of a broker besides the main one can be reached."""
+    """Return the addresses of a broker's additional listeners, by name."""
     return {each.name: Endpoint(each.endpoint.host, each.endpoint.port) for each in listeners}
 
 
 def config_record(resource_type: int, resource_name: str, name: str, value: str | None) -> pb.MetadataRecord:
-    """Write a config's new value; None takes it back to its default."""
+    """Build the record that sets a config. A value of None restores the default."""
     return pb.MetadataRecord(
         config=pb.ConfigRecord(resource_type=resource_type, resource_name=resource_name, name=name, value=value)
     )
 
 
 def quota_entity(parts: Iterable[tuple[str, str | None]]) -> QuotaEntity:
-    """Return whom a quota is for: the same entity whatever the order of its parts."""
+    """Return the canonical form of a quota entity, with its parts sorted by type."""
     return tuple(sorted(parts, key=lambda part: part[0]))
 
 
 def quota_record(entity: QuotaEntity, key: str, value: float | None) -> pb.MetadataRecord:
-    """Write a quota's new value; None removes it."""
+    """Build the record that sets a quota. A value of None removes it."""
     parts = [pb.ClientQuotaEntity(type=type_, name=name) for type_, name in entity]
     record = pb.ClientQuotaRecord(entity=parts, key=key, value=value or 0, remove=value is None)
     return pb.MetadataRecord(client_quota=record)
 
 
 def scram_record(name: str, mechanism: ScramMechanism, credential: ScramCredential) -> pb.MetadataRecord:
-    """Write what is kept of a user's password."""
+    """Build the record that stores a user's SCRAM credential."""
     record = pb.UserScramCredentialRecord(
         name=name,
         mechanism=mechanism,
@@ -149,12 +146,10 @@ def scram_record(name: str, mechanism: ScramMechanism, credential: ScramCredenti
 
 
 def read_scram(record: pb.UserScramCredentialRecord) -> ScramCredential:
-    """Read what is kept of a user's password."""
     return ScramCredential(record.iterations, record.salt, record.stored_key, record.server_key)
 
 
 def acl_message(acl: Acl) -> pb.AccessControlEntry:
-    """Write an entry of the access control lists."""
     return pb.AccessControlEntry(
         resource_type=acl.resource,
         pattern_type=acl.pattern,
@@ -167,7 +162,7 @@ def acl_message(acl: Acl) -> pb.AccessControlEntry:
 
 
 def acl_record(acl: Acl, *, is_removed: bool) -> pb.MetadataRecord:
-    """Write that an entry is there, or is no more."""
+    """Build the record that adds or removes an ACL."""
     entry = acl_message(acl)
     if is_removed:
         return pb.MetadataRecord(remove_access_control_entry=entry)
@@ -175,7 +170,6 @@ def acl_record(acl: Acl, *, is_removed: bool) -> pb.MetadataRecord:
 
 
 def read_acl(entry: pb.AccessControlEntry) -> Acl:
-    """Read an entry of the access control lists."""
     return Acl(
         Resource(entry.resource_type),
         Pattern(entry.pattern_type),
@@ -187,34 +181,32 @@ def read_acl(entry: pb.AccessControlEntry) -> Acl:
     )
 
 
-def acl_filter_message(wanted: AclFilter) -> rpc.AclFilter:
-    """Write which entries are meant."""
+def acl_filter_message(acl_filter: AclFilter) -> rpc.AclFilter:
     return rpc.AclFilter(
-        resource_type=wanted.resource,
-        pattern_type=wanted.pattern,
-        resource_name=wanted.name,
-        principal=wanted.principal,
-        host=wanted.host,
-        operation=wanted.operation,
-        permission=wanted.permission,
+        resource_type=acl_filter.resource,
+        pattern_type=acl_filter.pattern,
+        resource_name=acl_filter.name,
+        principal=acl_filter.principal,
+        host=acl_filter.host,
+        operation=acl_filter.operation,
+        permission=acl_filter.permission,
     )
 
 
-def read_acl_filter(wanted: rpc.AclFilter) -> AclFilter:
-    """Read which entries are meant."""
+def read_acl_filter(acl_filter: rpc.AclFilter) -> AclFilter:
     return AclFilter(
-        wanted.resource_type,
-        wanted.pattern_type,
-        wanted.resource_name if wanted.HasField("resource_name") else None,
-        wanted.principal if wanted.HasField("principal") else None,
-        wanted.host if wanted.HasField("host") else None,
-        wanted.operation,
-        wanted.permission,
+        acl_filter.resource_type,
+        acl_filter.pattern_type,
+        acl_filter.resource_name if acl_filter.HasField("resource_name") else None,
+        acl_filter.principal if acl_filter.HasField("principal") else None,
+        acl_filter.host if acl_filter.HasField("host") else None,
+        acl_filter.operation,
+        acl_filter.permission,
     )
 
 
-def _changed(old: tuple[NodeId, ...], new: pb.Replicas, is_given: bool) -> tuple[NodeId, ...]:
-    return _nodes(new.ids) if is_given else old
+def _changed(old: tuple[NodeId, ...], new: pb.Replicas, is_present: bool) -> tuple[NodeId, ...]:
+    return _nodes(new.ids) if is_present else old
 
 
 def _nodes(ids: Sequence[int]) -> tuple[NodeId, ...]:

@@ -18,7 +18,7 @@ from fencepost.server.metadata.records import (
 
 
 def write_snapshot(image: MetadataImage) -> bytes:
-    """Return the image as a `MetadataSnapshot`; its offset and epoch travel beside it."""
+    """Serialize the image as a `MetadataSnapshot`. Its offset and epoch are stored separately."""
     return pb.MetadataSnapshot(cluster_id=image.cluster_id, records=_records(image)).SerializeToString(
         deterministic=True
     )
@@ -42,7 +42,7 @@ def _records(image: MetadataImage) -> Iterator[pb.MetadataRecord]:
     for (resource_type, resource_name), values in sorted(image.configs.items()):
         for name, value in values.items():
             yield config_record(resource_type, resource_name, name, value)
-    for entity in sorted(image.client_quotas, key=_order_of):
+    for entity in sorted(image.client_quotas, key=_sort_key):
         for key, limit in image.client_quotas[entity].items():
             yield quota_record(entity, key, limit)
     for (name, mechanism), credential in sorted(image.scram_credentials.items(), key=lambda item: item[0]):
@@ -53,5 +53,5 @@ def _records(image: MetadataImage) -> Iterator[pb.MetadataRecord]:
         yield pb.MetadataRecord(producer_ids=pb.ProducerIdsRecord(next_producer_id=image.next_producer_id))
 
 
-def _order_of(entity: QuotaEntity) -> list[tuple[str, bool, str]]:
+def _sort_key(entity: QuotaEntity) -> list[tuple[str, bool, str]]:
     return [(type_, name is not None, name or "") for type_, name in entity]

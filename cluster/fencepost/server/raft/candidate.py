@@ -9,7 +9,7 @@ from fencepost.server.raft.state import RaftState
 
 
 class Candidate:
-    """One campaign. A pre-vote asks about the next term without entering it."""
+    """One election attempt. A pre-vote polls for the next term without incrementing the current one."""
 
     leader_id = NO_NODE
 
@@ -20,25 +20,24 @@ class Candidate:
         self.deadline_ms = deadline_ms
         self._votes: dict[NodeId, bool] = {state.settings.node_id: True}
 
-    def ask(self, leadership_transfer: bool) -> None:
-        """Ask every peer for its vote."""
+    def request_votes(self, leadership_transfer: bool) -> None:
         state = self._state
         log = state.log
         for peer in state.settings.peers:
-            disk = state.known_disk(peer)
+            disk = state.known_directory_id(peer)
             request = RequestVote(self.pre_vote, log.last_index, log.last_term, leadership_transfer, disk)
             state.send(peer, request, term=self.campaign_term)
 
-    def count(self, source: NodeId, granted: bool) -> None:
-        """Take one voter's answer; the first one stands."""
+    def record_vote(self, source: NodeId, granted: bool) -> None:
+        """Record a voter's response. Only its first response counts."""
         self._votes.setdefault(source, granted)
 
     @property
-    def has_heard_everybody(self) -> bool:
-        """Whether all voters have answered."""
+    def has_all_responses(self) -> bool:
+        """Whether all voters have responded."""
         return len(self._votes) == len(self._state.settings.voters)
 
     @property
     def outcome(self) -> Tally:
-        """How the campaign stands."""
+        """The result of the votes so far."""
         return tally(self._state.settings.voters, self._votes)

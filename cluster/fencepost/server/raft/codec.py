@@ -24,7 +24,6 @@ from fencepost.server.raft.voter_disks import disks_from_protobuf, disks_to_prot
 
 
 def to_protobuf(message: Message) -> pb.RaftMessage:
-    """Return the form that travels."""
     sent = pb.RaftMessage(source=message.source, target=message.target, term=message.term)
     match message.body:
         case AppendEntries() as append:
@@ -54,7 +53,7 @@ def to_protobuf(message: Message) -> pb.RaftMessage:
     return sent
 
 
-# Every heartbeat makes one of each. To set their fields in place takes half as long as to copy a message.
+# Each heartbeat builds one of each message. Setting fields in place is twice as fast as copying a message.
 
 
 def _write_append(append: AppendEntries, sent: pb.AppendEntries) -> None:
@@ -77,7 +76,7 @@ def _write_append_reply(reply: AppendEntriesReply, sent: pb.AppendEntriesReply) 
 
 
 def snapshot_to_protobuf(snapshot: Snapshot) -> pb.Snapshot:
-    """Return the form in which a snapshot travels and is stored."""
+    """Convert a snapshot to its wire and storage format."""
     return pb.Snapshot(
         last_index=snapshot.last_index,
         last_term=snapshot.last_term,
@@ -87,7 +86,7 @@ def snapshot_to_protobuf(snapshot: Snapshot) -> pb.Snapshot:
 
 
 def snapshot_from_protobuf(stored: pb.Snapshot) -> Snapshot:
-    """Read the form in which a snapshot travels and is stored. Raises ValueError for an id that is none."""
+    """Parse a snapshot. Raises ValueError for an invalid directory ID."""
     return Snapshot(stored.last_index, stored.last_term, stored.data, disks_from_protobuf(stored.voters))
 
 
@@ -95,13 +94,13 @@ def _id_bytes(directory_id: UUID | None) -> bytes:
     return b"" if directory_id is None else directory_id.bytes
 
 
-@lru_cache(maxsize=64)  # the same few disks speak again and again
+@lru_cache(maxsize=64)  # the same few IDs appear in every message
 def _read_id(sent: bytes) -> UUID | None:
     return UUID(bytes=sent) if sent else None
 
 
 def from_protobuf(received: pb.RaftMessage) -> Message:
-    """Read the form that travels. Raises ValueError when it has no body, an unknown kind of entry or a bad id."""
+    """Parse a message. Raises ValueError for a missing body, an unknown entry kind or an invalid directory ID."""
     return Message(NodeId(received.source), NodeId(received.target), received.term, _body(received))
 
 
@@ -117,8 +116,8 @@ def _body(received: pb.RaftMessage) -> Body:
                 _read_id(vote.directory_id),
             )
         case "request_vote_reply":
-            answer = received.request_vote_reply
-            return RequestVoteReply(answer.pre_vote, answer.granted, _read_id(answer.directory_id))
+            vote_reply = received.request_vote_reply
+            return RequestVoteReply(vote_reply.pre_vote, vote_reply.granted, _read_id(vote_reply.directory_id))
         case "append_entries":
             append = received.append_entries
             entries = tuple(

@@ -19,23 +19,23 @@ _HEADER = struct.Struct(">4sIQQ")
 _HEADER_MAGIC = b"FPW1"
 _FRAME = struct.Struct(">4sIIQQQB")
 _FRAME_MAGIC = b"FPE1"
-_CHECKED_FROM = 8  # magic and checksum themselves are not covered
+_CHECKED_FROM = 8  # the checksum excludes the magic and itself
 
 HEADER_SIZE_BYTES = _HEADER.size
 FRAME_OVERHEAD_BYTES = _FRAME.size
 
 
 class DamagedLog(ValueError):
-    """Bytes that were durable are not what was written; the text says where."""
+    """Synced data is corrupt. The message gives the position."""
 
 
 class Scan(Struct, frozen=True):
-    """What a file holds: its base, the entries that stand, and how many bytes of it are sound."""
+    """The contents of a log file: its base, its current entries, and the length of its valid prefix."""
 
     base_index: int
     base_term: int
     entries: tuple[Entry, ...]
-    sound_bytes: int
+    valid_bytes: int
 
 
 def encode_header(base_index: int, base_term: int) -> bytes:
@@ -56,9 +56,9 @@ def encode_entries(entries: Iterable[Entry], synced_bytes: int) -> list[bytes]:
 
 
 def scan(content: bytes) -> Scan:
-    """Read a whole file. An entry whose index is not new replaces the tail: a leader overruled it.
+    """Parse a whole file. An entry with an existing index replaces the tail, as after a conflict with a leader.
 
-    Raises DamagedLog when the header is bad, when a bad frame had been synced, or when the indexes have a gap.
+    Raises DamagedLog for a corrupt header, a corrupt frame that had been synced, or a gap in the indexes.
     """
     if len(content) < HEADER_SIZE_BYTES:
         raise DamagedLog("it is shorter than its header")
@@ -80,7 +80,7 @@ def scan(content: bytes) -> Scan:
 
 
 def _read_frame(content: bytes, position: int) -> tuple[Entry, int, int] | None:
-    """Return an entry, its mark of synced bytes and its size; None when no sound frame begins here."""
+    """Return an entry, its synced-bytes mark and its size, or None if no valid frame starts here."""
     if position + FRAME_OVERHEAD_BYTES > len(content):
         return None
     magic, checksum, length, synced_bytes, index, term, kind = _FRAME.unpack_from(content, position)
@@ -94,7 +94,7 @@ def _read_frame(content: bytes, position: int) -> tuple[Entry, int, int] | None:
 
 
 def _check_torn(content: bytes, damaged_at: int) -> None:
-    """Raise DamagedLog when a sound frame further on proves that the bytes at `damaged_at` had been synced."""
+    """Raise DamagedLog if a later valid frame proves that the bytes at `damaged_at` had been synced."""
     position = damaged_at
     while (position := content.find(_FRAME_MAGIC, position)) >= 0:
         frame = _read_frame(content, position)

@@ -18,15 +18,15 @@ from fencepost.server.raft.messages import (
     InstallSnapshot,
     TimeoutNow,
 )
-from fencepost.server.raft.progress import Progress, ProgressState
+from fencepost.server.raft.progress import PeerProgress, ProgressState
 from fencepost.server.raft.state import RaftState
 from fencepost.server.raft.voter_disks import disks_entry_data
 
-_ROUNDS_REMEMBERED = 64
+_TRACKED_ROUNDS_MAX = 64
 
 
 class VoterStatus(Struct, frozen=True):
-    """How far a voter is, as the leader knows it, and with which disk: for DescribeQuorum (KIP-595, KIP-853)."""
+    """A voter's progress and directory ID as known to the leader, for DescribeQuorum (KIP-595, KIP-853)."""
 
     node_id: NodeId
     match_index: int
@@ -36,12 +36,12 @@ class VoterStatus(Struct, frozen=True):
 
 
 class Leader:
-    """One term of leadership."""
+    """The leader role, for one term."""
 
     def __init__(self, state: RaftState, now_ms: int) -> None:
         self._state = state
         self.leader_id = state.settings.node_id
-        self.progress = {peer: Progress(state.log.last_index + 1, now_ms) for peer in state.settings.peers}
+        self.progress = {peer: PeerProgress(state.log.last_index + 1, now_ms) for peer in state.settings.peers}
         self.transfer_target = NO_NODE
         self._transfer_deadline_ms = 0
         self._timeout_now_sent = False
@@ -53,7 +53,7 @@ class Leader:
 
     @property
     def deadline_ms(self) -> int:
-        """When `tick` has something to do."""
+        """When `tick` must next be called."""
         due = min(self._heartbeat_due_ms, self._check_quorum_due_ms)
         return min(due, self._transfer_deadline_ms) if self.transfer_target != NO_NODE else due
 
@@ -67,17 +67,21 @@ class Leader:
         return entry.index
 
     def replicate(self, now_ms: int) -> None:
-        """Send every follower what it lacks and may be sent now. Called once for many proposals."""
+        """Send each follower the entries that it lacks, within its in-flight limit. This batches proposals."""
         state = self._state
         for peer, progress in self.progress.items():
             while progress.next_index <= state.log.last_index and not progress.is_full:
                 self._send_append(peer, progress, now_ms)
             commits_more = min(state.commit_index, progress.match_index) > progress.commit_sent
-            if commits_more and progress.pace is ProgressState.REPLICATE and progress.next_index > state.log.last_index:
+            if (
+                commits_more
+                and progress.state is ProgressState.REPLICATE
+                and progress.next_index > state.log.last_index
+            ):
                 self._send_append(peer, progress, now_ms)
-        self._hand_over_when_caught_up()
+        self._maybe_send_timeout_now()
 
-    def _send_append(self, peer: NodeId, progress: Progress, now_ms: int) -> None:
+    def _send_append(self, peer: NodeId, progress: PeerProgress, now_ms: int) -> None:
         state = self._state
         prev_log_index = progress.next_index - 1
         prev_log_term = state.log.term_at(prev_log_index)
@@ -88,36 +92,36 @@ class Leader:
         if prev_log_index < state.log.last_index and not progress.is_full:
             entries = state.log.between(progress.next_index, state.log.last_index, RAFT_APPEND_BYTES_MAX)
         state.send(peer, AppendEntries(prev_log_index, prev_log_term, state.commit_index, entries, self._round))
-        progress.sent(prev_log_index + len(entries), bool(entries))
+        progress.on_sent(prev_log_index + len(entries), bool(entries))
         progress.commit_sent = state.commit_index
 
-    def _send_snapshot(self, peer: NodeId, progress: Progress, now_ms: int) -> None:
+    def _send_snapshot(self, peer: NodeId, progress: PeerProgress, now_ms: int) -> None:
         snapshot = self._state.snapshot
         assert snapshot is not None, "a log is compacted only after a snapshot"
         progress.send_snapshot(snapshot.last_index, now_ms)
         self._state.send(peer, InstallSnapshot(snapshot, self._round))
 
     def on_reply(self, source: NodeId, reply: AppendEntriesReply) -> None:
-        """Take a follower's answer: contact, then agreement or where to look next (paper, section 5.3)."""
+        """Update a follower's contact time, and its match index or next probe (paper, section 5.3)."""
         if reply.directory_id in self._lost_disks:
-            return  # it was under way for long: what it speaks of is gone
+            return  # a delayed response from a disk that has since been replaced
         progress = self.progress[source]
         began_ms = self._round_began_ms.get(reply.round)
         if began_ms is not None:
             progress.contact_ms = max(progress.contact_ms, began_ms)
         if not reply.success:
             retry_index, _ = self._state.log.hint(reply.hint_index, reply.hint_term)
-            progress.refused(reply.reject_index, min(retry_index, reply.hint_index), reply.round)
-        elif progress.accepted(reply.match_index, reply.round):
-            assert reply.match_index <= self._state.log.last_index, "a follower agrees with what exists"
+            progress.on_rejected(reply.reject_index, min(retry_index, reply.hint_index), reply.round)
+        elif progress.on_accepted(reply.match_index, reply.round):
+            assert reply.match_index <= self._state.log.last_index, "the match index is beyond the leader's log"
             self.advance_commit()
         if progress.match_index == self._state.log.last_index:
             progress.caught_up_ms = progress.contact_ms
         if reply.directory_id is not None:
-            self._note_disk(source, reply.directory_id)
+            self._record_directory_id(source, reply.directory_id)
 
-    def _note_disk(self, source: NodeId, directory_id: UUID) -> None:
-        """Write down with which disk a follower votes from now on, unless that is known (KIP-853)."""
+    def _record_directory_id(self, source: NodeId, directory_id: UUID) -> None:
+        """Append a VOTERS entry if a follower reports a new directory ID (KIP-853)."""
         state = self._state
         known = state.log.voter_disks.latest
         if known.get(source) != directory_id and self.transfer_target == NO_NODE:
@@ -127,21 +131,21 @@ class Leader:
             self.propose(EntryKind.VOTERS, disks_entry_data(disks))
 
     def advance_commit(self) -> None:
-        """Commit what a majority has on disk; this voter counts only what its own disk has."""
+        """Commit the entries that a majority has synced. The leader also counts only its own synced entries."""
         state = self._state
         matches = [state.log.stable_index, *(progress.match_index for progress in self.progress.values())]
         state.commit_to(committed_index(state.commit_index, matches, state.log.term_at, state.term))
 
-    # --- time
+    # --- timers
 
     def tick(self, now_ms: int) -> bool:
-        """Send heartbeats that are due. False when contact with the majority is lost: it must resign."""
+        """Send any due heartbeats. Return False if the leader has lost contact with a majority and must resign."""
         if now_ms >= self._check_quorum_due_ms:
             self._check_quorum_due_ms = self._quorum_contact_ms(now_ms) + self._state.settings.check_quorum_ms
             if now_ms >= self._check_quorum_due_ms:
                 return False
         if self.transfer_target != NO_NODE and now_ms >= self._transfer_deadline_ms:
-            self.transfer_target = NO_NODE  # it did not take over in time: go on leading
+            self.transfer_target = NO_NODE  # the transfer timed out, so remain the leader
         if now_ms >= self._heartbeat_due_ms:
             self._heartbeat_due_ms = now_ms + self._state.settings.heartbeat_interval_ms
             self._heartbeat(now_ms)
@@ -150,33 +154,35 @@ class Leader:
     def _heartbeat(self, now_ms: int) -> None:
         self._round += 1
         self._round_began_ms[self._round] = now_ms
-        if len(self._round_began_ms) > _ROUNDS_REMEMBERED:
+        if len(self._round_began_ms) > _TRACKED_ROUNDS_MAX:
             self._round_began_ms.popitem(last=False)
         for peer, progress in self.progress.items():
             progress.probe_sent = False
-            if progress.pace is not ProgressState.SNAPSHOT:
+            if progress.state is not ProgressState.SNAPSHOT:
                 self._send_append(peer, progress, now_ms)
             elif now_ms - progress.snapshot_sent_ms >= self._state.settings.fetch_timeout_ms:
                 self._send_snapshot(peer, progress, now_ms)
             else:
-                # The empty prefix agrees with every log: a sign of life for whoever waits for a snapshot.
+                # A plain heartbeat for a follower that awaits a snapshot. The empty prefix matches every log.
                 self._state.send(peer, AppendEntries(0, 0, 0, (), self._round))
 
     def doubt_ms(self, now_ms: int) -> int:
-        """Return for how long a majority has been silent beyond a follower's timeout: it may have another leader."""
+        """Return how long ago a majority's election timers may have expired, allowing another leader to be elected."""
         return max(now_ms - self._quorum_contact_ms(now_ms) - self._state.settings.fetch_timeout_ms, 0)
 
     def _quorum_contact_ms(self, now_ms: int) -> int:
-        """Return when the last heartbeat began that a majority has answered; this voter answers itself."""
+        """Return the send time of the last heartbeat that a majority acknowledged, counting the leader itself."""
         contacts_ms = [now_ms, *(progress.contact_ms for progress in self.progress.values())]
         return sorted(contacts_ms, reverse=True)[majority(len(contacts_ms)) - 1]
 
     def status(self, now_ms: int) -> tuple[VoterStatus, ...]:
-        """Return every voter's progress, this one included, ordered by id."""
+        """Return the progress of all voters, including this one, in order of ID."""
         state = self._state
         own = VoterStatus(self.leader_id, state.log.last_index, now_ms, now_ms, state.directory_id)
         others = [
-            VoterStatus(peer, progress.match_index, progress.contact_ms, progress.caught_up_ms, state.known_disk(peer))
+            VoterStatus(
+                peer, progress.match_index, progress.contact_ms, progress.caught_up_ms, state.known_directory_id(peer)
+            )
             for peer, progress in self.progress.items()
         ]
         return tuple(sorted([own, *others], key=lambda voter: voter.node_id))
@@ -184,9 +190,9 @@ class Leader:
     # --- leadership transfer (thesis, section 3.10)
 
     def transfer(self, target: NodeId, now_ms: int) -> NodeId:
-        """Begin to hand over: to `target`, or with NO_NODE to the follower that is furthest. Return to whom.
+        """Start a transfer to `target`, or to the most up-to-date follower if it is NO_NODE. Return the chosen voter.
 
-        Until it succeeds or an election timeout has passed, nothing may be proposed.
+        Proposals are rejected until the transfer succeeds or an election timeout passes.
         """
         settings = self._state.settings
         if target == NO_NODE:
@@ -202,7 +208,7 @@ class Leader:
             self._timeout_now_sent = False
         return self.transfer_target
 
-    def _hand_over_when_caught_up(self) -> None:
+    def _maybe_send_timeout_now(self) -> None:
         if self.transfer_target == NO_NODE or self._timeout_now_sent:
             return
         if self.progress[self.transfer_target].match_index == self._state.log.last_index:

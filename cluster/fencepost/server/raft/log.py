@@ -9,7 +9,7 @@ from fencepost.server.raft.voter_disks import VoterDisks
 
 
 class RaftLog:
-    """Entries `base_index + 1 .. last_index`. `stable_index` is the last entry known to survive a loss of power."""
+    """Entries `base_index + 1 .. last_index`. `stable_index` is the last entry known to be durable."""
 
     def __init__(
         self,
@@ -32,16 +32,16 @@ class RaftLog:
 
     @property
     def last_index(self) -> int:
-        """Index of the last entry; the base's when there is none."""
+        """The index of the last entry, or `base_index` if the log is empty."""
         return self.base_index + len(self._entries)
 
     @property
     def last_term(self) -> int:
-        """Term of the last entry; the base's when there is none."""
+        """The term of the last entry, or `base_term` if the log is empty."""
         return self._entries[-1].term if self._entries else self.base_term
 
     def term_at(self, index: int) -> int | None:
-        """Return the term of the entry at an index; None when it was compacted away or does not exist."""
+        """Return the term of the entry at an index, or None if it was compacted or does not exist."""
         if index == self.base_index:
             return self.base_term
         if self.base_index < index <= self.last_index:
@@ -49,11 +49,11 @@ class RaftLog:
         return None
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Whether a log that ends so is at least as complete as this one (paper, section 5.4.1)."""
+        """Whether a log with this last entry is at least as up-to-date as this one (paper, section 5.4.1)."""
         return (last_term, last_index) >= (self.last_term, self.last_index)
 
     def between(self, first_index: int, last_index: int, bytes_max: int) -> tuple[Entry, ...]:
-        """Return entries `first_index .. last_index`, fewer when they exceed `bytes_max`; the first always fits."""
+        """Return entries `first_index .. last_index`, limited to `bytes_max` but including at least one."""
         assert self.base_index < first_index and last_index <= self.last_index
         taken: list[Entry] = []
         size = 0
@@ -71,36 +71,36 @@ class RaftLog:
         return tuple(self._entries[index - self.base_index :])
 
     def append(self, entries: Sequence[Entry]) -> None:
-        """Add entries at the end (a leader never overwrites its own: paper, section 5.3)."""
+        """Append entries. A leader never overwrites its own log (paper, section 5.3)."""
         for entry in entries:
             assert entry.index == self.last_index + 1 and entry.term >= self.last_term
             self._entries.append(entry)
             self.voter_disks.appended(entry)
 
     def merge(self, entries: Sequence[Entry]) -> None:
-        """Take a leader's entries: skip those that agree, cut at the first that conflicts, append the rest.
+        """Merge a leader's entries: skip those that match, truncate at the first conflict, and append the rest.
 
-        Entries that agree are not cut even if more follow them: the message may be old (paper, figure 2, step 3).
+        Without a conflict nothing is truncated, because the message may be stale (paper, figure 2, step 3).
         """
         for position, entry in enumerate(entries):
             if self.term_at(entry.index) == entry.term:
                 continue
             if entry.index <= self.last_index:
-                self._cut(entry.index)
+                self._truncate(entry.index)
             self.append(entries[position:])
             return
 
-    def _cut(self, first_index: int) -> None:
+    def _truncate(self, first_index: int) -> None:
         assert first_index > self.base_index
         del self._entries[first_index - self.base_index - 1 :]
         self.stable_index = min(self.stable_index, first_index - 1)
         self._unsaved_from = min(self._unsaved_from, first_index)
-        self.voter_disks.cut(first_index)
+        self.voter_disks.truncate(first_index)
 
     def hint(self, index: int, term: int) -> tuple[int, int]:
-        """Return the last (index, term) not after `index` whose term is not above `term`.
+        """Return the last (index, term) at or before `index` whose term is at most `term`.
 
-        Both sides use it to skip a whole term for each refused AppendEntries (paper, end of section 5.3).
+        Both sides use it to skip a whole term per rejected AppendEntries (paper, end of section 5.3).
         """
         index = min(index, self.last_index)
         while index > self.base_index:
@@ -111,20 +111,20 @@ class RaftLog:
         return self.base_index, self.base_term
 
     def take_unsaved(self) -> tuple[Entry, ...]:
-        """Return what storage has not been given yet; a first index that is not new replaces what was stored."""
+        """Return the entries not yet passed to storage. If the first index is already stored, they replace the tail."""
         first = self._unsaved_from
         self._unsaved_from = self.last_index + 1
         return self.after(first - 1)
 
     def mark_stable(self, index: int, term: int) -> bool:
-        """Note that all up to the entry (index, term) is durable. False when that entry was replaced meanwhile."""
+        """Mark the log as durable up to the entry (index, term). Return False if it already was, or was replaced."""
         if index <= self.stable_index or self.term_at(index) != term:
             return False
         self.stable_index = index
         return True
 
     def compact(self, index: int, entries_max: int, bytes_max: int) -> None:
-        """Forget entries that a snapshot up to `index` covers, but for the last few below it."""
+        """Discard the entries that a snapshot at `index` covers, except for the last few."""
         assert self.base_index <= index < self._unsaved_from
         position = index - self.base_index
         size = 0
@@ -141,7 +141,7 @@ class RaftLog:
         self.stable_index = max(self.stable_index, index)
 
     def restart_at(self, index: int, term: int, disks: Sequence[VoterDisk]) -> None:
-        """Drop everything: a snapshot from the leader stands for all entries up to `index`."""
+        """Discard all entries after installing a leader's snapshot at `index`."""
         self._entries.clear()
         self.base_index, self.base_term = index, term
         self.stable_index = index

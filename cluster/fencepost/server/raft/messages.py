@@ -15,7 +15,7 @@ from fencepost.base.ids import NodeId
 
 
 class EntryKind(IntEnum):
-    """What an entry carries; the number is what is stored and sent."""
+    """The type of an entry. The values are used on disk and on the wire."""
 
     DATA = 0
     NO_OP = 1
@@ -23,7 +23,7 @@ class EntryKind(IntEnum):
 
 
 class Entry(Struct, frozen=True):
-    """One entry of the replicated log. Indexes begin at 1; a leader's first entry in its term is a NO_OP."""
+    """One entry of the replicated log. Indexes start at 1. A leader's first entry in its term is a NO_OP."""
 
     index: int
     term: int
@@ -32,7 +32,7 @@ class Entry(Struct, frozen=True):
 
 
 class VoterDisk(NamedTuple):
-    """A voter and the disk that it votes with (KIP-853: ReplicaKey)."""
+    """A voter's node ID and directory ID (KIP-853; Kafka: `ReplicaKey`)."""
 
     node_id: NodeId
     directory_id: UUID
@@ -48,10 +48,10 @@ class Snapshot(Struct, frozen=True):
 
 
 class RequestVote(Struct, frozen=True):
-    """A campaign. A pre-vote (thesis, section 9.6) asks without changing anybody's term.
+    """A vote request. A pre-vote (thesis, section 9.6) does not change any voter's term.
 
-    `leadership_transfer` marks a campaign that the leader itself asked for: it may disturb a live leader.
-    `directory_id` is the disk that the receiver is known by; None when it was never heard.
+    `leadership_transfer` marks an election that the leader requested, which may depose a live leader. `directory_id` is
+    the receiver's directory ID as known to the candidate, or None if it is unknown.
     """
 
     pre_vote: bool
@@ -62,9 +62,9 @@ class RequestVote(Struct, frozen=True):
 
 
 class RequestVoteReply(Struct, frozen=True):
-    """The answer to a campaign. A granted pre-vote carries the term that was asked about, not the voter's own.
+    """A vote response. A granted pre-vote carries the requested term instead of the voter's own.
 
-    `directory_id` is the disk that the candidate is known by; None when it was never heard.
+    `directory_id` is the candidate's directory ID as known to the voter, or None if it is unknown.
     """
 
     pre_vote: bool
@@ -73,9 +73,9 @@ class RequestVoteReply(Struct, frozen=True):
 
 
 class AppendEntries(NamedTuple):
-    """Entries that follow (`prev_log_index`, `prev_log_term`); without entries it is a heartbeat.
+    """Entries that follow (`prev_log_index`, `prev_log_term`). Without entries, this is a heartbeat.
 
-    `round` counts the leader's heartbeats; its echo tells the leader how old a contact is.
+    `round` numbers the leader's heartbeats. The response echoes it, so the leader knows how recent the contact is.
     """
 
     prev_log_index: int
@@ -86,10 +86,10 @@ class AppendEntries(NamedTuple):
 
 
 class AppendEntriesReply(NamedTuple):
-    """On success everything up to `match_index` agrees with the leader and is durable.
+    """On success, the follower's log matches the leader's and is durable up to `match_index`.
 
-    On refusal `reject_index` is the `prev_log_index` that was refused, and the follower's entry at `hint_index`,
-    of term `hint_term`, is the last that may agree. `directory_id` is the disk that holds all this.
+    On rejection, `reject_index` is the rejected `prev_log_index`, and (`hint_index`, `hint_term`) is the follower's
+    last entry that might match. `directory_id` identifies the follower's disk.
     """
 
     success: bool
@@ -102,21 +102,21 @@ class AppendEntriesReply(NamedTuple):
 
 
 class InstallSnapshot(Struct, frozen=True):
-    """A snapshot for a follower whose next entry the leader no longer has; answered by AppendEntriesReply."""
+    """A snapshot for a follower whose next entry was compacted. The response is an AppendEntriesReply."""
 
     snapshot: Snapshot
     round: int
 
 
 class TimeoutNow(Struct, frozen=True):
-    """The leader asks a caught-up follower to campaign at once (thesis, section 3.10)."""
+    """The leader's request that a caught-up follower start an election immediately (thesis, section 3.10)."""
 
 
 Body = RequestVote | RequestVoteReply | AppendEntries | AppendEntriesReply | InstallSnapshot | TimeoutNow
 
 
 class Message(NamedTuple):
-    """One message between two voters, under the sender's term (a pre-vote: under the term it would campaign in)."""
+    """A message between two voters. `term` is the sender's term, or the prospective term for a pre-vote."""
 
     source: NodeId
     target: NodeId

@@ -2,6 +2,17 @@
 
 The caller must persist a `Ready` before sending its messages. The algorithm follows the Raft paper (Ongaro and
 Ousterhout, 2014), with PreVote, CheckQuorum and leadership transfer from Ongaro's thesis.
+
+Each term has at most one leader, because a voter votes once per term and a candidate needs a majority. An entry is
+committed once a majority has synced it. The two majorities overlap, and a voter rejects a candidate whose log is behind
+its own, so every leader has all committed entries. For example, when leader 1 of three voters fails in term 4:
+
+    1. Voter 2 times out and sends a pre-vote for term 5. Voter 3 has also lost the leader, and grants it.
+    2. Voter 2 enters term 5, votes for itself and requests votes. Voter 3 persists its vote and grants it.
+    3. Voter 2 becomes the leader and appends a no-op.
+    4. Both voters sync the no-op, which commits it and all earlier entries.
+
+`tests/server/raft/interaction/` has message-by-message transcripts of such cases.
 """
 
 from __future__ import annotations
@@ -30,7 +41,7 @@ from fencepost.server.raft.messages import (
     RequestVoteReply,
     Snapshot,
 )
-from fencepost.server.raft.roles import Role, check_transition
+from fencepost.server.raft.roles import RaftRole, check_transition
 from fencepost.server.raft.settings import RaftSettings, Restored
 from fencepost.server.raft.state import RaftState, Ready
 
@@ -43,207 +54,205 @@ class RaftNode:
     ) -> None:
         """With `starts_with_quorum`, all voters are starting, so there is no leader to wait for."""
         self._state = RaftState(settings, restored, rng)
-        self.role = Role.FOLLOWER
+        self.role = RaftRole.FOLLOWER
         self._now_ms = now_ms
         deadline_ms = now_ms + self._state.jitter_ms(settings.fetch_timeout_ms)
         is_new = self.term == 0 and self._state.log.last_index == 0
         if (is_new and settings.node_id == settings.voters[0]) or len(settings.voters) == 1:
-            deadline_ms = now_ms  # a new quorum need not wait for a leader that cannot exist
+            deadline_ms = now_ms  # a new quorum has no leader to wait for
         elif starts_with_quorum and not is_new:
-            # In turn, because a voter whose log is behind cannot win.
+            # Stagger the elections, because a voter whose log is behind cannot win.
             deadline_ms = now_ms + settings.voters.index(settings.node_id) * settings.heartbeat_interval_ms // 2
-        self._holder: Follower | Candidate | Leader = Follower(self._state, NO_NODE, now_ms, deadline_ms)
+        self._role_state: Follower | Candidate | Leader = Follower(self._state, NO_NODE, now_ms, deadline_ms)
 
-    # --- what is known
+    # --- state
 
     @property
     def settings(self) -> RaftSettings:
-        """Identity and timeouts."""
         return self._state.settings
 
     @property
     def term(self) -> int:
-        """The current term."""
         return self._state.term
 
     @property
     def voted_for(self) -> NodeId:
-        """Who has this voter's vote in the current term."""
+        """The candidate that this voter voted for in the current term."""
         return self._state.voted_for
 
     @property
     def leader_id(self) -> NodeId:
-        """Who leads the current term, from its own messages; NO_NODE when it has not spoken to this voter."""
-        return self._holder.leader_id
+        """The leader of the current term, or NO_NODE until this voter has received a message from it."""
+        return self._role_state.leader_id
 
     @property
     def is_leader(self) -> bool:
-        """Whether this voter leads the current term, as far as it knows."""
-        return self.role is Role.LEADER
+        """Whether this voter considers itself the leader of the current term."""
+        return self.role is RaftRole.LEADER
 
     @property
     def is_replaced(self) -> bool:
-        """Whether this voter lost its disk and has not copied the log again yet: it takes no part in elections."""
+        """Whether this voter lost its disk and has not replicated the log again, which bars it from elections."""
         return self._state.is_replaced
 
     @property
     def commit_index(self) -> int:
-        """The last entry that is known to be committed."""
+        """The index of the last entry known to be committed."""
         return self._state.commit_index
 
     @property
     def applied_index(self) -> int:
-        """The last entry that `ready()` handed out for application."""
+        """The index of the last entry that `ready()` returned to be applied."""
         return self._state.applied_index
 
     @property
     def last_index(self) -> int:
-        """The last entry of the log, committed or not."""
+        """The index of the last entry, committed or not."""
         return self._state.log.last_index
 
     @property
     def base_index(self) -> int:
-        """The last entry that was compacted away; 0 when none was."""
+        """The index of the last compacted entry, or 0 if there is none."""
         return self._state.log.base_index
 
     @property
     def snapshot(self) -> Snapshot | None:
-        """The latest snapshot, taken here or by a leader."""
+        """The latest snapshot, taken locally or received from a leader."""
         return self._state.snapshot
 
     @property
     def next_tick_ms(self) -> int:
-        """When `tick` next has something to do, unless a message comes first."""
-        return self._holder.deadline_ms
+        """When `tick` must next be called, unless a message arrives first."""
+        return self._role_state.deadline_ms
 
     def term_at(self, index: int) -> int | None:
-        """Return the term of an entry; None when it is compacted away or does not exist."""
+        """Return the term of an entry, or None if it was compacted or does not exist."""
         return self._state.log.term_at(index)
 
     def entries(self, first_index: int, last_index: int, bytes_max: int) -> tuple[Entry, ...] | None:
-        """Return entries from `first_index`, at least one if there is one; None when it is compacted away."""
+        """Return entries from `first_index`, at least one if any exists. Return None if it was compacted."""
         if first_index <= self.base_index:
             return None
         last_index = min(last_index, self.last_index)
         return self._state.log.between(first_index, last_index, bytes_max) if first_index <= last_index else ()
 
     def status(self) -> tuple[VoterStatus, ...]:
-        """Return what this voter, as leader, knows of all voters; nothing in another role."""
-        return self._holder.status(self._now_ms) if isinstance(self._holder, Leader) else ()
+        """Return the progress of all voters. Empty unless this voter is the leader."""
+        return self._role_state.status(self._now_ms) if isinstance(self._role_state, Leader) else ()
 
     def doubt_ms(self, now_ms: int) -> int:
-        """Return for how long this leader may have had a successor without knowing; 0 when it cannot have one."""
-        return self._holder.doubt_ms(now_ms) if isinstance(self._holder, Leader) else 0
+        """Return how long this leader may have had a successor without noticing, or 0 if it cannot have one."""
+        return self._role_state.doubt_ms(now_ms) if isinstance(self._role_state, Leader) else 0
 
     # --- inputs
 
     def tick(self, now_ms: int) -> None:
-        """Let time pass: campaign, send heartbeats, or resign when the majority is out of reach."""
+        """Handle timeouts: start an election, send heartbeats, or resign after losing contact with a majority."""
         self._advance_clock(now_ms)
-        holder = self._holder
-        if now_ms < holder.deadline_ms:
+        role_state = self._role_state
+        if now_ms < role_state.deadline_ms:
             return
-        if isinstance(holder, Leader):
-            if not holder.tick(now_ms):
+        if isinstance(role_state, Leader):
+            if not role_state.tick(now_ms):
                 self._become_follower(NO_NODE)
         elif self._state.is_replaced:
-            self._become_follower(NO_NODE)  # until a leader has noted its new disk
-        elif isinstance(holder, Candidate) and holder.pre_vote and holder.outcome is Tally.WON:
-            self._become_candidate(leadership_transfer=False)  # it waited for the rest in vain
+            self._become_follower(NO_NODE)  # until a leader has recorded its new directory ID
+        elif isinstance(role_state, Candidate) and role_state.pre_vote and role_state.outcome is Tally.WON:
+            self._become_candidate(leadership_transfer=False)  # the remaining voters did not respond
         else:
             self._become_pre_candidate()
 
     def step(self, message: Message, now_ms: int) -> None:
-        """Take a message. Whoever is no voter, or means somebody else, is not heard."""
+        """Handle a message. Messages from non-voters or for another node are ignored."""
         self._advance_clock(now_ms)
         own_id, voters = self.settings.node_id, self.settings.voters
         if message.target != own_id or message.source == own_id or message.source not in voters:
             return
         if message.term < self.term:
-            self._answer_stale(message)
-        elif message.term == self.term or self._admit_higher_term(message):
+            self._reject_stale(message)
+        elif message.term == self.term or self._on_higher_term(message):
             self._dispatch(message)
 
     def propose(self, data: bytes) -> int | None:
-        """Append data to the log and return its index; None unless this voter leads and is not handing over."""
+        """Append data and return its index. Return None if not the leader, or during a leadership transfer."""
         assert len(data) <= RAFT_ENTRY_BYTES_MAX
-        if not isinstance(self._holder, Leader) or self._holder.transfer_target != NO_NODE:
+        if not isinstance(self._role_state, Leader) or self._role_state.transfer_target != NO_NODE:
             return None
-        return self._holder.propose(EntryKind.DATA, data)
+        return self._role_state.propose(EntryKind.DATA, data)
 
     def on_synced(self, index: int, term: int) -> None:
-        """Note that the disk holds everything up to the entry (index, term): now it may be acknowledged."""
+        """Record that the log is durable up to the entry (index, term), which can now be acknowledged."""
         if not self._state.log.mark_stable(index, term):
             return
-        if isinstance(self._holder, Leader):
-            self._holder.advance_commit()
-        elif isinstance(self._holder, Follower):
-            self._holder.on_synced()
+        if isinstance(self._role_state, Leader):
+            self._role_state.advance_commit()
+        elif isinstance(self._role_state, Follower):
+            self._role_state.on_synced()
 
     def compact(self, data: bytes) -> Snapshot:
-        """Take the state machine's state after all applied entries as the latest snapshot, and forget most of them.
+        """Record `data` as the snapshot at the applied index, and discard most of the entries that it covers.
 
-        Some stay, so that whoever is a little behind needs no snapshot. The shell stores the snapshot and
-        `kept_entries` durably in the same step, before anything else happens.
+        A few are kept, so that a slightly lagging follower needs no snapshot. The caller must durably store the
+        snapshot and `kept_entries` before any other call.
         """
         assert len(data) <= RAFT_SNAPSHOT_BYTES_MAX
         log, index = self._state.log, self.applied_index
         term = log.term_at(index)
-        assert term is not None, "what is applied last is in the log, or its base"
+        assert term is not None, "the applied index must be in the log"
         snapshot = self._state.snapshot = Snapshot(index, term, data, log.voter_disks.until(index))
         log.compact(index, RAFT_ENTRIES_KEPT, RAFT_APPEND_BYTES_MAX)
         return snapshot
 
     def kept_entries(self) -> tuple[int, int, tuple[Entry, ...]]:
-        """Return what the log holds: index and term of its base, and all entries after it."""
+        """Return the log's base index, base term and entries."""
         log = self._state.log
         return log.base_index, log.base_term, log.after(log.base_index)
 
     def transfer(self, target: NodeId, now_ms: int) -> NodeId:
-        """Begin to hand leadership to `target`, or to the best follower (NO_NODE). Return to whom, or NO_NODE."""
+        """Start a leadership transfer to `target`, or to the best follower if NO_NODE. Return the target or NO_NODE."""
         self._advance_clock(now_ms)
-        return self._holder.transfer(target, now_ms) if isinstance(self._holder, Leader) else NO_NODE
+        return self._role_state.transfer(target, now_ms) if isinstance(self._role_state, Leader) else NO_NODE
 
     def ready(self) -> Ready:
-        """Hand out all effects since the last call."""
-        if isinstance(self._holder, Leader):
-            self._holder.replicate(self._now_ms)
+        """Return all effects since the last call."""
+        if isinstance(self._role_state, Leader):
+            self._role_state.replicate(self._now_ms)
         self._check_invariants()
         return self._state.take_ready(RAFT_APPEND_BYTES_MAX)
 
     # --- terms
 
-    def _admit_higher_term(self, message: Message) -> bool:
-        """Decide what a higher term does: usually this voter follows it. Whether the message is to be handled."""
+    def _on_higher_term(self, message: Message) -> bool:
+        """Handle a higher term, usually by becoming a follower in it. Return whether to process the message."""
         body = message.body
-        if isinstance(body, RequestVote) and not body.leadership_transfer and self._hears_leader():
-            return False  # somebody cut off returns: the leader it cannot hear is alive (thesis, section 4.2.3)
+        if isinstance(body, RequestVote) and not body.leadership_transfer and self._has_live_leader():
+            return False  # the leader is alive, so a rejoining voter must not depose it (thesis, section 4.2.3)
         if isinstance(body, RequestVote) and body.pre_vote:
-            return True  # a question about a term changes no term
+            return True  # a pre-vote does not change the term
         if isinstance(body, RequestVoteReply) and body.pre_vote and body.granted:
-            return True  # carries the term that was asked about
+            return True  # it carries the prospective term
         self._state.enter_term(message.term)
-        leads = isinstance(body, AppendEntries | InstallSnapshot)
-        self._become_follower(message.source if leads else NO_NODE)
+        is_from_leader = isinstance(body, AppendEntries | InstallSnapshot)
+        self._become_follower(message.source if is_from_leader else NO_NODE)
         return True
 
-    def _hears_leader(self) -> bool:
-        if isinstance(self._holder, Follower):
-            return self._holder.hears_leader(self._now_ms)
-        return isinstance(self._holder, Leader)
+    def _has_live_leader(self) -> bool:
+        if isinstance(self._role_state, Follower):
+            return self._role_state.has_live_leader(self._now_ms)
+        return isinstance(self._role_state, Leader)
 
-    def _answer_stale(self, message: Message) -> None:
-        """Tell a sender with an old term about the new one; old answers need none."""
+    def _reject_stale(self, message: Message) -> None:
+        """Reject a request from an older term, which informs its sender of the current one. Ignore stale responses."""
         match message.body:
             case AppendEntries(round=contact_round) | InstallSnapshot(round=contact_round):
                 self._state.send(message.source, AppendEntriesReply(False, 0, 0, 0, 0, contact_round))
             case RequestVote(pre_vote=pre_vote):
-                known = self._state.known_disk(message.source)
+                known = self._state.known_directory_id(message.source)
                 self._state.send(message.source, RequestVoteReply(pre_vote, granted=False, directory_id=known))
             case _:
                 pass
 
-    # --- messages of this term
+    # --- messages of the current term
 
     def _dispatch(self, message: Message) -> None:
         match message.body:
@@ -256,43 +265,45 @@ class RaftNode:
             case InstallSnapshot() as install:
                 self._follower_of(message.source).on_snapshot(message.source, install, self._now_ms)
             case AppendEntriesReply() as reply:
-                if isinstance(self._holder, Leader):
-                    self._holder.on_reply(message.source, reply)
+                if isinstance(self._role_state, Leader):
+                    self._role_state.on_reply(message.source, reply)
             case _:
-                if isinstance(self._holder, Follower) and not self._state.is_replaced:  # TimeoutNow
+                if isinstance(self._role_state, Follower) and not self._state.is_replaced:  # TimeoutNow
                     self._become_candidate(leadership_transfer=True)
 
     def _follower_of(self, leader_id: NodeId) -> Follower:
-        """Return this voter as a follower of the leader that just spoke."""
-        assert not self.is_leader, "one leader in a term"
-        if not isinstance(self._holder, Follower) or self._holder.leader_id == NO_NODE:
+        """Return the follower role, first becoming a follower of `leader_id` if necessary."""
+        assert not self.is_leader, "a term has at most one leader"
+        if not isinstance(self._role_state, Follower) or self._role_state.leader_id == NO_NODE:
             self._become_follower(leader_id)
-        assert isinstance(self._holder, Follower)
-        return self._holder
+        assert isinstance(self._role_state, Follower)
+        return self._role_state
 
     def _on_request_vote(self, message: Message, request: RequestVote) -> None:
-        """Answer a campaign (paper, sections 5.2 and 5.4.1). A pre-vote is a question and binds nobody."""
+        """Grant or reject a vote (paper, sections 5.2 and 5.4.1). Granting a pre-vote is not binding."""
         state = self._state
-        complete = self._is_meant(request) and state.log.is_up_to_date(request.last_log_index, request.last_log_term)
+        is_eligible = self._matches_directory_id(request) and state.log.is_up_to_date(
+            request.last_log_index, request.last_log_term
+        )
         if request.pre_vote:
-            granted = complete and message.term > self.term
+            granted = is_eligible and message.term > self.term
         else:
-            granted = complete and self._may_vote_for(message.source)
+            granted = is_eligible and self._may_vote_for(message.source)
             if granted and state.voted_for == NO_NODE:
                 state.vote_for(message.source)
                 state.events.append(RaftVoted(self.term, message.source))
-            if granted and isinstance(self._holder, Follower):
-                self._holder.postpone(self._now_ms)
-        reply = RequestVoteReply(request.pre_vote, granted, state.known_disk(message.source))
+            if granted and isinstance(self._role_state, Follower):
+                self._role_state.reset_election_timer(self._now_ms)
+        reply = RequestVoteReply(request.pre_vote, granted, state.known_directory_id(message.source))
         state.send(message.source, reply, term=message.term if granted else self.term)
 
-    def _is_meant(self, request: RequestVote) -> bool:
-        """Whether a candidate asks for the vote of this disk (KIP-853).
+    def _matches_directory_id(self, request: RequestVote) -> bool:
+        """Whether the vote request is for this voter's current directory ID (KIP-853).
 
-        Whoever asks for that of a disk that is gone may lack what was acknowledged from there. One that knows of none
-        begins a quorum: that is no business of a voter that comes from an older one.
+        A candidate that knows only a lost disk may lack entries that were acknowledged from it. A candidate that knows
+        no directory ID is bootstrapping a quorum, which a voter from an existing quorum must not support.
         """
-        self._state.note_former_disk(request.directory_id)
+        self._state.record_reported_directory_id(request.directory_id)
         if request.directory_id is None:
             return not self._state.is_replaced
         return request.directory_id == self._state.directory_id
@@ -303,22 +314,22 @@ class RaftNode:
         return self._state.voted_for == NO_NODE and self.leader_id == NO_NODE
 
     def _on_vote(self, message: Message, reply: RequestVoteReply) -> None:
-        self._state.note_former_disk(reply.directory_id)
-        campaign = self._holder
+        self._state.record_reported_directory_id(reply.directory_id)
+        campaign = self._role_state
         if not isinstance(campaign, Candidate) or campaign.pre_vote != reply.pre_vote:
             return
         if reply.granted and message.term != campaign.campaign_term:
             return
-        campaign.count(message.source, reply.granted)
-        self._conclude(campaign)
+        campaign.record_vote(message.source, reply.granted)
+        self._check_election_result(campaign)
 
-    def _conclude(self, campaign: Candidate) -> None:
+    def _check_election_result(self, campaign: Candidate) -> None:
         if self._state.is_replaced:
             self._become_follower(NO_NODE)
             return
         match campaign.outcome, campaign.pre_vote:
-            case Tally.WON, True if self.last_index == 0 and not campaign.has_heard_everybody:
-                pass  # a majority without a log does not prove that there is none: the rest may know of one
+            case Tally.WON, True if self.last_index == 0 and not campaign.has_all_responses:
+                pass  # a majority with empty logs proves nothing, since another voter may have a log
             case Tally.WON, True:
                 self._become_candidate(leadership_transfer=False)
             case Tally.WON, False:
@@ -328,53 +339,57 @@ class RaftNode:
             case _:
                 pass
 
-    # --- changes of role
+    # --- role changes
 
     def _become_follower(self, leader_id: NodeId) -> None:
         deadline_ms = self._now_ms + self._state.jitter_ms(self.settings.fetch_timeout_ms)
-        self._take_role(Role.FOLLOWER, Follower(self._state, leader_id, self._now_ms, deadline_ms))
+        self._transition(RaftRole.FOLLOWER, Follower(self._state, leader_id, self._now_ms, deadline_ms))
 
     def _become_pre_candidate(self) -> None:
-        self._campaign(Role.PRE_CANDIDATE, leadership_transfer=False)
+        self._campaign(RaftRole.PRE_CANDIDATE, leadership_transfer=False)
 
     def _become_candidate(self, leadership_transfer: bool) -> None:
         state = self._state
         state.enter_term(state.term + 1)
         state.vote_for(self.settings.node_id)
         state.events.append(RaftVoted(state.term, self.settings.node_id))
-        self._campaign(Role.CANDIDATE, leadership_transfer)
+        self._campaign(RaftRole.CANDIDATE, leadership_transfer)
 
-    def _campaign(self, role: Role, leadership_transfer: bool) -> None:
+    def _campaign(self, role: RaftRole, leadership_transfer: bool) -> None:
         deadline_ms = self._now_ms + self._state.jitter_ms(self.settings.election_timeout_ms)
-        campaign = Candidate(self._state, role is Role.PRE_CANDIDATE, deadline_ms)
-        self._take_role(role, campaign)
-        campaign.ask(leadership_transfer)
-        self._conclude(campaign)  # the only voter has won already
+        campaign = Candidate(self._state, role is RaftRole.PRE_CANDIDATE, deadline_ms)
+        self._transition(role, campaign)
+        campaign.request_votes(leadership_transfer)
+        self._check_election_result(campaign)  # a single voter wins immediately
 
     def _become_leader(self) -> None:
         leader = Leader(self._state, self._now_ms)
-        self._take_role(Role.LEADER, leader)
-        # Entries of older terms are committed only through one of this term (paper, sections 5.4.2 and 8).
+        self._transition(RaftRole.LEADER, leader)
+        # Entries of older terms are committed only through an entry of this term (paper, sections 5.4.2 and 8).
         leader.propose(EntryKind.NO_OP, b"")
         leader.tick(self._now_ms)
 
-    def _take_role(self, role: Role, holder: Follower | Candidate | Leader) -> None:
+    def _transition(self, role: RaftRole, role_state: Follower | Candidate | Leader) -> None:
         check_transition(self.role, role)
-        self.role, self._holder = role, holder
+        self.role, self._role_state = role, role_state
         last = self._state.log
         self._state.events.append(
-            RaftRoleChanged(self.term, role.value, holder.leader_id, last.last_index, last.last_term)
+            RaftRoleChanged(self.term, role.value, role_state.leader_id, last.last_index, last.last_term)
         )
 
     # --- checks
 
     def _advance_clock(self, now_ms: int) -> None:
-        assert now_ms >= self._now_ms, "time does not go back"
+        assert now_ms >= self._now_ms, "the clock must be monotonic"
         self._now_ms = now_ms
 
     def _check_invariants(self) -> None:
         state = self._state
         assert state.log.base_index <= state.applied_index <= state.commit_index <= state.log.last_index
         assert state.log.base_index <= state.log.stable_index <= state.log.last_index
-        assert self.role is Role.FOLLOWER or self.role is Role.PRE_CANDIDATE or self.voted_for == self.settings.node_id
-        assert (self.role is Role.LEADER) == (self.leader_id == self.settings.node_id)
+        assert (
+            self.role is RaftRole.FOLLOWER
+            or self.role is RaftRole.PRE_CANDIDATE
+            or self.voted_for == self.settings.node_id
+        )
+        assert (self.role is RaftRole.LEADER) == (self.leader_id == self.settings.node_id)

@@ -5,8 +5,8 @@ from __future__ import annotations
 from enum import Enum
 
 
-class Role(Enum):
-    """What a voter is at the moment; the value is its name in the trace."""
+class RaftRole(Enum):
+    """A voter's current role. The value is the name used in traces."""
 
     FOLLOWER = "follower"
     PRE_CANDIDATE = "pre-candidate"
@@ -14,29 +14,29 @@ class Role(Enum):
     LEADER = "leader"
 
 
-TRANSITIONS: dict[Role, dict[Role, str]] = {
-    Role.FOLLOWER: {
-        Role.FOLLOWER: "saw a higher term, or discovered the leader",
-        Role.PRE_CANDIDATE: "timed out waiting for a leader",
-        Role.CANDIDATE: "was asked by the leader to take over (TimeoutNow)",
+TRANSITIONS: dict[RaftRole, dict[RaftRole, str]] = {
+    RaftRole.FOLLOWER: {
+        RaftRole.FOLLOWER: "saw a higher term, or discovered the leader",
+        RaftRole.PRE_CANDIDATE: "timed out waiting for a leader",
+        RaftRole.CANDIDATE: "received TimeoutNow from the leader",
     },
-    Role.PRE_CANDIDATE: {
-        Role.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
-        Role.PRE_CANDIDATE: "election timed out",
-        Role.CANDIDATE: "a majority would grant its vote",
+    RaftRole.PRE_CANDIDATE: {
+        RaftRole.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
+        RaftRole.PRE_CANDIDATE: "election timed out",
+        RaftRole.CANDIDATE: "a majority would grant its vote",
     },
-    Role.CANDIDATE: {
-        Role.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
-        Role.PRE_CANDIDATE: "election timed out",
-        Role.LEADER: "a majority granted its vote",
+    RaftRole.CANDIDATE: {
+        RaftRole.FOLLOWER: "saw a leader or a higher term, or a majority rejected it",
+        RaftRole.PRE_CANDIDATE: "election timed out",
+        RaftRole.LEADER: "a majority granted its vote",
     },
-    Role.LEADER: {
-        Role.FOLLOWER: "saw a higher term, or lost contact with the majority (CheckQuorum)",
+    RaftRole.LEADER: {
+        RaftRole.FOLLOWER: "saw a higher term, or lost contact with the majority (CheckQuorum)",
     },
 }
-"""From each role to each role it may take next, with the reason. What is not listed is a bug."""
+"""The legal transitions from each role, with their causes."""
 
 
-def check_transition(source: Role, target: Role) -> None:
-    """Assert that the table allows the move."""
+def check_transition(source: RaftRole, target: RaftRole) -> None:
+    """Assert that the transition is legal."""
     assert target in TRANSITIONS[source], f"a {source.value} never becomes {target.value}"

@@ -12,7 +12,7 @@ from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.server.raft.messages import Entry, Snapshot
 
 _HEARTBEATS_PER_FETCH_TIMEOUT = 4
-"""As often as Kafka's voters fetch: every 500 ms of 2000."""
+"""The same ratio as Kafka's voters, which fetch every 500 ms with a timeout of 2000 ms."""
 
 _HEARTBEAT_INTERVAL_MS_MIN = 20
 
@@ -20,8 +20,8 @@ _HEARTBEAT_INTERVAL_MS_MIN = 20
 class RaftSettings(Struct, frozen=True):
     """One voter's identity and timeouts in milliseconds.
 
-    `voters` is sorted and holds `node_id`. A follower campaigns after `fetch_timeout_ms` without a leader, plus up to
-    `election_timeout_ms` by chance; a candidate tries again after one to two `election_timeout_ms`.
+    `voters` is sorted and includes `node_id`. A follower starts an election after `fetch_timeout_ms` without a leader,
+    plus a random delay of up to `election_timeout_ms`. A candidate retries after one to two `election_timeout_ms`.
     """
 
     node_id: NodeId
@@ -44,7 +44,7 @@ class RaftSettings(Struct, frozen=True):
     def of(cls, node_id: NodeId, voters: tuple[NodeId, ...], configs: Configs) -> RaftSettings:
         """Derive the timeouts from `controller.quorum.*`.
 
-        CheckQuorum waits half as long again as a follower does (Kafka's checkQuorumTimeoutMs in LeaderState).
+        The CheckQuorum timeout is 1.5 times the fetch timeout (Kafka: `checkQuorumTimeoutMs` in `LeaderState`).
         """
         fetch_timeout_ms = max(configs.integer("controller.quorum.fetch.timeout.ms"), 2 * _HEARTBEAT_INTERVAL_MS_MIN)
         return cls(
@@ -58,9 +58,9 @@ class RaftSettings(Struct, frozen=True):
 
 
 class HardState(NamedTuple):
-    """What a voter must never forget: its term, and whom it voted for in that term (NO_NODE: nobody).
+    """A voter's persistent state: its term, and its vote in that term (NO_NODE if it has not voted).
 
-    `directory_id` names the disk that all this is on; None on an empty one.
+    `directory_id` identifies the disk that stores it, and is None for an empty disk.
     """
 
     term: int = 0
@@ -69,9 +69,10 @@ class HardState(NamedTuple):
 
 
 class Restored(Struct, frozen=True):
-    """What storage found at start. Entries follow (`base_index`, `base_term`), which a snapshot covers unless it is 0.
+    """The state that storage loaded at startup.
 
-    Nothing above the snapshot counts as durable yet: a killed process leaves entries that were never synced.
+    The entries follow (`base_index`, `base_term`), which the snapshot covers unless the index is 0. No entry after the
+    snapshot counts as durable yet, because a killed process can leave unsynced entries.
     """
 
     hard_state: HardState = field(default_factory=HardState)

@@ -14,11 +14,15 @@ from fencepost.server.raft.settings import HardState, RaftSettings, Restored
 
 
 class Ready(NamedTuple):
-    """What the shell must do now, **in this order**: everything is persisted before anything is sent.
+    """The effects that the caller must process, in this order, so that state is persisted before messages are sent.
 
-    1. `hard_state`: store durably. 2. `snapshot`: store durably in place of the log, give it to the state machine.
-    3. `entries`: append (a first index that is not new replaces the tail), begin to sync, and call
-    `RaftNode.on_synced` later. 4. trace `events`. 5. send `messages`. 6. apply `committed`.
+    1. Store `hard_state` durably.
+    2. Store `snapshot` durably in place of the log, and load it into the state machine.
+    3. Append `entries`, which replace the tail if their first index already exists. Start a sync, and call
+       `RaftNode.on_synced` when it completes.
+    4. Trace `events`.
+    5. Send `messages`.
+    6. Apply `committed`.
     """
 
     hard_state: HardState | None
@@ -30,7 +34,7 @@ class Ready(NamedTuple):
 
 
 class RaftState:
-    """The part of a voter that its role does not own."""
+    """The state of a voter that is independent of its role."""
 
     def __init__(self, settings: RaftSettings, restored: Restored, rng: Rng) -> None:
         self.settings = settings
@@ -38,65 +42,65 @@ class RaftState:
         self.term = restored.hard_state.term
         self.voted_for = restored.hard_state.voted_for
         self.snapshot = restored.snapshot
-        self._former_disk: UUID | None = None
+        self._reported_directory_id: UUID | None = None
         start_index = restored.snapshot.last_index if restored.snapshot else 0
         disks = restored.snapshot.voters if restored.snapshot else ()
         self.log = RaftLog(restored.base_index, restored.base_term, restored.entries, start_index, disks)
-        # A voter whose quorum-state is lost finds in its log which disk this is.
+        # If the quorum-state file was lost, recover the directory ID from the log.
         known = restored.hard_state.directory_id or self.log.voter_disks.latest.get(settings.node_id)
         self.directory_id = known or UUID(int=rng.getrandbits(128), version=4)
         self.commit_index = start_index
         self.applied_index = start_index
         self.events: list[TraceEvent] = []
         self._messages: list[Message] = []
-        self._hard_state_given = restored.hard_state
+        self._persisted_hard_state = restored.hard_state
         self._snapshot_to_install: Snapshot | None = None
 
     @property
     def hard_state(self) -> HardState:
-        """Term and vote as they are now."""
+        """The current term, vote and directory ID."""
         return HardState(self.term, self.voted_for, self.directory_id)
 
     @property
     def is_replaced(self) -> bool:
-        """Whether this voter is known by another disk, which held what this one may lack: it must not lead yet."""
-        known = self.known_disk(self.settings.node_id) or self._former_disk
+        """Whether the quorum knows this voter by another directory ID. It may lack entries, so it must not lead."""
+        known = self.known_directory_id(self.settings.node_id) or self._reported_directory_id
         return known not in (None, self.directory_id)
 
-    def known_disk(self, voter: NodeId) -> UUID | None:
-        """Return the disk that the log knows a voter by; None when it was never heard."""
+    def known_directory_id(self, voter: NodeId) -> UUID | None:
+        """Return a voter's directory ID according to the log, or None if it has none yet."""
         return self.log.voter_disks.latest.get(voter)
 
-    def note_former_disk(self, directory_id: UUID | None) -> None:
-        """Take note of the disk by which another voter knows this one; it counts until the log says something."""
+    def record_reported_directory_id(self, directory_id: UUID | None) -> None:
+        """Record the directory ID that a peer has for this voter. It applies until the local log has one."""
         if directory_id is not None:
-            self._former_disk = directory_id
+            self._reported_directory_id = directory_id
 
     def enter_term(self, term: int) -> None:
-        """Go to a higher term, in which nobody has this voter's vote yet."""
-        assert term > self.term, "terms only grow"
+        """Advance to a higher term, and clear the vote."""
+        assert term > self.term, "the term must increase"
         self.term = term
         self.voted_for = NO_NODE
 
     def vote_for(self, candidate: NodeId) -> None:
-        """Give this term's one vote (paper, section 5.2)."""
-        assert self.voted_for in (NO_NODE, candidate), "one vote in a term"
+        """Cast this term's only vote (paper, section 5.2)."""
+        assert self.voted_for in (NO_NODE, candidate), "a voter votes only once per term"
         self.voted_for = candidate
 
     def send(self, target: NodeId, body: Body, term: int | None = None) -> None:
-        """Queue a message, under this voter's term unless told otherwise."""
+        """Queue a message, by default with the current term."""
         assert target != self.settings.node_id
         self._messages.append(Message(self.settings.node_id, target, self.term if term is None else term, body))
 
     def commit_to(self, index: int) -> None:
-        """Raise the commit index."""
-        assert self.commit_index <= index <= self.log.last_index, "what is committed stays, and exists"
+        """Advance the commit index."""
+        assert self.commit_index <= index <= self.log.last_index, "the commit index must not decrease or exceed the log"
         if index > self.commit_index:
             self.commit_index = index
             self.events.append(RaftCommitted(self.term, index))
 
     def install(self, snapshot: Snapshot) -> None:
-        """Replace log and state machine by a leader's snapshot."""
+        """Replace the log and the state machine with a leader's snapshot."""
         assert snapshot.last_index > self.commit_index
         self.log.restart_at(snapshot.last_index, snapshot.last_term, snapshot.voters)
         self.snapshot = snapshot
@@ -105,20 +109,20 @@ class RaftState:
         self.events.append(RaftCommitted(self.term, snapshot.last_index))
 
     def jitter_ms(self, base_ms: int) -> int:
-        """Return a timeout of `base_ms` and up to an election timeout more, so that voters do not campaign at once."""
+        """Return `base_ms` plus a random delay of up to one election timeout, to avoid split votes."""
         return base_ms + self.rng.randrange(0, max(self.settings.election_timeout_ms, 1))
 
     def take_ready(self, batch_bytes_max: int) -> Ready:
-        """Hand out the effects; committed entries in batches of about `batch_bytes_max`."""
+        """Return and clear the pending effects. Committed entries are limited to about `batch_bytes_max` per call."""
         hard_state = self.hard_state
-        is_new = hard_state != self._hard_state_given
-        self._hard_state_given = hard_state
+        has_changed = hard_state != self._persisted_hard_state
+        self._persisted_hard_state = hard_state
         committed: tuple[Entry, ...] = ()
         if self.applied_index < self.commit_index:
             committed = self.log.between(self.applied_index + 1, self.commit_index, batch_bytes_max)
             self.applied_index = committed[-1].index
         ready = Ready(
-            hard_state=hard_state if is_new else None,
+            hard_state=hard_state if has_changed else None,
             snapshot=self._snapshot_to_install,
             entries=self.log.take_unsaved(),
             events=tuple(self.events),

@@ -31,9 +31,9 @@ _WAL_SUFFIX = ".wal"
 _CHECKSUM_BYTES = 4
 
 TERMS_SKIPPED = 1000
-"""How many terms a voter leaves out that has forgotten its vote: it may have voted in some after its last entry's."""
+"""How many terms a voter skips after losing its vote. It may have voted in terms after that of its last entry."""
 
-_FORGOTTEN = (
+_LOST_VOTE_MESSAGE = (
     "%s is %s. The metadata log is intact, so this voter keeps it and skips to term %d, because its votes in "
     "earlier terms are unknown"
 )
@@ -42,7 +42,7 @@ _logger = logging.getLogger(__name__)
 
 
 class Sync(Struct, frozen=True):
-    """A sync under way: the file, how long it was, and the last entry in it."""
+    """A sync in progress: the file, its length when the sync began, and its last entry."""
 
     path: str
     size_bytes: int
@@ -51,10 +51,10 @@ class Sync(Struct, frozen=True):
 
 
 class RaftStorage:
-    """One voter's durable state over the Disk port. All methods raise DiskError; a voter does not survive one."""
+    """One voter's durable state on the Disk port. Any method may raise DiskError, which is fatal for the voter."""
 
     def __init__(self, disk: Disk, directory: str = METADATA_DIRECTORY) -> None:
-        """Open and recover. Raises KafkaError(KAFKA_STORAGE_ERROR) when log or snapshot are damaged."""
+        """Open and recover. Raises KafkaError(KAFKA_STORAGE_ERROR) if the log or the snapshot is corrupt."""
         self._disk = disk
         self._directory = directory
         self._retired: list[str] = []
@@ -63,23 +63,25 @@ class RaftStorage:
         self._size_bytes = self._synced_bytes = 0
         hard_state = self._read_hard_state()
         snapshot = self._read_snapshot()
-        found = self._open_wal(is_new=hard_state is None and snapshot is None)
+        scanned = self._open_wal(is_new=hard_state is None and snapshot is None)
         self.wal_bytes_since_snapshot = self._size_bytes
-        self._last_index, self._last_term = _end_of(found)
-        if found.base_index > (snapshot.last_index if snapshot else 0):
-            _refuse(self._path(_SNAPSHOT), f"it does not reach entry {found.base_index}, after which the log begins")
-        if snapshot is not None and not _holds(found, snapshot):
-            # The crash came between storing a leader's snapshot and beginning the log that follows it.
+        self._last_index, self._last_term = _end_of(scanned)
+        if scanned.base_index > (snapshot.last_index if snapshot else 0):
+            _raise_corrupt(
+                self._path(_SNAPSHOT), f"it does not reach entry {scanned.base_index}, after which the log begins"
+            )
+        if snapshot is not None and not _continues_snapshot(scanned, snapshot):
+            # The voter crashed after storing a leader's snapshot, and before starting the log that follows it.
             self._begin_wal(snapshot.last_index, snapshot.last_term, ())
-            found = Scan(snapshot.last_index, snapshot.last_term, (), self._size_bytes)
+            scanned = Scan(snapshot.last_index, snapshot.last_term, (), self._size_bytes)
         if hard_state is None:
             hard_state = self._reset_vote()
-        self.restored = Restored(hard_state, snapshot, found.base_index, found.base_term, found.entries)
+        self.restored = Restored(hard_state, snapshot, scanned.base_index, scanned.base_term, scanned.entries)
 
     # --- term and vote
 
     def save_hard_state(self, hard_state: HardState) -> None:
-        """Store term and vote, durably."""
+        """Store the term and vote durably."""
         content: dict[str, Any] = {"term": hard_state.term, "votedId": hard_state.voted_for}
         if hard_state.directory_id is not None:
             content["directoryId"] = str(hard_state.directory_id)
@@ -87,16 +89,16 @@ class RaftStorage:
         self._disk.replace(self._path(_HARD_STATE), json.dumps(content).encode())
 
     def _reset_vote(self) -> HardState:
-        """Return what a voter goes on with that has never voted, or does not know it any more."""
+        """Return a safe hard state for a voter that has never voted or has lost its vote."""
         path = self._path(_HARD_STATE)
         if self._last_index == 0:
             return HardState()
         term = self._last_term + TERMS_SKIPPED
-        _logger.warning(_FORGOTTEN, path, "damaged" if self._disk.exists(path) else "missing", term)
+        _logger.warning(_LOST_VOTE_MESSAGE, path, "damaged" if self._disk.exists(path) else "missing", term)
         return HardState(term)
 
     def _read_hard_state(self) -> HardState | None:
-        """Return term and vote; None when the file is missing or damaged."""
+        """Return the term and vote, or None if the file is missing or corrupt."""
         path = self._path(_HARD_STATE)
         if not self._disk.exists(path):
             return None
@@ -112,7 +114,7 @@ class RaftStorage:
     # --- the log
 
     def append(self, entries: Sequence[Entry]) -> None:
-        """Write entries to the page cache; a first index that is not new replaces the tail, also at recovery."""
+        """Write entries to the page cache. If the first index already exists, they replace the tail on recovery too."""
         frames = encode_entries(entries, self._synced_bytes)
         self._disk.append(self._wal_path, frames)
         size_bytes = sum(len(frame) for frame in frames)
@@ -126,17 +128,17 @@ class RaftStorage:
         return self._synced_bytes == self._size_bytes
 
     def begin_sync(self) -> Sync:
-        """Return what a sync that begins now will cover. The shell awaits `disk.sync(path)`, then finishes it."""
+        """Return what a sync that starts now will cover. The caller awaits `disk.sync`, then calls `finish_sync`."""
         return Sync(self._wal_path, self._size_bytes, self._last_index, self._last_term)
 
     def finish_sync(self, sync: Sync) -> None:
-        """Note that a sync has returned; files that were replaced meanwhile can go now."""
+        """Record a completed sync, and delete any files that were replaced in the meantime."""
         if sync.path == self._wal_path:
             self._synced_bytes = max(self._synced_bytes, sync.size_bytes)
         self.delete_retired()
 
     def delete_retired(self) -> None:
-        """Delete logs that a snapshot has replaced. Not to be called while one of them is being synced."""
+        """Delete the log files that a snapshot has replaced. None of them may have a sync in progress."""
         for path in self._retired:
             self._disk.delete(path)
         self._retired.clear()
@@ -145,7 +147,9 @@ class RaftStorage:
         names = [name for name in self._disk.list(self._directory) if name.endswith(_WAL_SUFFIX)]
         if not names:
             if not is_new:
-                _refuse(self._path("*" + _WAL_SUFFIX), "it is missing, but this voter has voted or taken a snapshot")
+                _raise_corrupt(
+                    self._path("*" + _WAL_SUFFIX), "it is missing, but this voter has voted or taken a snapshot"
+                )
             self._begin_wal(0, 0, ())
             return Scan(0, 0, (), self._size_bytes)
         self._retired += [self._path(name) for name in names[:-1]]
@@ -153,18 +157,18 @@ class RaftStorage:
         self._generation = int(names[-1].removesuffix(_WAL_SUFFIX))
         size_bytes = self._disk.size(self._wal_path)
         try:
-            found = scan(self._disk.read(self._wal_path, 0, size_bytes))
+            scanned = scan(self._disk.read(self._wal_path, 0, size_bytes))
         except DamagedLog as cause:
-            _refuse(self._wal_path, cause)
-        if found.sound_bytes < size_bytes:
-            self._disk.truncate(self._wal_path, found.sound_bytes)
-        self._size_bytes = found.sound_bytes
-        # A process that was killed left what it wrote in the page cache: readable, and not durable yet.
+            _raise_corrupt(self._wal_path, cause)
+        if scanned.valid_bytes < size_bytes:
+            self._disk.truncate(self._wal_path, scanned.valid_bytes)
+        self._size_bytes = scanned.valid_bytes
+        # A killed process leaves its writes in the page cache, where they are readable but not yet durable.
         self._synced_bytes = 0
-        return found
+        return scanned
 
     def _begin_wal(self, base_index: int, base_term: int, entries: Sequence[Entry]) -> None:
-        """Start another log file, durably, with the entries that stay."""
+        """Durably start a new log file with the retained entries."""
         if self._generation:
             self._retired.append(self._wal_path)
         self._generation += 1
@@ -179,7 +183,7 @@ class RaftStorage:
     # --- snapshots
 
     def save_snapshot(self, snapshot: Snapshot, base_index: int, base_term: int, kept: Sequence[Entry]) -> None:
-        """Store a snapshot durably and begin a log of the entries after (`base_index`, `base_term`)."""
+        """Store a snapshot durably, and start a log with the entries after (`base_index`, `base_term`)."""
         body = snapshot_to_protobuf(snapshot).SerializeToString()
         self._disk.replace(self._path(_SNAPSHOT), crc32c.crc32c(body).to_bytes(4, "big") + body)
         self._begin_wal(base_index, base_term, kept)
@@ -190,37 +194,37 @@ class RaftStorage:
             return None
         content = self._disk.read(path, 0, self._disk.size(path))
         if len(content) <= _CHECKSUM_BYTES:
-            _refuse(path, "it is too short")
+            _raise_corrupt(path, "it is too short")
         if int.from_bytes(content[:_CHECKSUM_BYTES], "big") != crc32c.crc32c(content[_CHECKSUM_BYTES:]):
-            _refuse(path, "its checksum does not match")
+            _raise_corrupt(path, "its checksum does not match")
         try:
             return snapshot_from_protobuf(pb.Snapshot.FromString(content[_CHECKSUM_BYTES:]))
         except (DecodeError, ValueError):
-            _refuse(path, "it has an unsupported format version")
+            _raise_corrupt(path, "it has an unsupported format version")
 
     def _path(self, name: str) -> str:
         return f"{self._directory}/{name}"
 
 
-def _holds(found: Scan, snapshot: Snapshot) -> bool:
-    """Whether the log goes on from the snapshot: it has the snapshot's last entry, or follows it directly."""
-    if found.base_index == snapshot.last_index:
-        return found.base_term == snapshot.last_term
-    position = snapshot.last_index - found.base_index - 1
-    return 0 <= position < len(found.entries) and found.entries[position].term == snapshot.last_term
+def _continues_snapshot(scanned: Scan, snapshot: Snapshot) -> bool:
+    """Whether the log is consistent with the snapshot: it contains or directly follows the snapshot's last entry."""
+    if scanned.base_index == snapshot.last_index:
+        return scanned.base_term == snapshot.last_term
+    position = snapshot.last_index - scanned.base_index - 1
+    return 0 <= position < len(scanned.entries) and scanned.entries[position].term == snapshot.last_term
 
 
-def _end_of(found: Scan) -> tuple[int, int]:
-    if found.entries:
-        return found.entries[-1].index, found.entries[-1].term
-    return found.base_index, found.base_term
+def _end_of(scanned: Scan) -> tuple[int, int]:
+    if scanned.entries:
+        return scanned.entries[-1].index, scanned.entries[-1].term
+    return scanned.base_index, scanned.base_term
 
 
 def _checksum(content: dict[str, Any]) -> int:
     return crc32c.crc32c(json.dumps(content, sort_keys=True).encode())
 
 
-def _refuse(path: str, cause: object) -> NoReturn:
+def _raise_corrupt(path: str, cause: object) -> NoReturn:
     directory = path.rpartition("/")[0]
     raise KafkaError(
         ErrorCode.KAFKA_STORAGE_ERROR,
