@@ -23,15 +23,15 @@ from fencepost.server.transactions.transaction import Transaction
 
 
 def _answer_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
-    original = HostedShard._answer_when_committed
+    original = HostedShard._respond_when_committed
 
     def answer(hosted: HostedShard[Any], answers: Sequence[Any]) -> None:
         if hosted.partition.topic_partition.topic == topic:
-            hosted._answer(answers)
+            hosted._respond(answers)
         else:
             original(hosted, answers)
 
-    patch.setattr(HostedShard, "_answer_when_committed", answer)
+    patch.setattr(HostedShard, "_respond_when_committed", answer)
 
 
 def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:

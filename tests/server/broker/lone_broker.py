@@ -261,15 +261,15 @@ class LoneBroker:
             controller=self,
             active_controller=lambda: NodeId(101),
             broker_epoch=lambda: 7,
-            may_have_replaced_us=lambda: self.is_cut_off,
-            heard_again=self._heard_again,
+            may_be_fenced=lambda: self.is_cut_off,
+            wait_for_heartbeat=self._wait_for_heartbeat,
             flush=self._flush,
             peers=self.peers,
         )
         self.peers.own = (TransactionService(self.context), SharingService(self.context))
         self.set_image(replace(self.image, offset=1, brokers={n: registration(n) for n in (1, 2, 3)}))
 
-    async def _heard_again(self, timeout_ms: int) -> bool:
+    async def _wait_for_heartbeat(self, timeout_ms: int) -> bool:
         await asyncio.sleep(timeout_ms / 1000)
         return not self.is_cut_off
 

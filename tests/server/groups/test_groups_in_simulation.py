@@ -209,9 +209,9 @@ def test_a_coordinator_that_does_not_wait_for_its_replicas_is_found_out(monkeypa
     """The planted bug: answers leave before what they say is committed. A coordinator that is cut off then lies."""
 
     def answer_at_once(self: HostedShard[Any], answers: Sequence[Any]) -> None:
-        self._answer(answers)
+        self._respond(answers)
 
-    monkeypatch.setattr(HostedShard, "_answer_when_committed", answer_at_once)
+    monkeypatch.setattr(HostedShard, "_respond_when_committed", answer_at_once)
 
     async def story(group: ReadingGroup) -> None:
         victim = await break_coordinator(group, "isolate")

@@ -210,7 +210,7 @@ def test_a_transaction_coordinator_that_does_not_wait_for_its_replicas_is_found_
     """The planted bug: EndTxn is answered before what it decided is committed. Who is cut off then lies."""
 
     def answer_at_once(self: HostedShard[Any], answers: Sequence[Any]) -> None:
-        self._answer(answers)
+        self._respond(answers)
 
-    monkeypatch.setattr(HostedShard, "_answer_when_committed", answer_at_once)
+    monkeypatch.setattr(HostedShard, "_respond_when_committed", answer_at_once)
     assert any(lived_through([("transaction", "isolate")], seed) for seed in range(1, 40))

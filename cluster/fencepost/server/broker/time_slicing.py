@@ -35,7 +35,7 @@ def serve_in_turns(context: BrokerContext, slot: Slot, work: LongWork[T], done: 
     async def go_on() -> None:
         is_done = False
         try:
-            done(await in_turns(work))
+            done(await run_time_sliced(work))
             is_done = True
         finally:
             if not is_done:
@@ -45,7 +45,7 @@ def serve_in_turns(context: BrokerContext, slot: Slot, work: LongWork[T], done: 
     context.spawn(go_on())
 
 
-async def in_turns(work: LongWork[T]) -> T:
+async def run_time_sliced(work: LongWork[T]) -> T:
     """Do long work, and let others go on wherever it pauses."""
     while True:
         try:

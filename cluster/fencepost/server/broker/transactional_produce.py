@@ -13,7 +13,7 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import find_partition
 from fencepost.server.broker.producer_queues import Place
 from fencepost.server.broker.request import Slot
-from fencepost.server.broker.time_slicing import in_turns
+from fencepost.server.broker.time_slicing import run_time_sliced
 from fencepost.server.broker.transaction_membership import UNANSWERED, admit
 from fencepost.server.replication import Partition
 
@@ -76,7 +76,7 @@ async def produce_later(
             await place.before
         message = decode()
         refusals = await _ask(context, version, message)
-        await in_turns(append(message, refusals))
+        await run_time_sliced(append(message, refusals))
         has_appended = True
     finally:
         if not has_appended:

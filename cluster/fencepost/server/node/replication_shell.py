@@ -9,7 +9,7 @@ from collections.abc import Callable
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NO_NODE, NodeId, TopicId, TopicPartition
 from fencepost.base.trace.events import LogSizesChanged
-from fencepost.server.broker.time_slicing import in_turns
+from fencepost.server.broker.time_slicing import run_time_sliced
 from fencepost.server.metadata import Endpoint, MetadataDelta, MetadataImage, delta_between
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_client import ControllerClient
@@ -93,7 +93,7 @@ class ReplicationShell:
         """Flush and close all logs for a clean shutdown, and return whether that succeeded. Call it after `run`."""
         await self._flusher.flush_all()
         self._metadata_checkpoint.save(self._replicas.image)
-        await in_turns(self._replicas.delete_files())
+        await run_time_sliced(self._replicas.delete_files())
         return self._replicas.close()
 
     async def flush(self, partition: Partition) -> None:
@@ -104,7 +104,7 @@ class ReplicationShell:
         """Do the slow work for the next `on_delta` in steps, so that clients are still served."""
         if self._is_initialized:
             self._save_before_new_logs(delta)
-            await in_turns(self._replicas.create_logs(delta, self._runtime.clock.wall_ms()))
+            await run_time_sliced(self._replicas.create_logs(delta, self._runtime.clock.wall_ms()))
 
     def on_delta(self, delta: MetadataDelta) -> None:
         """Apply committed metadata: first the roles, then the fetchers.
@@ -143,7 +143,7 @@ class ReplicationShell:
         interval_ms = self._configs.integer("log.retention.check.interval.ms")
         while True:
             await asyncio.sleep(interval_ms / 1000)
-            await in_turns(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))
+            await run_time_sliced(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))
 
     async def _trace_sizes(self) -> None:
         tracer = self._runtime.tracer
@@ -164,7 +164,7 @@ class ReplicationShell:
         while True:
             await self._has_deleted_logs.wait()
             self._has_deleted_logs.clear()
-            await in_turns(self._replicas.delete_files())
+            await run_time_sliced(self._replicas.delete_files())
 
     # --- fetchers ---------------------------------------------------------------------------------
 

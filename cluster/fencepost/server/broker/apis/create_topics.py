@@ -20,7 +20,7 @@ from fencepost.rpc import controller_pb2
 from fencepost.server.broker.apis.describe_configs import RESOURCES_PER_TURN, topic_entries
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import ask_controller, milliseconds, until_applied
-from fencepost.server.broker.time_slicing import in_turns
+from fencepost.server.broker.time_slicing import run_time_sliced
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
@@ -63,7 +63,7 @@ async def _create(
     if not validate_only:
         await until_applied(context, lambda image: all(id_ in image.topic_names for id_ in created), timeout_ms)
     given = {topic.name: {entry.name: entry.value for entry in topic.configs} for topic in wanted}
-    return await in_turns(_results(context, reply.topics, given))
+    return await run_time_sliced(_results(context, reply.topics, given))
 
 
 def _results(

@@ -21,13 +21,13 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_TURN, in_turns
+from fencepost.server.broker.time_slicing import PARTITIONS_PER_TURN, run_time_sliced
 from fencepost.server.replication import Partition
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     """Delete, then wait for the followers."""
-    deletions = await in_turns(_delete(context, message))
+    deletions = await run_time_sliced(_delete(context, message))
     await _until_done(context, [each for _, rows in deletions for each in rows], milliseconds(message.timeout))
     return {
         "topics": [{"name": name, "partitions": [deletion.result() for deletion in rows]} for name, rows in deletions]

@@ -91,9 +91,9 @@ async def _fetch(
             )
         except KafkaError as error:
             return error.code
-        if not context.may_have_replaced_us():
+        if not context.may_be_fenced():
             break
-        if not await context.heard_again(timeout_ms):
+        if not await context.wait_for_heartbeat(timeout_ms):
             return ErrorCode.NOT_COORDINATOR
     if context.tracer.enabled and not isinstance(found, ErrorCode):
         for key, commit in ((key, commit) for key, commit in found.items() if commit is not UNSTABLE):

@@ -221,9 +221,9 @@ class HostedShard(Generic[S]):
         self._shard.accept(decision)
         if decision.answers:
             if decision.waits_for_commit:
-                self._answer_when_committed(decision.answers)
+                self._respond_when_committed(decision.answers)
             else:
-                self._answer(decision.answers)
+                self._respond(decision.answers)
         self._arm()
         return ErrorCode.NONE
 
@@ -247,18 +247,18 @@ class HostedShard(Generic[S]):
 
     # --- answers ----------------------------------------------------------------------------------
 
-    def _answer_when_committed(self, answers: Sequence[Answer]) -> None:
+    def _respond_when_committed(self, answers: Sequence[Answer]) -> None:
         """An answer rests upon all that was written before it, not only upon its own records."""
         deadline: Deadline | None = None
 
         def called(error: ErrorCode) -> None:
             if deadline is not None:
                 deadline.cancel()
-            self._answer(answers, error)
+            self._respond(answers, error)
 
         def timed_out() -> None:
             waiter.cancel()
-            self._answer(answers, ErrorCode.REQUEST_TIMED_OUT)
+            self._respond(answers, ErrorCode.REQUEST_TIMED_OUT)
 
         if self.partition.is_leader and self.partition.high_watermark >= self._written_offset:
             called(ErrorCode.NONE)
@@ -267,7 +267,7 @@ class HostedShard(Generic[S]):
         if waiter.is_waiting:
             deadline = self._host.deadlines.set(self._host.configs.integer("offsets.commit.timeout.ms"), timed_out)
 
-    def _answer(self, answers: Sequence[Answer], error: ErrorCode = ErrorCode.NONE) -> None:
+    def _respond(self, answers: Sequence[Answer], error: ErrorCode = ErrorCode.NONE) -> None:
         for answer in answers:
             if error is not ErrorCode.NONE:
                 self._refuse(answer.token, error)
