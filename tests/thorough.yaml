@@ -38,10 +38,10 @@
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_produce, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_fetch, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, a_bad_scenario, kept_under_its_name, kept_run_that_cannot, report_that_cannot, without_topics, variant_that_is_named], instead: exit codes and one replay}
-- {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_leaves_nobody, uniform_moves_nothing_when], instead: the other tests of that file}
-- {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|loss_of_a_member', instead: one coordinator crash and one member crash}
-- {tests: tests/server/groups/test_consumer_protocol_in_simulation.py, keeps: 'coordinator\[kill|member_that_dies', instead: one coordinator crash and one member crash}
-- {tests: tests/server/groups/test_group_records.py, named: [a_successor_knows], instead: the other tests of that file}
+- {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_is_balanced, uniform_is_stable], instead: the other tests of that file}
+- {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|member_is_killed', instead: one coordinator crash and one member crash}
+- {tests: tests/server/groups/test_consumer_protocol_in_simulation.py, keeps: 'coordinator\[kill|killed_member', instead: one coordinator crash and one member crash}
+- {tests: tests/server/groups/test_group_records.py, named: [replay_rebuilds_state], instead: the other tests of that file}
 - {tests: tests/server/groups/test_consumer_group_invariants.py, named: [hold_after_every_step], keeps: '\[\d\]', instead: ten seeds}
 - {tests: tests/server/groups/test_offsets_topic_compaction.py, instead: tests/server/storage/test_compaction.py}
 - {tests: tests/server/storage/test_damaged_files.py, keeps: 'killed-missing|stopped-empty', instead: two kinds of damage}

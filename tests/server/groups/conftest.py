@@ -1,4 +1,4 @@
-"""What the live tests of groups start from: three brokers, and a topic of each test's own."""
+"""Fixtures for the live group tests: three brokers, and a new topic for each test."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ def brokers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Brokers]:
 
 @pytest.fixture
 def topic(brokers: Brokers) -> str:
-    """A topic of the test's own, on three brokers that are all back from what the test before did to them."""
+    """A new topic, created once all three brokers have recovered from the previous test."""
     name = f"orders-{next(NUMBERS)}"
-    # A client of long standing fails what it asks of a broker that it believes gone: the topic takes a new one.
+    # An existing admin client fails requests to a broker that it last saw down, so use a new one.
     eventually(lambda: len(brokers.new_admin().list_topics(timeout=SOON_S).brokers) == BROKERS)
     admin = brokers.new_admin()
     admin.create_topics([NewTopic(name, PARTITIONS, BROKERS)])[name].result(SOON_S)

@@ -1,7 +1,7 @@
-"""Consumer groups of the new protocol on a driven shard: a cluster's topics, and members as their clients are.
+"""KIP-848 consumer groups on an in-memory shard, with cluster topics and simulated clients.
 
-A `Consumer` believes what its answers tell it: it uses what it is assigned at once, gives up in its own time what it
-must, and reports that. Its answers may be lost.
+A `Consumer` takes ownership of assigned partitions immediately, revokes only when the test calls `revoke`, and reports
+what it owns. Its responses can be lost.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ NOTHING: Partitions = frozenset()
 
 
 def image_of(sizes: dict[str, int], generation: int = 0) -> MetadataImage:
-    """Return the metadata of topics with so many partitions; another generation gives them other ids."""
+    """Return a metadata image with these partition counts. A different `generation` gives different topic IDs."""
     topics = {}
     for name, size in sorted(sizes.items()):
         topic_id = UUID(bytes=name.encode().rjust(15, b"\0")[:15] + bytes((generation,)))
@@ -40,31 +40,31 @@ def image_of(sizes: dict[str, int], generation: int = 0) -> MetadataImage:
 
 
 class DrivenConsumers(DrivenGroups):
-    """A shard whose cluster has topics."""
+    """A `DrivenGroups` whose cluster has topics."""
 
     def __init__(self, sizes: dict[str, int] | None = None, **settings: Any) -> None:
         super().__init__(**settings)
-        self.have_topics({"orders": 4} if sizes is None else sizes)
+        self.set_topics({"orders": 4} if sizes is None else sizes)
 
-    def have_topics(self, sizes: dict[str, int], generation: int = 0) -> None:
+    def set_topics(self, sizes: dict[str, int], generation: int = 0) -> None:
         self.sizes = sizes
         self.topics = Topics(image_of(sizes, generation), self.topics.version + 1)
 
-    def have_image(self, image: MetadataImage) -> None:
+    def set_image(self, image: MetadataImage) -> None:
         self.topics = Topics(image, self.topics.version)
 
     def beat(self, member_id: str, epoch: int, **changes: Any) -> HeartbeatResponse:
-        """Send a heartbeat as it is; return its answer."""
+        """Send a heartbeat with exactly these fields, and return the response."""
         request = HeartbeatRequest(member_id, epoch, **changes)
-        token = self.ask(lambda token: self.shard.consumer_heartbeat(token, GROUP, request, self.now))
-        reply = self.replies[token]
-        if isinstance(reply, ErrorCode):
-            return HeartbeatResponse(reply)
-        assert isinstance(reply, HeartbeatResponse)
-        return reply
+        token = self.submit(lambda token: self.shard.consumer_heartbeat(token, GROUP, request, self.now))
+        response = self.responses[token]
+        if isinstance(response, ErrorCode):
+            return HeartbeatResponse(response)
+        assert isinstance(response, HeartbeatResponse)
+        return response
 
     def join_new(self, member_id: str, *topics: str, **changes: Any) -> HeartbeatResponse:
-        """Join with the new protocol, with names of topics unless a regular expression is given."""
+        """Join with the consumer protocol, subscribing by topic name unless a regular expression is given."""
         values: dict[str, Any] = {
             "rebalance_timeout_ms": REBALANCE_MS,
             "topics": None if "regex" in changes else topics or ("orders",),
@@ -75,14 +75,14 @@ class DrivenConsumers(DrivenGroups):
 
     @property
     def consumers(self) -> ConsumerGroup:
-        """The group as its coordinator knows it."""
+        """The coordinator's state of the group."""
         group = self.shard._groups[GROUP]
         assert isinstance(group, ConsumerGroup)
         return group
 
     def described_consumers(self) -> DescribedConsumerGroup:
-        token = self.ask(lambda token: self.shard.describe_consumers(token, GROUP))
-        group = self.replies[token]
+        token = self.submit(lambda token: self.shard.describe_consumers(token, GROUP))
+        group = self.responses[token]
         assert isinstance(group, DescribedConsumerGroup)
         return group
 
@@ -91,7 +91,7 @@ class DrivenConsumers(DrivenGroups):
 
 
 class Consumer:
-    """One client. `owned` is what it reads from; it is None in `epoch` 0, when it is no member."""
+    """A simulated client. `owned` are the partitions that it consumes. At `epoch` 0 it is not a member."""
 
     def __init__(self, groups: DrivenConsumers, member_id: str, *topics: str, **settings: Any) -> None:
         self.groups = groups
@@ -100,43 +100,43 @@ class Consumer:
         self.settings = settings
         self.epoch = 0
         self.owned: Partitions = NOTHING
-        self.wanted: Partitions = NOTHING
-        self.tells_all = True
+        self.assigned: Partitions = NOTHING
+        self.sends_full_request = True
 
-    def beat(self, *, answer_is_lost: bool = False, reports: bool = True) -> HeartbeatResponse:
-        """Send one heartbeat, and do as the answer says. After a lost answer everything is said again."""
+    def beat(self, *, loses_response: bool = False, reports: bool = True) -> HeartbeatResponse:
+        """Send a heartbeat and apply the response. After a lost response, the next heartbeat is a full request."""
         changes: dict[str, Any] = {}
-        if self.epoch == 0 or self.tells_all:
+        if self.epoch == 0 or self.sends_full_request:
             changes = {"rebalance_timeout_ms": REBALANCE_MS, "topics": self.topics, **self.settings}
-        if self.epoch == 0 or self.tells_all or reports:
+        if self.epoch == 0 or self.sends_full_request or reports:
             changes["owned"] = self.owned
         if "instance_id" in self.settings:
             changes["instance_id"] = self.settings["instance_id"]
-        reply = self.groups.beat(self.member_id, self.epoch, **changes)
-        self.tells_all = answer_is_lost
-        if answer_is_lost:
-            return reply
-        if reply.error in (ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.UNKNOWN_MEMBER_ID):
-            self.forget()
-        if reply.error is ErrorCode.NONE:
-            self.epoch = reply.member_epoch
-            if reply.assignment is not None:
-                self.wanted = reply.assignment
-                self.owned |= reply.assignment
-        return reply
+        response = self.groups.beat(self.member_id, self.epoch, **changes)
+        self.sends_full_request = loses_response
+        if loses_response:
+            return response
+        if response.error in (ErrorCode.FENCED_MEMBER_EPOCH, ErrorCode.UNKNOWN_MEMBER_ID):
+            self.reset()
+        if response.error is ErrorCode.NONE:
+            self.epoch = response.member_epoch
+            if response.assignment is not None:
+                self.assigned = response.assignment
+                self.owned |= response.assignment
+        return response
 
     def revoke(self) -> None:
-        """Give up what it shall no longer have."""
-        self.owned &= self.wanted
+        """Revoke the partitions that are no longer assigned."""
+        self.owned &= self.assigned
 
-    def forget(self) -> None:
-        """Give everything up, to join anew."""
-        self.epoch, self.owned, self.wanted, self.tells_all = 0, NOTHING, NOTHING, True
+    def reset(self) -> None:
+        """Abandon all partitions, to rejoin at epoch 0."""
+        self.epoch, self.owned, self.assigned, self.sends_full_request = 0, NOTHING, NOTHING, True
 
     def leave(self) -> HeartbeatResponse:
-        reply = self.groups.beat(self.member_id, -1, instance_id=self.settings.get("instance_id"))
-        self.forget()
-        return reply
+        response = self.groups.beat(self.member_id, -1, instance_id=self.settings.get("instance_id"))
+        self.reset()
+        return response
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -144,7 +144,7 @@ class Consumer:
 
 
 def settle(*consumers: Consumer, rounds: int = 20) -> None:
-    """Let everybody send heartbeats and revoke until nothing changes any more."""
+    """Send heartbeats and revoke partitions until the group converges."""
     for _ in range(rounds):
         before = [(each.epoch, each.owned) for each in consumers]
         for each in consumers:
@@ -152,4 +152,4 @@ def settle(*consumers: Consumer, rounds: int = 20) -> None:
             each.revoke()
         if before == [(each.epoch, each.owned) for each in consumers]:
             return
-    raise AssertionError("the group does not come to rest")
+    raise AssertionError("the group did not converge")

@@ -25,7 +25,7 @@ PARTITIONS = 3
 
 
 class Brokers:
-    """Three brokers, started and broken with the commands that a user types."""
+    """Three brokers, controlled through the command line."""
 
     def __init__(self, home: Path) -> None:
         self._environment = {**os.environ, "FENCEPOST_HOME": str(home), "PYTHONPATH": str(ROOT / "cluster")}
@@ -46,7 +46,7 @@ class Brokers:
         return ran.stdout
 
     def write(self, topic: str, values: Sequence[str]) -> None:
-        """Write to the partitions in turn; return when everything is acknowledged."""
+        """Produce round-robin across the partitions, and wait for all acknowledgements."""
         failures: list[Any] = []
         for number, value in enumerate(values):
             self._producer.produce(
@@ -59,21 +59,21 @@ class Brokers:
         assert failures == []
 
     def coordinator(self, group: str) -> str:
-        """Return who leads the partition that holds the group."""
+        """Return the name of the group's coordinator."""
         partitions = self.new_admin().list_topics(timeout=SOON_S).topics["__consumer_offsets"].partitions
         return f"b{partitions[key_hash(group) % len(partitions)].leader}"
 
     def committed(self, group: str, topic: str) -> list[int]:
-        asked = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, n) for n in range(PARTITIONS)])
-        admin = self.new_admin()  # must live until the answer is here
-        found = admin.list_consumer_group_offsets([asked])[group].result(SOON_S)
+        request = ConsumerGroupTopicPartitions(group, [TopicPartition(topic, n) for n in range(PARTITIONS)])
+        admin = self.new_admin()  # must stay referenced until the response arrives
+        found = admin.list_consumer_group_offsets([request])[group].result(SOON_S)
         return [each.offset for each in found.topic_partitions]
 
 
-def eventually(claim: Callable[[], bool]) -> None:
+def eventually(condition: Callable[[], bool]) -> None:
     deadline_s = time.monotonic() + SOON_S
-    while not claim():
-        assert time.monotonic() < deadline_s, "it did not come true"
+    while not condition():
+        assert time.monotonic() < deadline_s, "timed out waiting for the condition"
         time.sleep(0.01)
 
 
@@ -82,19 +82,19 @@ def texts(prefix: str, number: int) -> list[str]:
 
 
 def is_shared(shares: Sequence[Sequence[int]]) -> bool:
-    """Whether every partition has one owner, and every member something to do."""
+    """Whether every partition has exactly one owner, and every member has a partition."""
     return all(shares) and sorted(chain.from_iterable(shares)) == list(range(PARTITIONS))
 
 
 class Members:
-    """librdkafka's consumers in one group, polled in turn; what they read is committed as they go.
+    """librdkafka consumers in one group, polled in turn. Each record is committed after it is read.
 
-    After a refused commit a consumer commits where it is by then.
+    After a failed commit, a consumer commits its current position again.
     """
 
     def __init__(self, brokers: Brokers, topic: str, group: str, **options: Any) -> None:
         self.read: list[str] = []
-        self._refused: list[str] = []  # commits, with their cause
+        self._failed_commits: list[str] = []  # with their causes
         self._behind: set[str] = set()
         self._topic = topic
         self._options = {
@@ -107,15 +107,16 @@ class Members:
         self.consumers: dict[str, Consumer] = {}
 
     def add(self, name: str, **options: Any) -> None:
-        """Add a member, of the classic protocol unless the options say otherwise."""
+        """Add a member, which uses the classic protocol unless the options override that."""
         settings = {**self._options, **options}
-        if settings.get("group.protocol") != "consumer":  # else these are the coordinator's affair
+        if settings.get("group.protocol") != "consumer":  # with KIP-848, these are broker configs
             settings = {"session.timeout.ms": 2000, "heartbeat.interval.ms": 200, **settings}
 
         def committed(error: Any, partitions: Sequence[TopicPartition]) -> None:
             cause = error or next((each.error for each in partitions if each.error), None)
-            if cause is not None and cause.code() != KafkaError._NO_OFFSET:  # which says that all is committed
-                self._refused.append(f"{name}: {cause}")
+            # _NO_OFFSET means that there was nothing to commit.
+            if cause is not None and cause.code() != KafkaError._NO_OFFSET:
+                self._failed_commits.append(f"{name}: {cause}")
                 self._behind.add(name)
 
         consumer = Consumer({**settings, "client.id": name, "on_commit": committed})
@@ -139,16 +140,16 @@ class Members:
         for name in sorted(behind & self.consumers.keys()):
             self.consumers[name].commit(asynchronous=True)
 
-    def until(self, claim: Callable[[], bool]) -> None:
+    def until(self, condition: Callable[[], bool]) -> None:
         def polled() -> bool:
             self.poll()
-            return claim()
+            return condition()
 
         try:
             eventually(polled)
         except AssertionError as error:
             shares = {name: self.share(name) for name in self.consumers}
-            error.add_note(f"read {len(self.read)}, shares {shares}, refused commits: {self._refused}")
+            error.add_note(f"read {len(self.read)}, shares {shares}, failed commits: {self._failed_commits}")
             raise
 
     def share(self, name: str) -> list[int]:

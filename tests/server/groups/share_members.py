@@ -13,7 +13,7 @@ from group_clients import SOON_S, Brokers, eventually
 from fencepost.server.broker.coordinator import key_hash
 from fencepost.server.share import SharePartitionKey
 
-Place = tuple[int, int]
+RecordId = tuple[int, int]
 """A partition and an offset."""
 
 Choose = Callable[[Message], AcknowledgeType]
@@ -21,22 +21,22 @@ EARLIEST = {"share.auto.offset.reset": "earliest"}
 
 
 class ShareMembers:
-    """Share consumers that acknowledge each record, and note when they get one again that was done."""
+    """Share consumers that acknowledge every record, and detect the redelivery of a completed one."""
 
     def __init__(self, brokers: Brokers, topic: str, group: str, choose: Choose | None = None, **configs: str) -> None:
         self.group = group
-        self.done: dict[Place, str] = {}
-        """What was accepted or rejected, by value, and a broker has answered that."""
-        self.deliveries: list[tuple[str, Place, int]] = []
-        """Who was given what, and for which time, as the broker counts."""
-        self.wrong: list[str] = []
+        self.done: dict[RecordId, str] = {}
+        """The values of the records whose accept or reject a broker has confirmed."""
+        self.deliveries: list[tuple[str, RecordId, int]] = []
+        """The member, record and delivery count of each delivery."""
+        self.violations: list[str] = []
         self._choose = choose or (lambda message: AcknowledgeType.ACCEPT)
         self._topic = topic
         self._options = {
             "bootstrap.servers": brokers.bootstrap,
             "group.id": group,
             "share.acknowledgement.mode": "explicit",
-            "max.poll.records": 5,  # else the first who asks gets everything
+            "max.poll.records": 5,  # or the first member to fetch gets every record
         }
         self.consumers: dict[str, ShareConsumer] = {}
         set_group_configs(brokers, group, {**EARLIEST, **configs})
@@ -54,49 +54,49 @@ class ShareMembers:
             self.remove(name)
 
     def poll(self) -> None:
-        """Give each member a turn: it takes what it is given, chooses, and waits for the brokers' answer."""
+        """Let each member fetch records, acknowledge them, and wait for the response."""
         for name, consumer in self.consumers.items():
             messages = [message for message in consumer.poll(0.05) if message.error() is None]
-            chosen = {_place(message): self._choose(message) for message in messages}
+            chosen = {_record_id(message): self._choose(message) for message in messages}
             for message in messages:
-                self._note(name, message)
-                consumer.acknowledge(message, chosen[_place(message)])
+                self._record_delivery(name, message)
+                consumer.acknowledge(message, chosen[_record_id(message)])
             if not messages:
                 continue
             try:
-                answers = consumer.commit_sync(SOON_S)
+                results = consumer.commit_sync(SOON_S)
             except KafkaException:
-                continue  # nobody promised anything
-            kept = {part.partition for part, error in answers.items() if error is None}
+                continue  # the acknowledgements may not have been applied
+            acknowledged = {part.partition for part, error in results.items() if error is None}
             for message in messages:
-                place = _place(message)
-                if place[0] in kept and chosen[place] is not AcknowledgeType.RELEASE:
-                    self.done[place] = (message.value() or b"").decode()
+                record_id = _record_id(message)
+                if record_id[0] in acknowledged and chosen[record_id] is not AcknowledgeType.RELEASE:
+                    self.done[record_id] = (message.value() or b"").decode()
 
-    def until(self, claim: Callable[[], bool]) -> None:
+    def until(self, condition: Callable[[], bool]) -> None:
         def polled() -> bool:
             self.poll()
-            return claim()
+            return condition()
 
         eventually(polled)
 
-    def _note(self, name: str, message: Message) -> None:
-        place = _place(message)
-        if place in self.done:
-            self.wrong.append(f"{place} was done, and {name} has it again")
-        self.deliveries.append((name, place, message.delivery_count() or 0))
+    def _record_delivery(self, name: str, message: Message) -> None:
+        record_id = _record_id(message)
+        if record_id in self.done:
+            self.violations.append(f"{record_id} was redelivered to {name} after it was completed")
+        self.deliveries.append((name, record_id, message.delivery_count() or 0))
 
 
 def set_group_configs(brokers: Brokers, group: str, configs: dict[str, str]) -> None:
-    """Set configs of one group, and return when that is answered."""
+    """Set a group's configs and wait for the response."""
     entries = [ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET) for name, value in configs.items()]
     resource = ConfigResource(ResourceType.GROUP, group, incremental_configs=entries)
-    admin = brokers.new_admin()  # must live until the answer is here
+    admin = brokers.new_admin()  # must stay referenced until the response arrives
     admin.incremental_alter_configs([resource])[resource].result(SOON_S)
 
 
 def share_coordinator(brokers: Brokers, group: str, topic: str, partition: int) -> str:
-    """Return the broker that remembers how far a group is with one partition."""
+    """Return the name of the share coordinator for one of the group's partitions."""
     admin = brokers.new_admin()
     found = admin.describe_topics(TopicCollection([topic]))[topic].result(SOON_S).topic_id
     halves = found.get_most_significant_bits(), found.get_least_significant_bits()
@@ -106,7 +106,7 @@ def share_coordinator(brokers: Brokers, group: str, topic: str, partition: int) 
     return f"b{partitions[key_hash(key.text) % len(partitions)].leader}"
 
 
-def _place(message: Message) -> Place:
+def _record_id(message: Message) -> RecordId:
     partition, offset = message.partition(), message.offset()
-    assert partition is not None and offset is not None, "only a producer's message may have none"
+    assert partition is not None and offset is not None, "a consumed message has a partition and an offset"
     return partition, offset

@@ -1,7 +1,7 @@
-"""The invariants of KIP-848's TLA+ specification, over random histories: after every step, and when all has settled.
+"""Checks the invariants of KIP-848's TLA+ specification on random histories, after every step and at the end.
 
-Members join, send heartbeats whose answers may be lost, revoke late, crash, leave and come back; topics come, grow, go
-and are made anew; the coordinator moves to another broker; the log refuses to be written to; time passes.
+Members join, lose heartbeat responses, revoke late, crash, leave and rejoin. Topics are created, expanded, deleted and
+recreated. The coordinator fails over, appends fail, and time passes.
 """
 
 from __future__ import annotations
@@ -23,14 +23,14 @@ SUBSCRIPTIONS = (("orders",), ("orders", "payments"), TOPICS, ("refunds",))
 
 
 class History:
-    """One random history. `step` does one thing and looks whether everything still holds."""
+    """A random history. `step` performs one action and checks the invariants."""
 
     def __init__(self, seed: int) -> None:
         self.rng = Random(seed)
         self.groups = DrivenConsumers({"orders": 3, "payments": 2}, **self._settings())
         self.consumers: list[Consumer] = []
         self.epochs: dict[str, int] = {}
-        self.born = 0
+        self.member_count = 0
 
     def _settings(self) -> dict[str, Any]:
         names = ("uniform", "range") if self.rng.random() < 0.5 else ("range", "uniform")
@@ -48,22 +48,22 @@ class History:
         self.rng.choice((*actions, *actions, *more))()
         self.check()
 
-    # --- what happens -------------------------------------------------------------------------
+    # --- actions ------------------------------------------------------------------------------
 
     def join(self) -> None:
         if len(self.consumers) < 5:
-            self.born += 1
+            self.member_count += 1
             topics = self.rng.choice(SUBSCRIPTIONS)
             settings: dict[str, Any] = {"assignor": self.rng.choice((None, "uniform", "range"))}
             if self.rng.random() < 0.3:
                 settings["regex"] = self.rng.choice(("ord.*", ".*s", "re(f|g)unds"))
-            self.consumers.append(Consumer(self.groups, f"m{self.born}", *topics, **settings))
+            self.consumers.append(Consumer(self.groups, f"m{self.member_count}", *topics, **settings))
             self.consumers[-1].beat()
 
     def beat(self) -> None:
         if self.consumers:
             is_lost = self.rng.random() < 0.2
-            self.rng.choice(self.consumers).beat(answer_is_lost=is_lost, reports=self.rng.random() < 0.7)
+            self.rng.choice(self.consumers).beat(loses_response=is_lost, reports=self.rng.random() < 0.7)
 
     def revoke(self) -> None:
         if self.consumers:
@@ -74,28 +74,28 @@ class History:
             self.consumers.pop(self.rng.randrange(len(self.consumers))).leave()
 
     def crash(self) -> None:
-        """A client ends without a word; nobody reads from what it owned any more."""
+        """Stop a client without leaving the group."""
         if self.consumers:
             self.consumers.pop(self.rng.randrange(len(self.consumers)))
 
     def change_subscription(self) -> None:
         if self.consumers:
             consumer = self.rng.choice(self.consumers)
-            consumer.topics, consumer.tells_all = self.rng.choice(SUBSCRIPTIONS), True
+            consumer.topics, consumer.sends_full_request = self.rng.choice(SUBSCRIPTIONS), True
 
     def change_topics(self) -> None:
         sizes = {name: self.rng.choice(SIZES) for name in TOPICS}
         generation = self.rng.randrange(2)
-        self.groups.have_topics({name: size for name, size in sizes.items() if size}, generation)
+        self.groups.set_topics({name: size for name, size in sizes.items() if size}, generation)
 
     def move(self) -> None:
-        """Another broker coordinates, with what is in the log."""
-        self.groups = self.groups.moved()
+        """Fail over to a new coordinator."""
+        self.groups = self.groups.failover()
         for consumer in self.consumers:
             consumer.groups = self.groups
 
     def wait(self) -> None:
-        """Time passes; whoever lives has sent heartbeats meanwhile."""
+        """Send a heartbeat from every live client, then advance the clock."""
         for consumer in self.consumers:
             consumer.beat(reports=False)
         self.groups.sleep(self.rng.choice((1_000, 30_000, 44_000)))
@@ -103,7 +103,7 @@ class History:
     def fill_log(self) -> None:
         self.groups.log_is_full = not self.groups.log_is_full
 
-    # --- what must hold -----------------------------------------------------------------------
+    # --- invariants ---------------------------------------------------------------------------
 
     @property
     def group(self) -> ConsumerGroup | None:
@@ -112,29 +112,29 @@ class History:
         return group
 
     def check(self) -> None:
-        self.check_believed()
+        self.check_client_ownership()
         if self.group is not None:
             check_group(self.group, self.groups)
             for member_id, member in self.group.members.items():
-                assert self.epochs.get(member_id, 0) <= member.epoch, f"the epoch of {member_id} goes back"
+                assert self.epochs.get(member_id, 0) <= member.epoch, f"the epoch of {member_id} decreased"
                 self.epochs[member_id] = member.epoch
-            gone = [member_id for member_id in self.epochs if member_id not in self.group.members]
-            for member_id in gone:
+            removed = [member_id for member_id in self.epochs if member_id not in self.group.members]
+            for member_id in removed:
                 del self.epochs[member_id]
 
-    def check_believed(self) -> None:
-        """No two members that live and are not fenced both believe that they own a partition."""
+    def check_client_ownership(self) -> None:
+        """No two live, unfenced clients own the same partition."""
         owners: dict[Any, str] = {}
         for consumer in self.consumers:
             member = self.group.members.get(consumer.member_id) if self.group is not None else None
             if member is None or consumer.epoch not in (member.epoch, member.previous_epoch):
-                continue  # fenced: what it does counts for nothing
+                continue  # fenced, so its ownership does not count
             for partition in sorted(consumer.owned):
                 assert partition not in owners, f"{consumer.member_id} and {owners[partition]} own {partition}"
                 owners[partition] = consumer.member_id
 
     def finish(self) -> None:
-        """With nothing in the way any more, the group converges to its target assignment."""
+        """Without further faults, the group converges to its target assignment."""
         self.groups.sleep(0)
         settle(*self.consumers, rounds=60)
         self.groups.sleep(50_000)
@@ -150,7 +150,7 @@ class History:
 
 
 def check_group(group: ConsumerGroup, groups: DrivenConsumers) -> None:
-    """What holds of a group at any time, as its coordinator knows it."""
+    """Check the invariants of the coordinator's state."""
     owned: list[Any] = []
     targeted: list[Any] = []
     for member_id, member in group.members.items():
@@ -159,7 +159,7 @@ def check_group(group: ConsumerGroup, groups: DrivenConsumers) -> None:
         assert not member.assigned & member.revoking
         assert member.epoch <= group.target_epoch <= group.epoch
         assert bool(member.revoking) <= (member.state is MemberState.UNREVOKED_PARTITIONS)
-        if member.epoch == group.target_epoch:  # whoever is there owns nothing that is another's
+        if member.epoch == group.target_epoch:  # a member at the target epoch has no other member's target
             others = frozenset(part for key, target in group.targets.items() if key != member_id for part in target)
             assert not member.assigned & others
     assert len(owned) == len(set(owned)), "a partition has two owners"
@@ -178,24 +178,24 @@ def check_group(group: ConsumerGroup, groups: DrivenConsumers) -> None:
 
 
 @pytest.mark.parametrize("seed", range(150))
-def test_the_invariants_hold_after_every_step_and_the_group_converges(seed: int) -> None:
+def test_invariants_hold_after_every_step_and_group_converges(seed: int) -> None:
     History(seed).run(120)
 
 
-@pytest.mark.parametrize("bug", ["assigns what others own", "forgets to wait for the revocation", "never assigns anew"])
-def test_a_planted_bug_is_found(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("bug", ["assigns what others own", "skips revocation", "never reassigns"])
+def test_invariants_detect_injected_bug(bug: str, monkeypatch: pytest.MonkeyPatch) -> None:
     if bug == "assigns what others own":
-        honest = reconciliation.reconcile
+        original = reconciliation.reconcile
 
         def reconcile(member: Any, epoch: int, target: Any, owned_by_others: Any, reported: Any) -> Any:
-            return honest(member, epoch, target, frozenset(), reported)
+            return original(member, epoch, target, frozenset(), reported)
 
         monkeypatch.setattr(heartbeat, "reconcile", reconcile)
-    elif bug == "forgets to wait for the revocation":
-        honest = reconciliation.reconcile
+    elif bug == "skips revocation":
+        original = reconciliation.reconcile
 
         def reconcile(member: Any, epoch: int, target: Any, owned_by_others: Any, reported: Any) -> Any:
-            return honest(member, epoch, target, owned_by_others, frozenset())
+            return original(member, epoch, target, owned_by_others, frozenset())
 
         monkeypatch.setattr(heartbeat, "reconcile", reconcile)
     else:
@@ -205,7 +205,7 @@ def test_a_planted_bug_is_found(bug: str, monkeypatch: pytest.MonkeyPatch) -> No
             History(seed).run(120)
 
 
-def test_an_answer_that_was_lost_is_given_again() -> None:
+def test_repeated_join_gets_same_response() -> None:
     groups = DrivenConsumers()
     first = groups.join_new("m1")
     again = groups.join_new("m1")

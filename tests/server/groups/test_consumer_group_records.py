@@ -1,4 +1,4 @@
-"""The records of consumer groups: Kafka's own bytes, and what is written when a group changes."""
+"""Consumer group records: compatibility with Kafka's bytes, and the records that each change produces."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fencepost.server.groups import (
     ConsumerMember,
     GroupKey,
     MemberState,
-    Subject,
+    RecordType,
     TopicIdPartition,
     read_key,
 )
@@ -49,7 +49,7 @@ CURRENT = replace(
 )
 REGEX = ResolvedRegex(("orders",), 5, 1_700_000_000_000)
 
-# Written by the serialisers of Kafka 4.0 (kafka-group-coordinator), from the same facts.
+# Serialized by Kafka 4.0 (kafka-group-coordinator) from the same values.
 KAFKA_MEMBER = bytes.fromhex(
     "00000369310007636c69656e740b2f3132372e302e302e3103076f7264657273097061796d656e7473066f72642e2a"
     "0000ea600672616e676500"
@@ -70,7 +70,7 @@ KAFKA_REGEX_KEY = bytes.fromhex("001000016700056f72642e2a")
 KAFKA_MEMBER_KEY = bytes.fromhex("000500016700026d31")
 
 
-def test_values_are_written_byte_for_byte_as_kafka_writes_them() -> None:
+def test_encoded_values_match_kafka_bytes() -> None:
     assert codec.write_member(MEMBER) == KAFKA_MEMBER
     assert codec.write_member(CLASSIC) == KAFKA_CLASSIC
     assert codec.write_current(CURRENT) == KAFKA_CURRENT
@@ -79,7 +79,7 @@ def test_values_are_written_byte_for_byte_as_kafka_writes_them() -> None:
     assert codec.write_regex(REGEX) == KAFKA_REGEX
 
 
-def test_what_kafka_wrote_is_read() -> None:
+def test_values_written_by_kafka_are_decoded() -> None:
     blank = ConsumerMember("m1")
     assert codec.read_member(KAFKA_MEMBER, blank) == MEMBER
     assert codec.read_member(KAFKA_CLASSIC, blank) == CLASSIC
@@ -90,53 +90,53 @@ def test_what_kafka_wrote_is_read() -> None:
     assert codec.read_regex(KAFKA_REGEX) == REGEX
 
 
-def test_keys_say_what_they_are() -> None:
-    assert write_key(Subject.REGEX, "g", "ord.*") == KAFKA_REGEX_KEY
-    assert read_key(KAFKA_REGEX_KEY) == GroupKey(Subject.REGEX, "g", "ord.*")
-    assert read_key(KAFKA_MEMBER_KEY) == GroupKey(Subject.MEMBER, "g", "m1")
-    assert read_key(write_key(Subject.GROUP, "g")) == GroupKey(Subject.GROUP, "g")
+def test_keys_match_kafka_bytes_and_round_trip() -> None:
+    assert write_key(RecordType.REGEX, "g", "ord.*") == KAFKA_REGEX_KEY
+    assert read_key(KAFKA_REGEX_KEY) == GroupKey(RecordType.REGEX, "g", "ord.*")
+    assert read_key(KAFKA_MEMBER_KEY) == GroupKey(RecordType.MEMBER, "g", "m1")
+    assert read_key(write_key(RecordType.GROUP, "g")) == GroupKey(RecordType.GROUP, "g")
 
 
 @pytest.mark.parametrize(
-    ("subject", "broken"),
+    ("record_type", "broken"),
     [
-        (Subject.MEMBER, KAFKA_MEMBER[:-3]),
-        (Subject.MEMBER, KAFKA_CLASSIC[:-6]),
-        (Subject.CURRENT, KAFKA_CURRENT[:11]),
-        (Subject.CURRENT, KAFKA_CURRENT[:10] + b"\x7f" + KAFKA_CURRENT[11:]),
-        (Subject.GROUP, b"\0\1" + KAFKA_GROUP[2:]),
-        (Subject.TARGET, KAFKA_TARGET[:-2]),
-        (Subject.TARGET_EPOCH, b""),
-        (Subject.REGEX, KAFKA_REGEX[:-9]),
+        (RecordType.MEMBER, KAFKA_MEMBER[:-3]),
+        (RecordType.MEMBER, KAFKA_CLASSIC[:-6]),
+        (RecordType.CURRENT, KAFKA_CURRENT[:11]),
+        (RecordType.CURRENT, KAFKA_CURRENT[:10] + b"\x7f" + KAFKA_CURRENT[11:]),
+        (RecordType.GROUP, b"\0\1" + KAFKA_GROUP[2:]),
+        (RecordType.TARGET, KAFKA_TARGET[:-2]),
+        (RecordType.TARGET_EPOCH, b""),
+        (RecordType.REGEX, KAFKA_REGEX[:-9]),
     ],
 )
-def test_a_broken_value_is_said_and_changes_nothing(subject: Subject, broken: bytes) -> None:
+def test_malformed_value_raises_and_leaves_state_unchanged(record_type: RecordType, broken: bytes) -> None:
     replayed = ReplayedGroups(LAYOUT)
-    replayed.replay(GroupKey(Subject.GROUP, "g"), KAFKA_GROUP)
+    replayed.replay(GroupKey(RecordType.GROUP, "g"), KAFKA_GROUP)
     before = replayed.finish()
     with pytest.raises(MalformedMessage):
-        replayed.replay(GroupKey(subject, "g", "m1"), broken)
+        replayed.replay(GroupKey(record_type, "g", "m1"), broken)
     assert replayed.finish() == before
 
 
-def a_group(rng: Random) -> ConsumerGroup:
-    """Return a group with members at random; what is not written is as it is after loading."""
+def random_group(rng: Random) -> ConsumerGroup:
+    """Return a random group whose non-persisted fields have their default values."""
     partitions = [TopicIdPartition(TOPIC, number) for number in range(8)]
     rng.shuffle(partitions)
     members, targets = {}, {}
     for number in range(rng.randrange(4)):
         member_id = f"m{rng.randrange(6)}"
-        cut = frozenset(partitions[number * 2 : number * 2 + 1])
+        assigned = frozenset(partitions[number * 2 : number * 2 + 1])
         members[member_id] = replace(
             rng.choice((MEMBER, CLASSIC)),
             member_id=member_id,
             epoch=rng.randrange(5),
             previous_epoch=rng.randrange(3),
             state=rng.choice(list(MemberState)),
-            assigned=cut,
+            assigned=assigned,
             revoking=frozenset(partitions[number * 2 + 1 : number * 2 + 2]),
         )
-        targets[member_id] = cut
+        targets[member_id] = assigned
     regexes = {"ord.*": REGEX} if rng.random() < 0.5 else {}
     return ConsumerGroup(
         "g", rng.randrange(1, 9), rng.randrange(-5, 5), rng.randrange(9), members, targets, regexes=regexes
@@ -144,31 +144,31 @@ def a_group(rng: Random) -> ConsumerGroup:
 
 
 @pytest.mark.parametrize("seed", range(50))
-def test_what_is_written_leads_from_any_group_to_any_other(seed: int) -> None:
+def test_replaying_change_records_reproduces_group_with_or_without_compaction(seed: int) -> None:
     rng = Random(seed)
     replayed = ReplayedGroups(LAYOUT)
     log: dict[bytes, bytes | None] = {}
     before: ConsumerGroup | None = None
     for _ in range(6):
-        after = None if rng.random() < 0.15 else a_group(rng)
-        gone = [] if before is None else before.tombstones()
-        for key, value in gone if after is None else difference(before, after):
-            subject = read_key(key)
-            assert isinstance(subject, GroupKey)
-            replayed.replay(subject, value)
+        after = None if rng.random() < 0.15 else random_group(rng)
+        tombstones = [] if before is None else before.tombstones()
+        for key, value in tombstones if after is None else difference(before, after):
+            group_key = read_key(key)
+            assert isinstance(group_key, GroupKey)
+            replayed.replay(group_key, value)
             log.pop(key, None)
-            log[key] = value  # where compaction leaves it: at its last place
+            log[key] = value  # compaction keeps only the last record of each key
         before = after
     expected = {} if before is None else {"g": before}
     assert replayed.finish() == expected
     compacted = ReplayedGroups(LAYOUT)
     for key, value in log.items():
-        subject = read_key(key)
-        assert isinstance(subject, GroupKey)
-        compacted.replay(subject, value)
+        group_key = read_key(key)
+        assert isinstance(group_key, GroupKey)
+        compacted.replay(group_key, value)
     assert compacted.finish() == expected
 
 
-def test_nothing_is_written_when_nothing_changed() -> None:
-    group = a_group(Random(1))
+def test_change_of_non_persisted_field_writes_no_records() -> None:
+    group = random_group(Random(1))
     assert difference(group, replace(group, topics_seen=9)) == []

@@ -1,4 +1,4 @@
-"""What a consumer group of the new protocol does for its members, claim by claim (KIP-848)."""
+"""The behavior of KIP-848 consumer groups."""
 
 from __future__ import annotations
 
@@ -14,31 +14,31 @@ from fencepost.server.groups import CommitOffset, ConsumerGroupState, MemberIden
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.metadata.image import GROUP_RESOURCE
 
-GONE = ErrorCode.UNKNOWN_MEMBER_ID
+UNKNOWN_MEMBER = ErrorCode.UNKNOWN_MEMBER_ID
 FENCED = ErrorCode.FENCED_MEMBER_EPOCH
 ALL = ("orders-0", "orders-1", "orders-2", "orders-3")
 
 
 def pair(groups: DrivenConsumers, **settings: Any) -> tuple[Consumer, Consumer]:
-    """Two members that share four partitions."""
+    """Return two reconciled members with two partitions each."""
     first, second = Consumer(groups, "m1", **settings), Consumer(groups, "m2", **settings)
     settle(first, second)
     assert len(first.owned) == len(second.owned) == 2
     return first, second
 
 
-# --- joining and sharing --------------------------------------------------------------------------------
+# --- joining and assignment -----------------------------------------------------------------------------
 
 
-def test_the_first_member_gets_everything_at_once() -> None:
+def test_first_member_gets_all_partitions_in_first_response() -> None:
     groups = DrivenConsumers()
-    reply = groups.join_new("m1")
-    assert reply.error is ErrorCode.NONE and reply.member_epoch == 1 and reply.heartbeat_interval_ms == 5_000
-    assert reply.assignment is not None and groups.names(reply.assignment) == ALL
+    response = groups.join_new("m1")
+    assert response.error is ErrorCode.NONE and response.member_epoch == 1 and response.heartbeat_interval_ms == 5_000
+    assert response.assignment is not None and groups.names(response.assignment) == ALL
     assert groups.consumers.state is ConsumerGroupState.STABLE
 
 
-def test_a_newcomer_that_wants_no_topic_moves_nobody() -> None:
+def test_member_with_empty_subscription_does_not_bump_group_epoch() -> None:
     groups = DrivenConsumers()
     groups.join_new("m1")
     assert groups.beat("m2", 0, rebalance_timeout_ms=REBALANCE_MS, topics=(), owned=NOTHING).member_epoch == 1
@@ -46,14 +46,14 @@ def test_a_newcomer_that_wants_no_topic_moves_nobody() -> None:
     assert groups.join_new("m2").member_epoch == 2
 
 
-def test_a_newcomer_gets_what_it_shall_have_only_after_it_was_given_up() -> None:
+def test_new_member_gets_partitions_only_after_they_are_revoked() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
     first.beat()
     second.beat()
-    assert second.owned == NOTHING and second.epoch == 2, "it is in the new epoch and waits"
+    assert second.owned == NOTHING and second.epoch == 2, "the member waits in the new epoch"
     assert groups.consumers.members["m2"].state is MemberState.UNRELEASED_PARTITIONS
-    first.beat()  # learns what to give up, and still owns it
+    first.beat()  # receives the smaller assignment, but has not revoked yet
     assert first.epoch == 1 and groups.consumers.members["m1"].state is MemberState.UNREVOKED_PARTITIONS
     second.beat()
     assert second.owned == NOTHING
@@ -64,7 +64,7 @@ def test_a_newcomer_gets_what_it_shall_have_only_after_it_was_given_up() -> None
     assert groups.consumers.state is ConsumerGroupState.STABLE
 
 
-def test_who_reports_nothing_has_given_up_nothing() -> None:
+def test_heartbeat_without_owned_partitions_does_not_complete_revocation() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
     first.beat()
@@ -76,7 +76,7 @@ def test_who_reports_nothing_has_given_up_nothing() -> None:
     assert second.owned == NOTHING
 
 
-def test_a_heartbeat_that_changes_nothing_writes_nothing_and_tells_nothing() -> None:
+def test_unchanged_heartbeat_writes_no_records_and_omits_assignment() -> None:
     groups = DrivenConsumers()
     first, _ = pair(groups)
     written = len(groups.log)
@@ -84,7 +84,7 @@ def test_a_heartbeat_that_changes_nothing_writes_nothing_and_tells_nothing() -> 
     assert len(groups.log) == written
 
 
-def test_a_member_that_leaves_is_replaced_at_the_next_heartbeat() -> None:
+def test_partitions_of_leaving_member_are_reassigned_on_next_heartbeat() -> None:
     groups = DrivenConsumers()
     first, second = pair(groups)
     assert second.leave().member_epoch == -1
@@ -93,53 +93,53 @@ def test_a_member_that_leaves_is_replaced_at_the_next_heartbeat() -> None:
     assert first.names == ALL and groups.consumers.state is ConsumerGroupState.STABLE
 
 
-def test_topics_that_grow_come_and_go_raise_the_epoch() -> None:
+def test_changes_to_subscribed_topics_bump_group_epoch() -> None:
     groups = DrivenConsumers({"orders": 2})
     member = Consumer(groups, "m1", "orders", "later")
     settle(member)
     epoch = member.epoch
-    groups.have_topics({"orders": 3})
+    groups.set_topics({"orders": 3})
     settle(member)
     assert member.names == ("orders-0", "orders-1", "orders-2") and member.epoch == epoch + 1
-    groups.have_topics({"orders": 3, "later": 1, "another": 1})
+    groups.set_topics({"orders": 3, "later": 1, "another": 1})
     settle(member)
     assert "later-0" in member.names and member.epoch == epoch + 2
-    groups.have_topics({"orders": 3, "later": 1})
+    groups.set_topics({"orders": 3, "later": 1})
     settle(member)
-    assert member.epoch == epoch + 2, "nobody reads from the other topic"
-    groups.have_topics({"later": 1})
+    assert member.epoch == epoch + 2, "the deleted topic had no subscribers"
+    groups.set_topics({"later": 1})
     settle(member)
     assert member.names == ("later-0",)
 
 
-def test_a_topic_that_is_made_anew_is_another_topic() -> None:
+def test_recreated_topic_is_assigned_with_new_topic_id() -> None:
     groups = DrivenConsumers({"orders": 1})
     member = Consumer(groups, "m1")
     settle(member)
     before = member.owned
-    groups.have_topics({"orders": 1}, generation=1)
+    groups.set_topics({"orders": 1}, generation=1)
     settle(member)
     assert member.names == ("orders-0",) and member.owned != before
 
 
-def test_a_regular_expression_follows_the_topics_there_are() -> None:
+def test_regex_subscription_tracks_created_and_deleted_topics() -> None:
     groups = DrivenConsumers({"orders": 1, "orders-eu": 1, "payments": 1})
     member = Consumer(groups, "m1", regex="orders.*", topics=None)
     member.settings["topics"] = None
     settle(member)
     assert member.names == ("orders-0", "orders-eu-0")
-    groups.have_topics({"orders": 1, "orders-us": 1, "my-orders": 1})
+    groups.set_topics({"orders": 1, "orders-us": 1, "my-orders": 1})
     settle(member)
     assert member.names == ("orders-0", "orders-us-0"), "the whole name must match"
 
 
 @pytest.mark.parametrize("regex", ["(", "(?=ahead)", r"(a)\1", "*"])
-def test_what_re2_does_not_understand_is_refused(regex: str) -> None:
-    reply = DrivenConsumers().join_new("m1", regex=regex)
-    assert reply.error is ErrorCode.INVALID_REGULAR_EXPRESSION and regex in (reply.error_message or "")
+def test_regex_that_is_invalid_in_re2_is_rejected(regex: str) -> None:
+    response = DrivenConsumers().join_new("m1", regex=regex)
+    assert response.error is ErrorCode.INVALID_REGULAR_EXPRESSION and regex in (response.error_message or "")
 
 
-def test_members_choose_the_assignor_by_majority() -> None:
+def test_requested_assignor_is_used_and_unknown_one_is_rejected() -> None:
     groups = DrivenConsumers({"orders": 4, "payments": 4})
     members = [Consumer(groups, f"m{n}", "orders", "payments", assignor="range") for n in (1, 2)]
     settle(*members)
@@ -148,14 +148,14 @@ def test_members_choose_the_assignor_by_majority() -> None:
     assert groups.join_new("m3", assignor="sticky").error is ErrorCode.UNSUPPORTED_ASSIGNOR
 
 
-def test_a_member_stays_in_its_epoch_until_nothing_is_left_to_revoke() -> None:
+def test_member_keeps_epoch_until_revocation_completes() -> None:
     groups = DrivenConsumers({"orders": 6})
     first = Consumer(groups, "m1")
     first.beat()
-    for newcomer, left in (("m2", 3), ("m3", 2)):
-        groups.join_new(newcomer)
+    for new_member, left in (("m2", 3), ("m3", 2)):
+        groups.join_new(new_member)
         first.beat()
-        assert len(first.wanted) == left and first.epoch == 1, "there is something to revoke (KAFKA-19974)"
+        assert len(first.assigned) == left and first.epoch == 1, "revocation is still pending (KAFKA-19974)"
         first.revoke()
     first.beat()
     assert first.epoch == groups.consumers.epoch == 3
@@ -164,35 +164,35 @@ def test_a_member_stays_in_its_epoch_until_nothing_is_left_to_revoke() -> None:
 # --- epochs and fencing -----------------------------------------------------------------------------------
 
 
-def test_other_epochs_are_fenced_but_a_lost_answer_is_forgiven() -> None:
+def test_wrong_epoch_is_fenced_except_retry_with_previous_epoch() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
     first.beat()
     second.beat()
     settle(first, second)
     assert groups.beat("m1", first.epoch + 1).error is FENCED
-    assert groups.beat("m1", first.epoch - 1).error is FENCED, "it does not say what it owns"
+    assert groups.beat("m1", first.epoch - 1).error is FENCED, "the request has no owned partitions"
     repeated = groups.beat("m1", first.epoch - 1, owned=first.owned)
     assert repeated.error is ErrorCode.NONE and repeated.member_epoch == first.epoch
     other = second.owned
-    assert groups.beat("m1", first.epoch - 1, owned=other).error is FENCED, "it says it owns what it must not"
-    assert groups.beat("nobody", 3).error is GONE
+    assert groups.beat("m1", first.epoch - 1, owned=other).error is FENCED, "it reports another member's partitions"
+    assert groups.beat("unknown", 3).error is UNKNOWN_MEMBER
 
 
-def test_a_static_member_that_is_there_cannot_join_again_not_even_itself() -> None:
+def test_active_static_member_cannot_rejoin_until_session_expires() -> None:
     groups = DrivenConsumers()
     member = Consumer(groups, "m1", instance_id="i1")
     settle(member)
     epoch = member.epoch
     for member_id in ("m1", "m2"):
-        reply = groups.join_new(member_id, "orders", instance_id="i1")
-        assert reply.error is ErrorCode.UNRELEASED_INSTANCE_ID
+        response = groups.join_new(member_id, "orders", instance_id="i1")
+        assert response.error is ErrorCode.UNRELEASED_INSTANCE_ID
     assert groups.beat("m1", epoch, instance_id="i1").error is ErrorCode.NONE
     groups.sleep(45_000)
-    assert groups.join_new("m2", "orders", instance_id="i1").error is ErrorCode.NONE, "its session has ended"
+    assert groups.join_new("m2", "orders", instance_id="i1").error is ErrorCode.NONE, "the session has expired"
 
 
-def test_a_member_that_was_fenced_joins_again_at_once_and_the_others_keep_what_they_have() -> None:
+def test_fenced_member_rejoins_without_moving_other_partitions() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
     settle(first, second)
@@ -200,12 +200,12 @@ def test_a_member_that_was_fenced_joins_again_at_once_and_the_others_keep_what_t
     kept = second.owned
     first.epoch += 1
     assert first.beat().error is FENCED and not first.owned
-    assert first.beat().error is ErrorCode.NONE, "it has given everything up (KAFKA-19233)"
+    assert first.beat().error is ErrorCode.NONE, "epoch 0 is always accepted (KAFKA-19233)"
     settle(first, second)
     assert first.owned == groups.consumers.targets["m1"] and second.owned == kept
 
 
-def test_only_who_joins_makes_a_group() -> None:
+def test_heartbeat_or_leave_for_unknown_group_gets_group_id_not_found() -> None:
     groups = DrivenConsumers()
     assert groups.beat("m1", 1).error is ErrorCode.GROUP_ID_NOT_FOUND
     assert groups.beat("m1", -1).error is ErrorCode.GROUP_ID_NOT_FOUND
@@ -223,18 +223,18 @@ def test_only_who_joins_makes_a_group() -> None:
         (-3, {}),
     ],
 )
-def test_requests_that_make_no_sense_are_refused(epoch: int, changes: dict[str, Any]) -> None:
+def test_malformed_heartbeat_gets_invalid_request(epoch: int, changes: dict[str, Any]) -> None:
     values = {"rebalance_timeout_ms": 1000, "topics": ("orders",), "owned": NOTHING, **changes}
     assert DrivenConsumers().beat("m1", epoch, **values).error is ErrorCode.INVALID_REQUEST
 
 
-def test_members_make_their_ids_themselves_except_in_version_0() -> None:
+def test_empty_member_id_is_accepted_only_in_version_0() -> None:
     groups = DrivenConsumers()
     assert groups.join_new("").error is ErrorCode.INVALID_REQUEST
     assert groups.join_new("", needs_member_id=False, new_member_id="given").member_id == "given"
 
 
-def test_a_full_group_takes_no_more_members_but_keeps_those_it_has() -> None:
+def test_full_group_rejects_new_members_only() -> None:
     groups = DrivenConsumers(consumers_max=1)
     member = Consumer(groups, "m1")
     settle(member)
@@ -242,10 +242,10 @@ def test_a_full_group_takes_no_more_members_but_keeps_those_it_has() -> None:
     assert member.beat().error is ErrorCode.NONE
 
 
-# --- time ---------------------------------------------------------------------------------------------------
+# --- timeouts -----------------------------------------------------------------------------------------------
 
 
-def test_a_member_that_falls_silent_is_fenced_after_its_session() -> None:
+def test_member_is_removed_after_session_timeout() -> None:
     groups = DrivenConsumers()
     first, second = pair(groups)
     groups.sleep(30_000)
@@ -254,10 +254,10 @@ def test_a_member_that_falls_silent_is_fenced_after_its_session() -> None:
     assert list(groups.consumers.members) == ["m1"]
     first.beat()
     assert first.names == ALL
-    assert second.beat().error is GONE
+    assert second.beat().error is UNKNOWN_MEMBER
 
 
-def test_a_member_that_does_not_revoke_in_time_is_fenced() -> None:
+def test_member_is_removed_if_revocation_exceeds_rebalance_timeout() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2")
     first.beat()
@@ -271,17 +271,17 @@ def test_a_member_that_does_not_revoke_in_time_is_fenced() -> None:
     assert list(groups.consumers.members) == ["m2"]
 
 
-def test_a_group_may_have_a_session_timeout_of_its_own_within_bounds() -> None:
+def test_group_timeout_overrides_are_clamped_to_broker_bounds() -> None:
     groups = DrivenConsumers(consumer_session_timeout_ms_min=1_000)
-    own = {"consumer.session.timeout.ms": "2000", "consumer.heartbeat.interval.ms": "1"}
-    image: MetadataImage = replace(groups.topics.image, configs={(GROUP_RESOURCE, "g"): own})
-    groups.have_image(image)
+    overrides = {"consumer.session.timeout.ms": "2000", "consumer.heartbeat.interval.ms": "1"}
+    image: MetadataImage = replace(groups.topics.image, configs={(GROUP_RESOURCE, "g"): overrides})
+    groups.set_image(image)
     assert groups.join_new("m1").heartbeat_interval_ms == 5_000, "not below group.consumer.min.heartbeat.interval.ms"
     groups.sleep(2_001)
     assert not groups.consumers.members
 
 
-def test_a_new_coordinator_goes_on_where_the_old_one_was() -> None:
+def test_new_coordinator_resumes_reconciliation() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1"), Consumer(groups, "m2", regex=".*")
     settle(first, second)
@@ -289,45 +289,45 @@ def test_a_new_coordinator_goes_on_where_the_old_one_was() -> None:
     third.beat()
     first.beat()
     before = groups.consumers
-    moved = groups.moved()
-    after = moved.consumers
+    failover = groups.failover()
+    after = failover.consumers
     for member_id, member in before.members.items():
-        soft = {"expires_ms": 0, "revoke_deadline_ms": None}
-        assert replace(after.members[member_id], **soft) == replace(member, **soft)
+        deadlines = {"expires_ms": 0, "revoke_deadline_ms": None}
+        assert replace(after.members[member_id], **deadlines) == replace(member, **deadlines)
     assert (after.epoch, after.targets, after.regexes) == (before.epoch, before.targets, before.regexes)
     for member in (first, second, third):
-        member.groups = moved
+        member.groups = failover
     settle(first, second, third)
     assert sorted(first.names + second.names + third.names) == sorted(ALL)
 
 
-def test_a_new_coordinator_gives_members_time_to_revoke_too() -> None:
+def test_new_coordinator_restarts_revocation_timeout() -> None:
     groups = DrivenConsumers()
     first = Consumer(groups, "m1")
     first.beat()
     groups.join_new("m2")
     first.beat()
-    moved = groups.moved()
-    assert moved.consumers.members["m1"].revoke_deadline_ms == moved.now_ms + REBALANCE_MS
+    failover = groups.failover()
+    assert failover.consumers.members["m1"].revoke_deadline_ms == failover.now_ms + REBALANCE_MS
 
 
 # --- static members ------------------------------------------------------------------------------------------
 
 
-def test_a_static_member_that_steps_out_finds_its_partitions_again_under_another_id() -> None:
+def test_static_member_regains_assignment_under_new_member_id() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1", instance_id="i1"), Consumer(groups, "m2")
     settle(first, second)
     owned = first.owned
     assert groups.beat("m1", -2, instance_id="i1").member_epoch == -2
     second.beat()
-    assert len(second.owned) == 2, "they wait for it"
-    reply = groups.join_new("m3", instance_id="i1")
-    assert reply.assignment == owned and reply.member_epoch == second.epoch
+    assert len(second.owned) == 2, "the absent member's partitions are reserved"
+    response = groups.join_new("m3", instance_id="i1")
+    assert response.assignment == owned and response.member_epoch == second.epoch
     assert groups.beat("m1", first.epoch, instance_id="i1").error is ErrorCode.FENCED_INSTANCE_ID
 
 
-def test_a_static_member_that_does_not_come_back_loses_its_partitions() -> None:
+def test_absent_static_member_loses_partitions_after_session_timeout() -> None:
     groups = DrivenConsumers()
     first, second = Consumer(groups, "m1", instance_id="i1"), Consumer(groups, "m2")
     settle(first, second)
@@ -339,65 +339,65 @@ def test_a_static_member_that_does_not_come_back_loses_its_partitions() -> None:
     assert second.names == ALL
 
 
-def test_an_instance_id_in_use_is_not_given_away() -> None:
+def test_instance_id_in_use_is_protected_from_other_members() -> None:
     groups = DrivenConsumers()
     settle(Consumer(groups, "m1", instance_id="i1"))
     assert groups.join_new("m2", instance_id="i1").error is ErrorCode.UNRELEASED_INSTANCE_ID
-    assert groups.beat("m2", 1, instance_id="i9").error is GONE
+    assert groups.beat("m2", 1, instance_id="i9").error is UNKNOWN_MEMBER
     assert groups.beat("m2", -1, instance_id="i1").error is ErrorCode.FENCED_INSTANCE_ID
     assert groups.beat("m1", -1, instance_id="i1").error is ErrorCode.NONE
 
 
-# --- offsets and admins -----------------------------------------------------------------------------------------
+# --- offsets and admin APIs -------------------------------------------------------------------------------------
 
 
-def test_commits_and_fetches_need_the_present_epoch() -> None:
+def test_offset_commit_and_fetch_require_current_member_epoch() -> None:
     groups = DrivenConsumers()
     member = Consumer(groups, "m1")
     settle(member)
     assert groups.commit(7, "m1", member.epoch, supports_member_epoch=True) is ErrorCode.NONE
     assert groups.commit(8, "m1", member.epoch - 1, supports_member_epoch=True) is ErrorCode.STALE_MEMBER_EPOCH
-    assert groups.commit(8, "m2", member.epoch, supports_member_epoch=True) is GONE
-    assert groups.commit(8) is GONE, "it has members: an admin may not"
+    assert groups.commit(8, "m2", member.epoch, supports_member_epoch=True) is UNKNOWN_MEMBER
+    assert groups.commit(8) is UNKNOWN_MEMBER, "an admin cannot commit for a non-empty group"
     assert groups.commit(8, "m1", member.epoch) is ErrorCode.UNSUPPORTED_VERSION
     assert groups.fetched("m1", member.epoch) == 7
     assert groups.fetched("m1", member.epoch + 1) is ErrorCode.STALE_MEMBER_EPOCH
-    assert groups.fetched("m2", 1) is GONE
-    assert groups.fetched() == 7, "admins do not say who they are"
+    assert groups.fetched("m2", 1) is UNKNOWN_MEMBER
+    assert groups.fetched() == 7, "an admin can fetch without a member ID"
     member.leave()
     assert groups.commit(9) is ErrorCode.NONE
 
 
-def test_a_producer_that_names_no_member_commits_for_a_group_that_has_some() -> None:
+def test_transactional_commit_without_member_id_is_accepted() -> None:
     groups = DrivenConsumers()
     Consumer(groups, "m1").beat()
     commits = {ORDERS: CommitOffset(7)}
 
     def committed_as(identity: MemberIdentity) -> ErrorCode:
-        token = groups.ask(
+        token = groups.submit(
             lambda token: groups.shard.commit(token, GROUP, identity, commits, groups.now, producer=(9, 0))
         )
-        error: ErrorCode = groups.reply(token)[ORDERS]
+        error: ErrorCode = groups.response(token)[ORDERS]
         return error
 
-    assert committed_as(MemberIdentity("")) is ErrorCode.NONE, "its own epoch fences it (KAFKA-18060)"
-    assert committed_as(MemberIdentity("m2", None, 1)) is GONE
-    assert committed_as(MemberIdentity("m1", None, 2)) is ErrorCode.ILLEGAL_GENERATION, "producers know no epochs"
+    assert committed_as(MemberIdentity("")) is ErrorCode.NONE, "the producer epoch fences it (KAFKA-18060)"
+    assert committed_as(MemberIdentity("m2", None, 1)) is UNKNOWN_MEMBER
+    assert committed_as(MemberIdentity("m1", None, 2)) is ErrorCode.ILLEGAL_GENERATION, "not STALE_MEMBER_EPOCH"
 
 
-def test_a_commit_for_a_group_that_is_not_there_says_so() -> None:
+def test_commit_error_for_unknown_group_depends_on_version() -> None:
     groups = DrivenConsumers()
     assert groups.commit(1, "m1", 3, supports_member_epoch=True) is ErrorCode.GROUP_ID_NOT_FOUND
     assert groups.commit(1, "m1", 3) is ErrorCode.ILLEGAL_GENERATION
 
 
-def test_it_is_described_listed_and_deleted_when_it_is_empty() -> None:
+def test_group_is_described_listed_and_deleted_only_when_empty() -> None:
     groups = DrivenConsumers()
     first, second = pair(groups)
     described = groups.described_consumers()
     assert (described.state, described.epoch, described.assignor) == ("Stable", 2, "uniform")
     assert [each.member_id for each in described.members] == ["m1", "m2"]
-    assert groups.described() is None, "it is no classic group"
+    assert groups.described() is None, "it is not a classic group"
     listed = groups.shard.listed()
     assert [(each.group_id, each.state, each.group_type) for each in listed] == [("g", "Stable", "consumer")]
     assert groups.deleted() is ErrorCode.NON_EMPTY_GROUP
@@ -405,10 +405,10 @@ def test_it_is_described_listed_and_deleted_when_it_is_empty() -> None:
     second.leave()
     groups.commit(3)
     assert groups.deleted() is ErrorCode.NONE
-    assert not groups.moved().shard.listed() and not groups.moved().committed()
+    assert not groups.failover().shard.listed() and not groups.failover().committed()
 
 
-def test_offsets_of_topics_that_are_read_cannot_be_deleted() -> None:
+def test_offsets_of_subscribed_topics_cannot_be_deleted() -> None:
     groups = DrivenConsumers()
     member = Consumer(groups, "m1")
     settle(member)
@@ -416,11 +416,11 @@ def test_offsets_of_topics_that_are_read_cannot_be_deleted() -> None:
     assert groups.deleted_offsets("orders-0", "payments-0") == [ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.NONE]
 
 
-def test_a_log_that_refuses_leaves_everything_as_it_was() -> None:
+def test_failed_append_leaves_group_unchanged() -> None:
     groups = DrivenConsumers()
     first, _ = pair(groups)
     before = groups.consumers
     groups.log_is_full = True
     assert groups.join_new("m3").error is ErrorCode.COORDINATOR_NOT_AVAILABLE
     assert groups.consumers == before
-    assert first.beat(reports=False).error is ErrorCode.NONE, "what writes nothing goes on"
+    assert first.beat(reports=False).error is ErrorCode.NONE, "a heartbeat without records still succeeds"

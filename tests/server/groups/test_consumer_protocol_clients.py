@@ -1,7 +1,7 @@
-"""librdkafka's consumers with `group.protocol=consumer` on three brokers as processes (KIP-848).
+"""librdkafka consumers with `group.protocol=consumer` against three broker processes (KIP-848).
 
-Members come, leave, crash and change their subscription, the broker that coordinates them is killed, and a classic
-group is upgraded under way: the group reads on, and what was committed is not lost.
+Members join, leave, crash and change their subscriptions, the coordinator is killed, and a classic group is upgraded
+online. The group must keep consuming without losing committed offsets.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.live
 CONSUMER = {"group.protocol": "consumer"}
 
 
-def test_members_come_and_leave_while_the_coordinator_is_killed(brokers: Brokers, topic: str) -> None:
+def test_members_join_and_leave_across_coordinator_kill(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group, **CONSUMER)
     members.add("m1")
@@ -47,7 +47,7 @@ def test_members_come_and_leave_while_the_coordinator_is_killed(brokers: Brokers
     members.close()
 
 
-def test_a_member_whose_process_is_killed_is_fenced_and_replaced(brokers: Brokers, topic: str) -> None:
+def test_partitions_of_killed_member_are_reassigned(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     code = (
         "import sys; from confluent_kafka import Consumer;"
@@ -65,7 +65,7 @@ def test_a_member_whose_process_is_killed_is_fenced_and_replaced(brokers: Broker
     members.close()
 
 
-def test_a_regular_expression_takes_in_new_topics_and_partitions(brokers: Brokers, topic: str) -> None:
+def test_regex_subscription_picks_up_new_partitions(brokers: Brokers, topic: str) -> None:
     members = Members(brokers, f"^{topic}.*", f"g-{topic}", **CONSUMER)
     members.add("m1")
     members.until(lambda: members.share("m1") == list(range(PARTITIONS)))
@@ -75,7 +75,7 @@ def test_a_regular_expression_takes_in_new_topics_and_partitions(brokers: Broker
     members.close()
 
 
-def test_admins_see_the_group_as_it_is(brokers: Brokers, topic: str) -> None:
+def test_admin_client_and_cli_describe_consumer_group(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group, **CONSUMER)
     members.add("m1", **{"group.instance.id": "i1"})
@@ -93,7 +93,7 @@ def test_admins_see_the_group_as_it_is(brokers: Brokers, topic: str) -> None:
     members.close()
 
 
-def test_a_classic_group_is_upgraded_and_downgraded_while_it_reads(brokers: Brokers, topic: str) -> None:
+def test_classic_group_is_upgraded_and_downgraded_while_consuming(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group)
     strategy = {"partition.assignment.strategy": "cooperative-sticky"}

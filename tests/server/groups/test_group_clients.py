@@ -1,7 +1,7 @@
-"""Groups of the clients that people use, on three brokers as processes: librdkafka, kcat, aiokafka, kafka-python.
+"""Classic groups of librdkafka, kcat, aiokafka and kafka-python against three broker processes.
 
-Members come, leave and crash, and the broker that coordinates them is killed: the group reads on, and nothing that
-was committed is read again.
+Members join, leave and crash, and the coordinator is killed. The group must keep consuming without rereading committed
+records.
 """
 
 from __future__ import annotations
@@ -36,9 +36,7 @@ pytestmark = pytest.mark.live
 
 
 @pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
-def test_librdkafkas_members_come_leave_and_crash_while_the_coordinator_is_killed(
-    brokers: Brokers, topic: str, strategy: str
-) -> None:
+def test_librdkafka_members_join_and_leave_across_coordinator_kill(brokers: Brokers, topic: str, strategy: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group, **{"partition.assignment.strategy": strategy})
     members.add("m1")
@@ -59,14 +57,14 @@ def test_librdkafkas_members_come_leave_and_crash_while_the_coordinator_is_kille
     before = len(members.read)
     brokers.write(topic, texts("third", 30))
     members.until(lambda: len(members.read) >= before + 30)
-    assert sorted(members.read[before:]) == sorted(texts("third", 30)), "what was committed is not read again"
+    assert sorted(members.read[before:]) == sorted(texts("third", 30)), "committed records are not read again"
     members.until(lambda: brokers.committed(group, topic) == [30] * PARTITIONS)
     members.close()
     (described,) = [future.result(SOON_S) for future in brokers.admin.describe_consumer_groups([group]).values()]
     assert described.state == ConsumerGroupState.EMPTY
 
 
-def test_a_static_member_of_librdkafka_restarts_without_a_rebalance(brokers: Brokers, topic: str) -> None:
+def test_librdkafka_static_member_restarts_without_rebalance(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     members = Members(brokers, topic, group, **{"session.timeout.ms": 10_000})
     for name in ("m1", "m2"):
@@ -80,7 +78,7 @@ def test_a_static_member_of_librdkafka_restarts_without_a_rebalance(brokers: Bro
     members.close()
 
 
-def test_aiokafkas_members_read_on_while_their_coordinator_is_killed(brokers: Brokers, topic: str) -> None:
+def test_aiokafka_members_keep_consuming_across_coordinator_kill(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     values = texts("v", 60)
     read: list[str] = []
@@ -102,9 +100,9 @@ def test_aiokafkas_members_read_on_while_their_coordinator_is_killed(brokers: Br
             for records in (await consumer.getmany(timeout_ms=100)).values():
                 read.extend((record.value or b"").decode() for record in records)
             shares[name] = sorted(partition.partition for partition in consumer.assignment())
-            with suppress(AioKafkaError):  # in a rebalance: whoever is given the partition reads it again
+            with suppress(AioKafkaError):  # during a rebalance, the next owner rereads the records
                 await consumer.commit()
-        # aiokafka 0.14 lets out that it cancelled a fetch of its own, when that waits to try a dead broker again.
+        # aiokafka 0.14 leaks the cancellation of a fetch that is backing off from a dead broker.
         with suppress(asyncio.CancelledError):
             await consumer.stop()
 
@@ -132,7 +130,7 @@ def test_aiokafkas_members_read_on_while_their_coordinator_is_killed(brokers: Br
     assert {*read} == {*values}
 
 
-def test_kafka_pythons_member_resumes_where_it_committed(brokers: Brokers, topic: str) -> None:
+def test_kafka_python_member_resumes_from_committed_offset(brokers: Brokers, topic: str) -> None:
     brokers.write(topic, texts("first", 30))
     found = []
     for expected in (texts("first", 30), texts("second", 30)):
@@ -152,14 +150,14 @@ def test_kafka_pythons_member_resumes_where_it_committed(brokers: Brokers, topic
 
 
 @pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")
-def test_kcats_member_reads_as_a_group_does(brokers: Brokers, topic: str) -> None:
+def test_kcat_member_resumes_from_committed_offset(brokers: Brokers, topic: str) -> None:
     brokers.write(topic, texts("v", 30))
     kcat = ["kcat", "-b", brokers.bootstrap, "-q", "-u", "-c", "15", "-X", "auto.offset.reset=earliest", "-G", "kcat"]
     lines = [
         subprocess.run([*kcat, topic], capture_output=True, text=True, check=True, timeout=30).stdout.split()
         for _ in range(2)
     ]
-    assert sorted(lines[0] + lines[1]) == sorted(texts("v", 30)), "the second one begins where the first one ended"
+    assert sorted(lines[0] + lines[1]) == sorted(texts("v", 30)), "the second run resumes after the first"
 
 
 def test_groups_are_listed_and_deleted_with_their_offsets(brokers: Brokers, topic: str) -> None:
@@ -170,5 +168,5 @@ def test_groups_are_listed_and_deleted_with_their_offsets(brokers: Brokers, topi
     listed = {each.group_id: each.state for each in brokers.admin.list_consumer_groups().result(SOON_S).valid}
     assert listed[group] == ConsumerGroupState.EMPTY
     brokers.admin.delete_consumer_groups([group])[group].result(SOON_S)
-    assert brokers.committed(group, topic) == [-1001] * PARTITIONS, "librdkafka's word for none"
+    assert brokers.committed(group, topic) == [-1001] * PARTITIONS, "librdkafka's OFFSET_INVALID"
     consumer.close()

@@ -1,4 +1,4 @@
-"""Committed offsets: who may commit, what a note may weigh, what deletion takes along, what survives."""
+"""Committed offsets: validation, the metadata size limit, deletion and coordinator failover."""
 
 from __future__ import annotations
 
@@ -15,18 +15,18 @@ PAYMENTS = TopicPartition("payments", 2)
 
 
 def subscription(*topics: str) -> bytes:
-    """A consumer's subscription (ConsumerProtocolSubscription, version 0)."""
+    """Encode a ConsumerProtocolSubscription of version 0."""
     names = b"".join(struct.pack(">h", len(topic)) + topic.encode() for topic in topics)
     return struct.pack(">hi", 0, len(topics)) + names + struct.pack(">i", -1)
 
 
-def test_somebody_who_is_no_member_commits_for_a_group_without_members() -> None:
+def test_standalone_commit_creates_empty_group() -> None:
     groups = DrivenGroups()
     assert groups.commit(42) is ErrorCode.NONE
     assert groups.committed() == {ORDERS: 42}
     assert groups.state == "Empty"
-    moved = groups.moved()
-    assert moved.committed() == {ORDERS: 42} and moved.state == "Empty"
+    failover = groups.failover()
+    assert failover.committed() == {ORDERS: 42} and failover.state == "Empty"
 
 
 @pytest.mark.parametrize(
@@ -39,7 +39,7 @@ def test_somebody_who_is_no_member_commits_for_a_group_without_members() -> None
         ("", -1, ErrorCode.UNKNOWN_MEMBER_ID),
     ],
 )
-def test_only_members_of_the_generation_commit_for_a_group_with_members(
+def test_commit_to_non_empty_group_requires_current_member_and_generation(
     member: str, generation: int, error: ErrorCode
 ) -> None:
     groups = DrivenGroups()
@@ -48,13 +48,13 @@ def test_only_members_of_the_generation_commit_for_a_group_with_members(
     assert groups.committed() == ({ORDERS: 7} if error is ErrorCode.NONE else {})
 
 
-def test_a_member_of_a_group_that_is_gone_does_not_bring_it_back() -> None:
+def test_commit_with_generation_does_not_recreate_deleted_group() -> None:
     groups = DrivenGroups()
     assert groups.commit(7, "m1", 4) is ErrorCode.ILLEGAL_GENERATION
     assert groups.state == "Dead"
 
 
-def test_a_member_commits_what_it_read_while_the_others_join_but_not_before_it_knows_its_new_share() -> None:
+def test_commit_is_accepted_while_preparing_but_not_while_completing_rebalance() -> None:
     groups = DrivenGroups()
     leader, other = groups.form(2)
     groups.join(leader)
@@ -64,7 +64,7 @@ def test_a_member_commits_what_it_read_while_the_others_join_but_not_before_it_k
     assert groups.commit(8, other, 2) is ErrorCode.REBALANCE_IN_PROGRESS
 
 
-def test_a_commit_is_a_sign_of_life() -> None:
+def test_commit_renews_session() -> None:
     groups = DrivenGroups()
     (member,) = groups.form(1)
     for offset in range(5):
@@ -73,14 +73,14 @@ def test_a_commit_is_a_sign_of_life() -> None:
     assert groups.state == "Stable"
 
 
-def test_a_note_that_is_too_long_spoils_only_its_own_offset() -> None:
+def test_oversized_metadata_gets_offset_metadata_too_large() -> None:
     groups = DrivenGroups(offset_metadata_bytes_max=3)
     assert groups.commit(1, metadata="abc") is ErrorCode.NONE
     assert groups.commit(2, metadata="äb c") is ErrorCode.OFFSET_METADATA_TOO_LARGE
     assert groups.committed() == {ORDERS: 1}
 
 
-def test_a_commit_that_could_not_be_written_was_never_made() -> None:
+def test_failed_append_does_not_change_committed_offset() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.log_is_full = True
@@ -88,62 +88,62 @@ def test_a_commit_that_could_not_be_written_was_never_made() -> None:
     assert groups.committed() == {ORDERS: 1}
 
 
-def test_offsets_may_be_asked_for_back_when_the_client_says_so() -> None:
+def test_commit_can_rewind_offset() -> None:
     groups = DrivenGroups()
     groups.commit(9)
     groups.commit(3)
-    assert groups.moved().committed() == {ORDERS: 3}
+    assert groups.failover().committed() == {ORDERS: 3}
 
 
-def test_deleting_a_group_takes_its_offsets_along_and_nobody_elses() -> None:
+def test_deleting_group_deletes_only_its_offsets() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.commit(2, partition=PAYMENTS)
     other = MemberIdentity("")
-    groups.ask(lambda token: groups.shard.commit(token, "other", other, {ORDERS: CommitOffset(5)}, groups.now))
-    token = groups.ask(lambda token: groups.shard.delete(token, GROUP))
-    assert groups.reply(token) is ErrorCode.NONE
-    for each in (groups, groups.moved()):
+    groups.submit(lambda token: groups.shard.commit(token, "other", other, {ORDERS: CommitOffset(5)}, groups.now))
+    token = groups.submit(lambda token: groups.shard.delete(token, GROUP))
+    assert groups.response(token) is ErrorCode.NONE
+    for each in (groups, groups.failover()):
         assert (each.committed(), each.committed("other"), each.state) == ({}, {ORDERS: 5}, "Dead")
 
 
-def test_an_id_that_was_given_out_does_not_keep_a_group() -> None:
+def test_pending_member_id_does_not_block_group_deletion() -> None:
     groups = DrivenGroups()
     token = groups.join(requires_known_member_id=True)
-    assert groups.replies[token].error is ErrorCode.MEMBER_ID_REQUIRED
+    assert groups.responses[token].error is ErrorCode.MEMBER_ID_REQUIRED
     assert groups.deleted() is ErrorCode.NONE
-    again = groups.replies[groups.join(groups.replies[token].member_id)]
+    again = groups.responses[groups.join(groups.responses[token].member_id)]
     assert again.error is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_a_group_with_members_is_not_deleted() -> None:
+def test_deleting_non_empty_or_unknown_group_fails() -> None:
     groups = DrivenGroups()
     groups.form(1)
-    assert groups.reply(groups.ask(lambda token: groups.shard.delete(token, GROUP))) is ErrorCode.NON_EMPTY_GROUP
-    absent = groups.ask(lambda token: groups.shard.delete(token, "absent"))
-    assert groups.reply(absent) is ErrorCode.GROUP_ID_NOT_FOUND
+    assert groups.response(groups.submit(lambda token: groups.shard.delete(token, GROUP))) is ErrorCode.NON_EMPTY_GROUP
+    absent = groups.submit(lambda token: groups.shard.delete(token, "absent"))
+    assert groups.response(absent) is ErrorCode.GROUP_ID_NOT_FOUND
 
 
-def test_offsets_of_topics_that_are_being_read_are_not_deleted() -> None:
+def test_offsets_of_subscribed_topics_cannot_be_deleted() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.commit(2, partition=PAYMENTS)
     groups.form(1, protocols=(("range", subscription("orders")),))
-    token = groups.ask(lambda token: groups.shard.delete_offsets(token, GROUP, [ORDERS, PAYMENTS]))
-    assert groups.reply(token) == {ORDERS: ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, PAYMENTS: ErrorCode.NONE}
-    assert groups.committed() == groups.moved().committed() == {ORDERS: 1}
+    token = groups.submit(lambda token: groups.shard.delete_offsets(token, GROUP, [ORDERS, PAYMENTS]))
+    assert groups.response(token) == {ORDERS: ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, PAYMENTS: ErrorCode.NONE}
+    assert groups.committed() == groups.failover().committed() == {ORDERS: 1}
 
 
-def test_a_group_of_others_than_consumers_keeps_all_offsets_while_it_has_members() -> None:
+def test_offset_delete_fails_for_non_empty_group_of_other_protocol_type() -> None:
     groups = DrivenGroups()
     groups.form(1, protocol_type="connect")
-    token = groups.ask(lambda token: groups.shard.delete_offsets(token, GROUP, [ORDERS]))
-    assert groups.reply(token) is ErrorCode.NON_EMPTY_GROUP
+    token = groups.submit(lambda token: groups.shard.delete_offsets(token, GROUP, [ORDERS]))
+    assert groups.response(token) is ErrorCode.NON_EMPTY_GROUP
 
 
-def test_a_deleted_topic_takes_its_offsets_along() -> None:
+def test_topic_deletion_deletes_its_offsets() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.commit(2, partition=PAYMENTS)
-    groups.carry_out(groups.shard.on_topics_deleted(("orders",)))
-    assert groups.committed() == groups.moved().committed() == {PAYMENTS: 2}
+    groups.apply(groups.shard.on_topics_deleted(("orders",)))
+    assert groups.committed() == groups.failover().committed() == {PAYMENTS: 2}

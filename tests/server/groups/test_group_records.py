@@ -1,4 +1,4 @@
-"""The records of `__consumer_offsets`, byte by byte as Kafka's schemas have them, and the state they stand for."""
+"""The records of `__consumer_offsets`: compatibility with Kafka's schemas, and the state that replay rebuilds."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from fencepost.server.groups import (
     GroupKey,
     GroupState,
     OffsetKey,
-    Subject,
+    RecordType,
     read_group,
     read_key,
     read_offset,
@@ -56,14 +56,14 @@ STABLE = ClassicGroup(
 )
 
 
-def test_a_group_is_written_as_kafka_writes_it() -> None:
+def test_group_metadata_matches_kafka_bytes() -> None:
     assert write_group(STABLE) == GROUP_VALUE_V3
     assert read_group("g", GROUP_VALUE_V3) == STABLE
-    assert write_key(Subject.CLASSIC_GROUP, "g").hex() == "0002000167"
-    assert read_key(write_key(Subject.CLASSIC_GROUP, "g")) == GroupKey(Subject.CLASSIC_GROUP, "g")
+    assert write_key(RecordType.CLASSIC_GROUP, "g").hex() == "0002000167"
+    assert read_key(write_key(RecordType.CLASSIC_GROUP, "g")) == GroupKey(RecordType.CLASSIC_GROUP, "g")
 
 
-def test_an_empty_group_is_read_as_empty() -> None:
+def test_empty_group_round_trips() -> None:
     empty = ClassicGroup("g", GroupState.EMPTY, "consumer", 8, state_timestamp_ms=5)
     assert write_group(empty).hex() == "00030008" + b"consumer".hex() + "00000008ffffffff" + "00" * 7 + "05" + (
         "00000000"
@@ -71,7 +71,7 @@ def test_an_empty_group_is_read_as_empty() -> None:
     assert read_group("g", write_group(empty)) == empty
 
 
-def test_an_offset_is_written_as_kafka_writes_it() -> None:
+def test_offset_commit_matches_kafka_bytes() -> None:
     key = write_offset_key("g", TopicPartition("t", 3))
     assert key.hex() == "000100016700017400000003"
     assert read_key(key) == read_key(b"\x00\x00" + key[2:]) == OffsetKey("g", TopicPartition("t", 3))
@@ -81,7 +81,7 @@ def test_an_offset_is_written_as_kafka_writes_it() -> None:
     assert read_offset(value) == commit
 
 
-def test_an_offset_that_expires_is_written_in_the_version_that_can_say_so() -> None:
+def test_offset_with_expiry_is_written_as_version_1() -> None:
     value = write_offset(CommitOffset(42, -1, "", 1000, 2000))
     assert value.hex() == "0001000000000000002a000000000000000003e800000000000007d0"
     assert read_offset(value) == CommitOffset(42, -1, "", 1000, 2000)
@@ -93,19 +93,19 @@ def test_an_offset_that_expires_is_written_in_the_version_that_can_say_so() -> N
         ("0000" "000000000000002a" "0001" "6e" "00000000000003e8", CommitOffset(42, -1, "n", 1000)),
         ("0002" "000000000000002a" "0001" "6e" "00000000000003e8", CommitOffset(42, -1, "n", 1000)),
         ("0004" "000000000000002a" "00000005" "02" "6e" "00000000000003e8" "00", CommitOffset(42, 5, "n", 1000)),
-        # With a topic id as tagged field 0 (KIP-848), which names what the key names already.
+        # With a topic ID in tagged field 0 (KIP-848), which is redundant with the key.
         (
             "0004" "000000000000002a" "00000005" "02" "6e" "00000000000003e8" "01" "00" "10" + "ab" * 16,
             CommitOffset(42, 5, "n", 1000),
         ),
     ],
 )  # fmt: skip
-def test_offsets_of_older_and_newer_versions_are_read(value: str, read: CommitOffset) -> None:
+def test_offset_values_of_other_versions_are_decoded(value: str, read: CommitOffset) -> None:
     assert read_offset(bytes.fromhex(value)) == read
 
 
 @pytest.mark.parametrize("version", range(5))
-def test_groups_of_all_versions_are_read(version: int) -> None:
+def test_group_values_of_all_versions_are_decoded(version: int) -> None:
     flexible = version == 4
 
     def text(value: str) -> str:
@@ -128,7 +128,7 @@ def test_groups_of_all_versions_are_read(version: int) -> None:
     assert only.rebalance_timeout_ms == (60_000 if version >= 1 else 10_000)
 
 
-def test_what_is_not_ours_is_skipped_and_what_is_broken_is_said() -> None:
+def test_unknown_key_is_skipped_and_malformed_record_raises() -> None:
     assert read_key(b"\x00\x11" + b"whatever another coordinator wrote") is None
     for broken in (b"", b"\x00\x01\x00\x05ab", b"\x00"):
         with pytest.raises(MalformedMessage):
@@ -140,12 +140,12 @@ def test_what_is_not_ours_is_skipped_and_what_is_broken_is_said() -> None:
 
 @given(st.integers(-(2**63), 2**63 - 1), st.integers(-1, 2**31 - 1), st.text(max_size=50), st.integers(-1, 2**63 - 1))
 @settings(max_examples=100, deadline=None)
-def test_every_offset_comes_back_as_it_was(offset: int, epoch: int, note: str, time_ms: int) -> None:
-    commit = CommitOffset(offset, epoch, note, time_ms)
+def test_offset_value_round_trips(offset: int, epoch: int, metadata: str, time_ms: int) -> None:
+    commit = CommitOffset(offset, epoch, metadata, time_ms)
     assert read_offset(write_offset(commit)) == commit
 
 
-# String.hashCode() of Java, known values; the last is the one whose absolute value does not exist.
+# Known values of Java's String.hashCode(). The last is Integer.MIN_VALUE, which has no absolute value.
 @pytest.mark.parametrize(
     ("text", "value"),
     [
@@ -158,78 +158,78 @@ def test_every_offset_comes_back_as_it_was(offset: int, epoch: int, note: str, t
         ("polygenelubricants", 0),
     ],
 )
-def test_keys_are_spread_as_java_spreads_them(text: str, value: int) -> None:
+def test_key_hash_matches_java(text: str, value: int) -> None:
     assert key_hash(text) == value
 
 
-# --- the state that records stand for -------------------------------------------------------------
+# --- replay ---------------------------------------------------------------------------------------
 
 
 def durable(groups: DrivenGroups) -> Any:
-    """What a successor has to know: groups that are settled, with their members' shares, and all offsets."""
+    """Return the state that must survive a failover: Stable and Empty groups, their assignments, and all offsets."""
     found = {}
     for group_id, group in groups.shard._groups.items():
         if group.state is GroupState.STABLE:
-            shares = {
+            assignments = {
                 name: (each.instance_id, each.metadata_for(group.protocol), each.assignment)
                 for name, each in group.members.items()
             }
-            found[group_id] = (group.state, group.generation, group.protocol, group.leader, shares)
+            found[group_id] = (group.state, group.generation, group.protocol, group.leader, assignments)
         elif group.state is GroupState.EMPTY:
             found[group_id] = (group.state, group.generation, None, None, {})
     return found, groups.committed()
 
 
-def test_a_successor_knows_what_the_former_coordinator_knew() -> None:
-    assert sum(map(settled_steps, range(40))) > 500, "the histories must be worth the while"
+def test_replay_rebuilds_state_after_random_histories() -> None:
+    assert sum(map(count_stable_steps, range(40))) > 500, "too few steps had a Stable group"
 
 
-def settled_steps(seed: int) -> int:
-    """Random members come, sync, commit, fall silent and restart; whenever the group is settled, so is its log's."""
-    dice = random.Random(seed)
+def count_stable_steps(seed: int) -> int:
+    """Run a random history, checking that replay rebuilds the group whenever it is Stable. Returns how often it was."""
+    rng = random.Random(seed)
     groups = DrivenGroups(initial_rebalance_delay_ms=100, session_timeout_ms_min=1)
     tokens: list[int] = []
     known: list[tuple[str, int, str | None]] = []
-    settled = 0
+    stable_steps = 0
     actions = ("join", "join-static", "rejoin", "rejoin", "sync", "sync", "sync", "commit", "leave", "sleep")
     for step in range(200):
-        groups.log_is_full = dice.random() < 0.1
-        action = dice.choice(actions)
-        name, generation, instance_id = dice.choice(known) if known else ("nobody", 0, None)
+        groups.log_is_full = rng.random() < 0.1
+        action = rng.choice(actions)
+        name, generation, instance_id = rng.choice(known) if known else ("unknown", 0, None)
         if action == "join":
             tokens.append(groups.join(session_timeout_ms=3_000, rebalance_timeout_ms=1_000))
         elif action == "join-static":
-            chosen = dice.choice(("i1", "i2"))
+            chosen = rng.choice(("i1", "i2"))
             tokens.append(groups.join(instance_id=chosen, session_timeout_ms=3_000, rebalance_timeout_ms=1_000))
         elif action == "rejoin":
             changes = {"session_timeout_ms": 3_000, "rebalance_timeout_ms": 1_000, "instance_id": instance_id}
             tokens.append(groups.join(name, **changes))
         elif action == "sync":
-            for each, its_generation, its_instance in known:
-                shares = {other: f"{step}-{other}".encode() for other, _, _ in known}
-                groups.sync(each, its_generation, shares, instance_id=its_instance)
+            for each, member_generation, member_instance in known:
+                assignments = {other: f"{step}-{other}".encode() for other, _, _ in known}
+                groups.sync(each, member_generation, assignments, instance_id=member_instance)
         elif action == "commit":
             groups.commit(step, name, generation, instance_id=instance_id)
         elif action == "leave":
             groups.leave((name, instance_id) if instance_id else name)
         elif action == "sleep":
-            groups.sleep(dice.randrange(1, 1_200))
+            groups.sleep(rng.randrange(1, 1_200))
         for token in tokens:
-            reply = groups.reply(token)
-            if reply is not None and getattr(reply, "generation", -1) >= 0:
+            response = groups.response(token)
+            if response is not None and getattr(response, "generation", -1) >= 0:
                 member = groups.shard._groups.get(GROUP)
-                if member is not None and reply.member_id in member.members:
-                    found = (reply.member_id, reply.generation, member.members[reply.member_id].instance_id)
-                    known = [each for each in known if each[0] != reply.member_id] + [found]
+                if member is not None and response.member_id in member.members:
+                    found = (response.member_id, response.generation, member.members[response.member_id].instance_id)
+                    known = [each for each in known if each[0] != response.member_id] + [found]
         live = durable(groups)
         if any(entry[0] is GroupState.STABLE for entry in live[0].values()):
-            settled += 1
-            assert durable(groups.moved()) == live, (seed, step)
-        assert groups.moved().committed() == live[1]
-    return settled
+            stable_steps += 1
+            assert durable(groups.failover()) == live, (seed, step)
+        assert groups.failover().committed() == live[1]
+    return stable_steps
 
 
-def test_records_that_mean_nothing_do_no_harm() -> None:
+def test_replay_ignores_null_and_unknown_keys() -> None:
     groups = DrivenGroups()
     groups.commit(1)
     groups.shard.replay(None, b"x")

@@ -1,7 +1,7 @@
-"""Groups of unmodified aiokafka consumers in the simulated runtime, while their coordinator is killed, cut off, paused.
+"""Groups of unmodified aiokafka consumers in the simulator, while their coordinator is killed, isolated or paused.
 
-What must hold whatever happens: no two members own a partition in one generation, committed offsets never go back,
-and when all is healed the group reads everything.
+No partition may have two owners in one generation, committed offsets must never go back, and after healing the group
+must read every record.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ SPEC = replace(
 
 
 class ReadingGroup:
-    """Members that read and commit as they go, a producer for them, and the invariants that watch."""
+    """Members that consume and commit, a producer, and the invariants that check them."""
 
     def __init__(self, simulation: Simulation, target: SimTarget) -> None:
         self.simulation = simulation
@@ -103,28 +103,28 @@ class ReadingGroup:
             await asyncio.sleep(0.05)
         await producer.stop()
 
-    async def until(self, claim: Callable[[], bool], timeout_s: float = 60.0) -> None:
-        """Let virtual time pass until something is so."""
+    async def until(self, condition: Callable[[], bool], timeout_s: float = 60.0) -> None:
+        """Advance virtual time until the condition holds."""
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + timeout_s
-        while not claim():
-            assert loop.time() < deadline_s, "it did not come true"
+        while not condition():
+            assert loop.time() < deadline_s, "timed out waiting for the condition"
             await asyncio.sleep(0.05)
 
     @property
     def has_read_everything(self) -> bool:
         return len(self.read) == self.written
 
-    def judge(self) -> list[str]:
-        """Return which invariants saw something wrong; they must have seen something at all."""
+    def violated_invariants(self) -> list[str]:
+        """Return the names of the violated invariants, after asserting that there were enough events to check."""
         assert self.counts[GroupAssigned.kind] >= 3 and self.counts[OffsetCommitted.kind] >= 20, self.counts
         for invariant in self.invariants:
             invariant.at_end(Evidence(self.target.now_us()))
         return [invariant.name for invariant in self.invariants if invariant.violations]
 
 
-def with_group(story: Callable[[ReadingGroup], Awaitable[None]], seed: int = 1) -> list[str]:
-    """Run a story, let the group read all that was written, and return which invariants saw something wrong."""
+def with_group(scenario: Callable[[ReadingGroup], Awaitable[None]], seed: int = 1) -> list[str]:
+    """Run a scenario, wait until the group has read every record, and return the violated invariants."""
 
     async def main(simulation: Simulation) -> list[str]:
         target = SimTarget(simulation, SPEC)
@@ -134,15 +134,15 @@ def with_group(story: Callable[[ReadingGroup], Awaitable[None]], seed: int = 1) 
             group.start_member(name)
         group.start_producer()
         await group.until(lambda: group.counts[GroupAssigned.kind] >= 3 and len(group.read) >= 10)
-        await story(group)
+        await scenario(group)
         enough = group.written + 30
         await group.until(lambda: group.written >= enough)
         group.is_over = True
         await asyncio.sleep(1)
         await group.until(lambda: group.has_read_everything)
-        wrong = group.judge()
+        violated = group.violated_invariants()
         await target.close()
-        return wrong
+        return violated
 
     result = run_simulation(main, seed, virtual_time_limit_s=300)
     assert result.errors == ()
@@ -150,13 +150,13 @@ def with_group(story: Callable[[ReadingGroup], Awaitable[None]], seed: int = 1) 
 
 
 async def break_coordinator(group: ReadingGroup, fault: str) -> str:
-    """Break the coordinator and wait until another one has taken over; return who was broken."""
+    """Inject a fault into the coordinator, wait for the failover, and return the old coordinator's name."""
     victim = group.coordinator
     assert victim
     if fault == "isolate":
         others = [name for name in group.target.node_names if name != victim]
         rules = [LinkRule(*pair, cut=True) for other in others for pair in ((victim, other), (other, victim))]
-        await group.target.set_link_rule("isolate", rules)  # its clients still reach it
+        await group.target.set_link_rule("isolate", rules)  # clients can still reach it
     else:
         await getattr(group.target, fault)(victim)
     await group.until(lambda: group.coordinator != victim)
@@ -173,49 +173,49 @@ async def heal(group: ReadingGroup, victim: str, fault: str) -> None:
 
 
 @pytest.mark.parametrize("fault", ["kill", "power_off", "stop", "pause", "isolate"])
-def test_a_group_survives_the_loss_of_its_coordinator(fault: str) -> None:
-    async def story(group: ReadingGroup) -> None:
+def test_group_survives_loss_of_coordinator(fault: str) -> None:
+    async def scenario(group: ReadingGroup) -> None:
         victim = await break_coordinator(group, fault)
         await asyncio.sleep(3)
         await heal(group, victim, fault)
 
-    assert with_group(story) == []
+    assert with_group(scenario) == []
 
 
-def test_a_group_survives_the_loss_of_a_member_and_takes_it_back() -> None:
-    async def story(group: ReadingGroup) -> None:
+def test_group_rebalances_after_member_is_killed_and_another_joins() -> None:
+    async def scenario(group: ReadingGroup) -> None:
         await group.target.kill("m2")
         before = group.counts[GroupAssigned.kind]
         await group.until(lambda: group.counts[GroupAssigned.kind] >= before + 2)
         group.start_member("m4")
         await group.until(lambda: group.counts[GroupAssigned.kind] >= before + 5)
 
-    assert with_group(story) == []
+    assert with_group(scenario) == []
 
 
 @pytest.mark.parametrize("seed", range(1, 5))
-def test_a_group_survives_one_coordinator_after_the_other(seed: int) -> None:
-    async def story(group: ReadingGroup) -> None:
+def test_group_survives_successive_coordinator_failures(seed: int) -> None:
+    async def scenario(group: ReadingGroup) -> None:
         for fault in ("kill", "isolate", "pause"):
             victim = await break_coordinator(group, fault)
             await asyncio.sleep(1)
             await heal(group, victim, fault)
-            await asyncio.sleep(4)  # it has to be back in sync, or the next loss is one too many
+            await asyncio.sleep(4)  # let it rejoin the ISR, or the next fault would drop below min ISR
 
-    assert with_group(story, seed) == []
+    assert with_group(scenario, seed) == []
 
 
-def test_a_coordinator_that_does_not_wait_for_its_replicas_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The planted bug: answers leave before what they say is committed. A coordinator that is cut off then lies."""
+def test_invariants_detect_response_before_commit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The injected bug: responses do not wait for the commit, so an isolated coordinator acknowledges lost writes."""
 
     def answer_at_once(self: HostedShard[Any], answers: Sequence[Any]) -> None:
         self._respond(answers)
 
     monkeypatch.setattr(HostedShard, "_respond_when_committed", answer_at_once)
 
-    async def story(group: ReadingGroup) -> None:
+    async def scenario(group: ReadingGroup) -> None:
         victim = await break_coordinator(group, "isolate")
         await asyncio.sleep(3)
         await heal(group, victim, "isolate")
 
-    assert [wrong for seed in range(1, 4) for wrong in with_group(story, seed)]
+    assert [violated for seed in range(1, 4) for violated in with_group(scenario, seed)]

@@ -1,4 +1,4 @@
-"""Offsets that nobody needs are forgotten after `offsets.retention.minutes`, and empty groups with their last one."""
+"""Unused offsets expire after `offsets.retention.minutes`, and an empty group is deleted with its last offset."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ OTHER = TopicPartition("payments", 0)
 ORDERS_READER = (("range", subscription("orders")),)
 
 
-def test_offsets_of_an_empty_group_count_from_when_its_last_member_left() -> None:
+def test_retention_of_empty_group_counts_from_last_leave() -> None:
     groups = DrivenGroups()
     (member,) = groups.form(1, protocols=ORDERS_READER, session_timeout_ms=1_800_000)
     groups.commit(5, member, 1)
     for _ in range(8 * 24 * 2):
         groups.sleep(HOUR_MS // 2 - 1)
         assert groups.heartbeat(member, 1) is ErrorCode.NONE
-    assert groups.committed() == {ORDERS: 5}, "a group that lives keeps what it reads"
+    assert groups.committed() == {ORDERS: 5}, "offsets of subscribed topics do not expire"
     groups.leave(member)
     groups.sleep(RETENTION_MS - CHECK_MS)
     assert groups.committed() == {ORDERS: 5}
     groups.sleep(2 * CHECK_MS)
     assert groups.committed() == {} and groups.state == "Dead"
-    assert groups.moved().committed() == {} and groups.moved().state == "Dead"
+    assert groups.failover().committed() == {} and groups.failover().state == "Dead"
 
 
-def test_a_group_that_lives_forgets_what_it_no_longer_reads() -> None:
+def test_stable_group_expires_offsets_of_unsubscribed_topics() -> None:
     groups = DrivenGroups()
     (member,) = groups.form(1, protocols=ORDERS_READER, session_timeout_ms=1_800_000)
     groups.commit(5, member, 1)
@@ -45,7 +45,7 @@ def test_a_group_that_lives_forgets_what_it_no_longer_reads() -> None:
     assert groups.committed() == {ORDERS: 5} and groups.state == "Stable"
 
 
-def test_offsets_of_nobody_count_each_from_its_commit() -> None:
+def test_standalone_offsets_expire_from_their_commit_time() -> None:
     groups = DrivenGroups()
     groups.commit(5)
     groups.sleep(3 * DAY_MS)
@@ -56,14 +56,14 @@ def test_offsets_of_nobody_count_each_from_its_commit() -> None:
     assert groups.state == "Dead"
 
 
-def test_a_retention_that_the_client_asked_for_comes_first() -> None:
+def test_client_retention_time_takes_precedence() -> None:
     groups = DrivenGroups()
     groups.commit(5, expires_ms=groups.now.wall_ms + HOUR_MS)
     groups.sleep(HOUR_MS + CHECK_MS)
     assert groups.committed() == {}
 
 
-def test_a_consumer_group_keeps_what_it_subscribes_to_and_goes_when_it_is_empty() -> None:
+def test_consumer_group_keeps_subscribed_offsets_until_empty() -> None:
     groups = DrivenConsumers({"orders": 1, "payments": 1}, consumer_session_timeout_ms=1_800_000)
     member = Consumer(groups, "m1")
     settle(member)
@@ -75,11 +75,11 @@ def test_a_consumer_group_keeps_what_it_subscribes_to_and_goes_when_it_is_empty(
     assert groups.committed() == {ORDERS: 5}
     member.leave()
     groups.sleep(CHECK_MS)
-    assert groups.committed() == {} and not groups.shard.listed(), "its own commit is long ago"
-    assert not groups.moved().shard.listed()
+    assert groups.committed() == {} and not groups.shard.listed(), "retention counts from the commit"
+    assert not groups.failover().shard.listed()
 
 
-def test_a_log_that_refuses_is_asked_again_later() -> None:
+def test_expiry_is_retried_after_failed_append() -> None:
     groups = DrivenGroups()
     groups.commit(5)
     groups.log_is_full = True
@@ -92,11 +92,11 @@ def test_a_log_that_refuses_is_asked_again_later() -> None:
 
 def commit_in_transaction(groups: DrivenGroups, partition: TopicPartition) -> None:
     commits = {partition: CommitOffset(7, commit_timestamp_ms=groups.now.wall_ms)}
-    nobody = MemberIdentity("", None, -1)
-    groups.ask(lambda token: groups.shard.commit(token, GROUP, nobody, commits, groups.now, producer=(9, 0)))
+    anonymous = MemberIdentity("", None, -1)
+    groups.submit(lambda token: groups.shard.commit(token, GROUP, anonymous, commits, groups.now, producer=(9, 0)))
 
 
-def test_a_group_stays_while_a_transaction_may_still_commit_its_offsets() -> None:
+def test_group_with_pending_transactional_offsets_does_not_expire() -> None:
     groups = DrivenGroups()
     (member,) = groups.form(1, protocols=ORDERS_READER, session_timeout_ms=1_800_000)
     commit_in_transaction(groups, ORDERS)
@@ -108,21 +108,21 @@ def test_a_group_stays_while_a_transaction_may_still_commit_its_offsets() -> Non
     assert groups.state == "Dead"
 
 
-def test_offsets_of_a_deleted_topic_do_not_come_back_with_their_transaction() -> None:
+def test_topic_deletion_discards_pending_transactional_offsets() -> None:
     groups = DrivenGroups()
     commit_in_transaction(groups, ORDERS)
     commit_in_transaction(groups, OTHER)
-    groups.carry_out(groups.shard.on_topics_deleted(["orders"]))
+    groups.apply(groups.shard.on_topics_deleted(["orders"]))
     groups.shard.replay_marker(9, is_commit=True)
     assert groups.committed() == {OTHER: 7}
 
 
-def test_an_id_that_was_given_out_is_good_on_a_coordinator_that_had_no_group_for_long() -> None:
-    groups = DrivenGroups().moved()
+def test_pending_member_id_survives_overdue_expiry_check() -> None:
+    groups = DrivenGroups().failover()
     groups.sleep(CHECK_MS)
-    refused = groups.reply(groups.join(requires_known_member_id=True))
-    assert refused.error is ErrorCode.MEMBER_ID_REQUIRED
+    rejected = groups.response(groups.join(requires_known_member_id=True))
+    assert rejected.error is ErrorCode.MEMBER_ID_REQUIRED
     groups.sleep(1)
-    joining = groups.join(refused.member_id)
+    joining = groups.join(rejected.member_id)
     groups.sleep(groups.settings.initial_rebalance_delay_ms)
     groups.joined(joining)

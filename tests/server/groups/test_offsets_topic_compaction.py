@@ -1,4 +1,4 @@
-"""`__consumer_offsets` is compacted while groups commit, it shrinks, and coordinators read what is left of it."""
+"""`__consumer_offsets` shrinks through compaction while groups commit, and new coordinators can still load it."""
 
 from __future__ import annotations
 
@@ -22,11 +22,11 @@ def compactions(group: ReadingGroup) -> list[LogCompacted]:
     return [event for event in events if isinstance(event, LogCompacted) and event.topic == "__consumer_offsets"]
 
 
-def test_committed_offsets_outlive_compaction_and_their_coordinator(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_committed_offsets_survive_compaction_and_coordinator_failover(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(groups, "SPEC", replace(SPEC, properties={**SPEC.properties, **COMPACTING}))
     found: list[LogCompacted] = []
 
-    async def story(group: ReadingGroup) -> None:
+    async def scenario(group: ReadingGroup) -> None:
         await group.until(lambda: len(compactions(group)) >= 6, timeout_s=200)
         victim, loads = group.coordinator, group.counts[CoordinatorLoaded.kind]
         await group.target.kill(victim)
@@ -34,6 +34,6 @@ def test_committed_offsets_outlive_compaction_and_their_coordinator(monkeypatch:
         await group.target.start_node(victim)
         found.extend(compactions(group))
 
-    assert with_group(story) == []
-    assert sum(event.before_bytes - event.after_bytes for event in found) > 10_000, "it shrinks"
+    assert with_group(scenario) == []
+    assert sum(event.before_bytes - event.after_bytes for event in found) > 10_000, "the log shrinks"
     assert min(event.after_bytes for event in found) < 3 * 4096

@@ -1,4 +1,4 @@
-"""Groups change from the classic to the new protocol and back while they have members (KIP-848)."""
+"""Online migration between the classic and consumer protocols (KIP-848)."""
 
 from __future__ import annotations
 
@@ -21,12 +21,12 @@ from fencepost.server.groups import (
 )
 from fencepost.server.groups.consumer_protocol import write_assignment
 
-GONE = ErrorCode.UNKNOWN_MEMBER_ID
-FORMER = [TopicPartition("orders", number) for number in range(4)]
+UNKNOWN_MEMBER = ErrorCode.UNKNOWN_MEMBER_ID
+ALL_PARTITIONS = [TopicPartition("orders", number) for number in range(4)]
 
 
 def subscription(*owned: TopicPartition) -> bytes:
-    """A subscription to orders, version 1: cooperative consumers say what they own."""
+    """Encode a version 1 subscription to orders, with the owned partitions that cooperative consumers report."""
     head = INT16.pack(1) + INT32.pack(1) + string("orders", False) + INT32.pack(-1)
     parts = [string("orders", False) + INT32.pack(len(owned))] if owned else []
     numbers = b"".join(INT32.pack(part.partition) for part in owned)
@@ -34,7 +34,7 @@ def subscription(*owned: TopicPartition) -> bytes:
 
 
 class ClassicConsumer:
-    """A cooperative consumer of the classic protocol, as its client is."""
+    """A simulated cooperative consumer that uses the classic protocol."""
 
     def __init__(self, groups: DrivenConsumers, member_id: str = "", **settings: Any) -> None:
         self.groups = groups
@@ -51,20 +51,20 @@ class ClassicConsumer:
     def join(self) -> JoinResponse:
         protocols = (("cooperative-sticky", subscription(*self.owned)),)
         token = self.groups.join(self.member_id, protocols=protocols, **self.settings)
-        reply: JoinResponse = self.groups.replies[token]
-        if reply.error is ErrorCode.NONE:
-            self.member_id, self.generation = reply.member_id, reply.generation
-        return reply
+        response: JoinResponse = self.groups.responses[token]
+        if response.error is ErrorCode.NONE:
+            self.member_id, self.generation = response.member_id, response.generation
+        return response
 
     def sync(self) -> SyncResponse:
         token = self.groups.sync(self.member_id, self.generation, instance_id=self.instance_id)
-        reply: SyncResponse = self.groups.replies[token]
-        if reply.error is ErrorCode.NONE:
-            self.owned = assigned_partitions(reply.assignment)
-        return reply
+        response: SyncResponse = self.groups.responses[token]
+        if response.error is ErrorCode.NONE:
+            self.owned = assigned_partitions(response.assignment)
+        return response
 
     def beat(self) -> ErrorCode:
-        """Send a heartbeat, and join and sync again when it says so."""
+        """Send a heartbeat, and rejoin and sync on REBALANCE_IN_PROGRESS."""
         error = self.groups.heartbeat(self.member_id, self.generation, self.instance_id)
         if error is ErrorCode.REBALANCE_IN_PROGRESS:
             assert self.join().error is ErrorCode.NONE
@@ -73,17 +73,17 @@ class ClassicConsumer:
 
 
 def classic_group(groups: DrivenConsumers, count: int = 2, **settings: Any) -> list[ClassicConsumer]:
-    """A stable classic group that shares orders' four partitions."""
+    """Form a stable classic group that is assigned the four partitions of orders."""
     tokens = [groups.join(protocols=(("cooperative-sticky", subscription()),), **settings) for _ in range(count)]
     groups.sleep(groups.settings.initial_rebalance_delay_ms * 2 + 1)
-    replies = [groups.joined(token) for token in tokens]
-    shares = {reply.member_id: FORMER[place::count] for place, reply in enumerate(replies)}
-    written = {member_id: write_assignment(share, 1) for member_id, share in shares.items()}
+    responses = [groups.joined(token) for token in tokens]
+    assignments = {response.member_id: ALL_PARTITIONS[index::count] for index, response in enumerate(responses)}
+    written = {member_id: write_assignment(share, 1) for member_id, share in assignments.items()}
     members = []
-    for reply in reversed(replies):
-        groups.sync(reply.member_id, reply.generation, written if reply.member_id == reply.leader else None)
-        member = ClassicConsumer(groups, reply.member_id)
-        member.generation, member.owned = reply.generation, tuple(shares[reply.member_id])
+    for response in reversed(responses):
+        groups.sync(response.member_id, response.generation, written if response.member_id == response.leader else None)
+        member = ClassicConsumer(groups, response.member_id)
+        member.generation, member.owned = response.generation, tuple(assignments[response.member_id])
         members.append(member)
     assert groups.state == "Stable"
     return list(reversed(members))
@@ -105,7 +105,7 @@ def settle_both(classic: list[ClassicConsumer], new: list[Consumer]) -> None:
         assert len(owned) == len(set(owned)), "a partition has two owners"
 
 
-def test_a_classic_group_is_upgraded_under_way_and_nobody_owns_what_another_does() -> None:
+def test_online_upgrade_never_gives_partition_two_owners() -> None:
     groups = DrivenConsumers()
     first, second = classic_group(groups)
     new = Consumer(groups, "new")
@@ -113,91 +113,91 @@ def test_a_classic_group_is_upgraded_under_way_and_nobody_owns_what_another_does
     assert isinstance(group_of(groups), ConsumerGroup) and new.owned == frozenset()
     settle_both([first, second], [new])
     assert len(new.owned) >= 1 and len(first.owned) + len(second.owned) + len(new.owned) == 4
-    assert groups.moved().shard.listed() == groups.shard.listed(), "the log says the same"
+    assert groups.failover().shard.listed() == groups.shard.listed(), "replay gives the same group"
     described = {member.member_id: member.is_classic for member in groups.described_consumers().members}
     assert described == {first.member_id: True, second.member_id: True, "new": False}
 
 
-def test_when_all_have_changed_the_group_is_wholly_new() -> None:
+def test_upgrade_completes_when_last_classic_member_leaves() -> None:
     groups = DrivenConsumers()
-    former = classic_group(groups)
+    classic = classic_group(groups)
     new = [Consumer(groups, "n1"), Consumer(groups, "n2")]
     new[0].beat()
-    for member in former:
+    for member in classic:
         assert groups.leave(member.member_id) == (ErrorCode.NONE,)
     settle(*new)
     assert sorted(new[0].names + new[1].names) == ["orders-0", "orders-1", "orders-2", "orders-3"]
     assert not group_of(groups).has_only_classic_members
 
 
-def test_when_the_last_new_member_leaves_the_group_is_classic_again() -> None:
+def test_group_is_downgraded_when_last_consumer_member_leaves() -> None:
     groups = DrivenConsumers()
-    former = classic_group(groups)
+    classic = classic_group(groups)
     new = Consumer(groups, "new")
     new.beat()
-    settle_both(former, [new])
+    settle_both(classic, [new])
     new.leave()
     group = group_of(groups)
     assert isinstance(group, ClassicGroup) and group.state is GroupState.PREPARING
-    heard = [groups.heartbeat(member.member_id, member.generation) for member in former]
-    assert heard == [ErrorCode.REBALANCE_IN_PROGRESS] * len(former), "they keep their partitions"
+    errors = [groups.heartbeat(member.member_id, member.generation) for member in classic]
+    assert errors == [ErrorCode.REBALANCE_IN_PROGRESS] * len(classic), "they keep their partitions"
     tokens = [
         groups.join(member.member_id, protocols=(("cooperative-sticky", subscription(*member.owned)),))
-        for member in former
+        for member in classic
     ]
-    replies = [groups.joined(token) for token in tokens]
-    assert {reply.generation for reply in replies} == {group.generation + 1}
-    assert isinstance(group_of(groups.moved()), ClassicGroup)
+    responses = [groups.joined(token) for token in tokens]
+    assert {response.generation for response in responses} == {group.generation + 1}
+    assert isinstance(group_of(groups.failover()), ClassicGroup)
 
 
-@pytest.mark.parametrize(("policy", "goes_up", "goes_down"), [("disabled", False, False), ("upgrade", True, False)])
-def test_the_policy_forbids(policy: str, goes_up: bool, goes_down: bool) -> None:
+@pytest.mark.parametrize(("policy", "upgrades", "downgrades"), [("disabled", False, False), ("upgrade", True, False)])
+def test_migration_policy_restricts_upgrade_and_downgrade(policy: str, upgrades: bool, downgrades: bool) -> None:
     groups = DrivenConsumers(migration_policy=policy)
-    former = classic_group(groups)
+    classic = classic_group(groups)
     new = Consumer(groups, "new")
-    reply = new.beat()
-    assert (reply.error is ErrorCode.NONE) == goes_up
-    if not goes_up:
-        assert reply.error is ErrorCode.GROUP_ID_NOT_FOUND
+    response = new.beat()
+    assert (response.error is ErrorCode.NONE) == upgrades
+    if not upgrades:
+        assert response.error is ErrorCode.GROUP_ID_NOT_FOUND
         return
-    settle_both(former, [new])
+    settle_both(classic, [new])
     new.leave()
-    assert isinstance(group_of(groups), ConsumerGroup) != goes_down
+    assert isinstance(group_of(groups), ConsumerGroup) != downgrades
 
 
-def test_waiting_members_of_a_group_that_is_upgraded_are_sent_to_join_again() -> None:
+def test_pending_join_gets_rebalance_in_progress_on_upgrade() -> None:
     groups = DrivenConsumers()
-    former = classic_group(groups)
+    classic = classic_group(groups)
     waiting = groups.join(protocols=(("cooperative-sticky", subscription()),))
-    assert groups.reply(waiting) is None
+    assert groups.response(waiting) is None
     Consumer(groups, "new").beat()
-    assert groups.replies[waiting].error is ErrorCode.REBALANCE_IN_PROGRESS
-    settle_both(former, [])
+    assert groups.responses[waiting].error is ErrorCode.REBALANCE_IN_PROGRESS
+    settle_both(classic, [])
 
 
-def test_a_group_with_an_assignor_of_its_own_is_not_upgraded() -> None:
+def test_group_with_custom_assignor_is_not_upgraded() -> None:
     groups = DrivenConsumers()
     token = groups.join(protocols=(("mine", subscription()),))
     groups.sleep(10_000)
-    reply = groups.joined(token)
-    assignment = write_assignment(FORMER, 1)[:-4] + INT32.pack(4) + b"mine"
-    groups.sync(reply.member_id, reply.generation, {reply.member_id: assignment})
-    refused = Consumer(groups, "new").beat()
-    assert refused.error is ErrorCode.GROUP_ID_NOT_FOUND and "assignor" in (refused.error_message or "")
+    response = groups.joined(token)
+    assignment = write_assignment(ALL_PARTITIONS, 1)[:-4] + INT32.pack(4) + b"mine"
+    groups.sync(response.member_id, response.generation, {response.member_id: assignment})
+    rejected = Consumer(groups, "new").beat()
+    assert rejected.error is ErrorCode.GROUP_ID_NOT_FOUND and "assignor" in (rejected.error_message or "")
 
 
-def test_a_group_that_speaks_something_else_is_left_alone() -> None:
+def test_group_of_other_protocol_type_is_not_upgraded() -> None:
     groups = DrivenConsumers()
     groups.form(1, protocol_type="connect")
-    refused = Consumer(groups, "new").beat()
-    assert refused.error is ErrorCode.GROUP_ID_NOT_FOUND
-    assert refused.error_message == (
+    rejected = Consumer(groups, "new").beat()
+    assert rejected.error is ErrorCode.GROUP_ID_NOT_FOUND
+    assert rejected.error_message == (
         "Cannot upgrade classic group g to consumer group because the group does not use the"
         " consumer embedded protocol."
     )
 
 
-def test_empty_groups_change_their_kind_at_once_and_keep_their_offsets() -> None:
+def test_empty_group_changes_type_and_keeps_offsets() -> None:
     groups = DrivenConsumers()
     (member,) = classic_group(groups, 1)
     groups.commit(5, member.member_id, member.generation)
@@ -210,15 +210,20 @@ def test_empty_groups_change_their_kind_at_once_and_keep_their_offsets() -> None
     groups.sleep(10_000)
     assert groups.joined(token).generation == 1
     assert isinstance(group_of(groups), ClassicGroup) and groups.fetched() == 5
-    assert isinstance(group_of(groups.moved()), ClassicGroup)
+    assert isinstance(group_of(groups.failover()), ClassicGroup)
 
 
-def test_a_static_member_changes_its_protocol_and_back_without_a_rebalance() -> None:
+def test_static_member_switches_protocol_and_back_without_rebalance() -> None:
     groups = DrivenConsumers()
     token = groups.join(instance_id="i1", protocols=(("range", subscription()),))
     groups.sleep(10_000)
-    reply = groups.joined(token)
-    groups.sync(reply.member_id, reply.generation, {reply.member_id: write_assignment(FORMER, 1)}, instance_id="i1")
+    response = groups.joined(token)
+    groups.sync(
+        response.member_id,
+        response.generation,
+        {response.member_id: write_assignment(ALL_PARTITIONS, 1)},
+        instance_id="i1",
+    )
     new = Consumer(groups, "new", instance_id="i1")
     new.beat()
     assert len(new.owned) == 4 and list(group_of(groups).members) == ["new"]
@@ -230,40 +235,40 @@ def test_a_static_member_changes_its_protocol_and_back_without_a_rebalance() -> 
     assert back.sync().error is ErrorCode.NONE and len(back.owned) == 4
 
 
-def test_an_admin_lets_members_of_either_protocol_go() -> None:
+def test_admin_removes_dynamic_and_static_consumer_members() -> None:
     groups = DrivenConsumers()
     classic_group(groups, 1)
     for member_id in ("new", "static"):
         groups.join_new(member_id, **({"instance_id": "i1"} if member_id == "static" else {}))
-    assert groups.leave("new", ("", "i1"), ("new", "i2")) == (ErrorCode.NONE, ErrorCode.NONE, GONE)
+    assert groups.leave("new", ("", "i1"), ("new", "i2")) == (ErrorCode.NONE, ErrorCode.NONE, UNKNOWN_MEMBER)
     assert isinstance(group_of(groups), ClassicGroup), "only a classic member is left"
 
 
-def test_a_classic_member_that_does_not_join_again_in_time_is_fenced() -> None:
+def test_classic_member_that_does_not_rejoin_in_time_is_removed() -> None:
     groups = DrivenConsumers()
-    former = classic_group(groups)
+    classic = classic_group(groups)
     new = Consumer(groups, "new")
     new.beat()
-    assert groups.heartbeat(former[0].member_id, former[0].generation) is ErrorCode.REBALANCE_IN_PROGRESS
+    assert groups.heartbeat(classic[0].member_id, classic[0].generation) is ErrorCode.REBALANCE_IN_PROGRESS
     for _ in range(13):
         groups.sleep(5_000)
-        groups.heartbeat(former[0].member_id, former[0].generation)
-        former[1].beat()
+        groups.heartbeat(classic[0].member_id, classic[0].generation)
+        classic[1].beat()
         new.beat()
         new.revoke()
-    assert former[0].member_id not in group_of(groups).members
-    assert groups.heartbeat(former[0].member_id, former[0].generation) is ErrorCode.UNKNOWN_MEMBER_ID
+    assert classic[0].member_id not in group_of(groups).members
+    assert groups.heartbeat(classic[0].member_id, classic[0].generation) is ErrorCode.UNKNOWN_MEMBER_ID
 
 
-def test_classic_members_are_held_to_their_epoch() -> None:
+def test_classic_requests_are_validated_against_epoch_and_protocol() -> None:
     groups = DrivenConsumers()
-    former, *_ = classic_group(groups)
+    classic, *_ = classic_group(groups)
     Consumer(groups, "new").beat()
-    assert groups.heartbeat(former.member_id, 77) is ErrorCode.ILLEGAL_GENERATION
-    assert groups.heartbeat("new", 2) is ErrorCode.UNKNOWN_MEMBER_ID, "it does not speak that protocol"
-    assert groups.commit(1, former.member_id, 77) is ErrorCode.ILLEGAL_GENERATION
-    assert groups.commit(1, former.member_id, former.generation) is ErrorCode.NONE
-    wrong = groups.sync(former.member_id, former.generation, protocol="range", protocol_type="consumer")
-    assert groups.replies[wrong].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
-    stranger = groups.join(protocols=(("range", subscription()),))
-    assert groups.replies[stranger].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    assert groups.heartbeat(classic.member_id, 77) is ErrorCode.ILLEGAL_GENERATION
+    assert groups.heartbeat("new", 2) is ErrorCode.UNKNOWN_MEMBER_ID, "it is not a classic member"
+    assert groups.commit(1, classic.member_id, 77) is ErrorCode.ILLEGAL_GENERATION
+    assert groups.commit(1, classic.member_id, classic.generation) is ErrorCode.NONE
+    wrong = groups.sync(classic.member_id, classic.generation, protocol="range", protocol_type="consumer")
+    assert groups.responses[wrong].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
+    incompatible = groups.join(protocols=(("range", subscription()),))
+    assert groups.responses[incompatible].error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL

@@ -1,4 +1,4 @@
-"""The server-side assignors: every partition once, as even as subscriptions allow, and little is moved."""
+"""Server-side assignors assign each partition once, as evenly as subscriptions allow, with minimal movement."""
 
 from __future__ import annotations
 
@@ -45,39 +45,39 @@ def groups(draw: st.DrawFn) -> tuple[list[Subscriber], dict[UUID, int]]:
 @pytest.mark.parametrize("name", ASSIGNORS)
 @given(case=groups())
 @settings(max_examples=200, deadline=None)
-def test_every_wanted_partition_is_given_once_to_somebody_who_wants_it(
+def test_each_subscribed_partition_is_assigned_to_one_subscriber(
     name: str, case: tuple[list[Subscriber], dict[UUID, int]]
 ) -> None:
     subscribers, sizes = case
-    given_out = ASSIGNORS[name](subscribers, sizes)
-    wanted = frozenset(
+    assignment = ASSIGNORS[name](subscribers, sizes)
+    subscribed = frozenset(
         TopicIdPartition(topic, number)
         for topic, size in sizes.items()
         if any(topic in each.topics for each in subscribers)
         for number in range(size)
     )
-    counts = Counter(part for partitions in given_out.values() for part in partitions)
-    assert counts == Counter(wanted)
+    counts = Counter(part for partitions in assignment.values() for part in partitions)
+    assert counts == Counter(subscribed)
     for each in subscribers:
-        assert all(part.topic_id in each.topics for part in given_out[each.member_id])
+        assert all(part.topic_id in each.topics for part in assignment[each.member_id])
 
 
 @given(case=groups())
 @settings(max_examples=200, deadline=None)
-def test_uniform_leaves_nobody_who_could_take_from_somebody_with_two_more(
+def test_uniform_is_balanced_as_far_as_subscriptions_allow(
     case: tuple[list[Subscriber], dict[UUID, int]],
 ) -> None:
     subscribers, sizes = case
-    given_out = assign_uniform(subscribers, sizes)
-    for poor in subscribers:
-        for rich in subscribers:
-            could_take = any(part.topic_id in poor.topics for part in given_out[rich.member_id])
-            assert not could_take or len(given_out[rich.member_id]) - len(given_out[poor.member_id]) < 2
+    assignment = assign_uniform(subscribers, sizes)
+    for receiver in subscribers:
+        for owner in subscribers:
+            could_take = any(part.topic_id in receiver.topics for part in assignment[owner.member_id])
+            assert not could_take or len(assignment[owner.member_id]) - len(assignment[receiver.member_id]) < 2
 
 
 @given(case=groups())
 @settings(max_examples=200, deadline=None)
-def test_uniform_moves_nothing_when_nothing_changed(case: tuple[list[Subscriber], dict[UUID, int]]) -> None:
+def test_uniform_is_stable_when_nothing_changes(case: tuple[list[Subscriber], dict[UUID, int]]) -> None:
     subscribers, sizes = case
     first = assign_uniform(subscribers, sizes)
     again = [Subscriber(each.member_id, None, each.topics, first[each.member_id]) for each in subscribers]
@@ -85,29 +85,29 @@ def test_uniform_moves_nothing_when_nothing_changed(case: tuple[list[Subscriber]
     assert assign_uniform(list(reversed(again)), sizes) == first
 
 
-def test_uniform_takes_only_what_a_newcomer_needs() -> None:
-    all_of_it = frozenset(TopicIdPartition(A, number) for number in range(7))
-    first = assign_uniform([member("m1", A, target=all_of_it), member("m2", A)], {A: 7})
-    assert first["m1"] < all_of_it and len(first["m1"]) == 4, "whoever has the most keeps the extra one"
+def test_uniform_moves_minimum_to_new_member() -> None:
+    all_partitions = frozenset(TopicIdPartition(A, number) for number in range(7))
+    first = assign_uniform([member("m1", A, target=all_partitions), member("m2", A)], {A: 7})
+    assert first["m1"] < all_partitions and len(first["m1"]) == 4, "the most loaded member keeps the remainder"
 
 
-def test_range_gives_members_the_same_numbers_of_every_topic() -> None:
-    given_out = assign_range([member("m2", A, B), member("m1", A, B)], {A: 5, B: 5})
-    assert numbers(given_out["m1"], A) == numbers(given_out["m1"], B) == [0, 1, 2]
-    assert numbers(given_out["m2"], A) == numbers(given_out["m2"], B) == [3, 4]
+def test_range_copartitions_topics() -> None:
+    assignment = assign_range([member("m2", A, B), member("m1", A, B)], {A: 5, B: 5})
+    assert numbers(assignment["m1"], A) == numbers(assignment["m1"], B) == [0, 1, 2]
+    assert numbers(assignment["m2"], A) == numbers(assignment["m2"], B) == [3, 4]
 
 
-def test_range_puts_static_members_first_by_their_instance_ids() -> None:
+def test_range_orders_static_members_first_by_instance_id() -> None:
     subscribers: Sequence[Subscriber] = [
         member("m1", A),
         member("m9", A, instance="a"),
         member("m3", A, instance="b"),
     ]
-    given_out = assign_range(subscribers, {A: 3})
-    assert [numbers(given_out[name], A) for name in ("m9", "m3", "m1")] == [[0], [1], [2]]
+    assignment = assign_range(subscribers, {A: 3})
+    assert [numbers(assignment[name], A) for name in ("m9", "m3", "m1")] == [[0], [1], [2]]
 
 
-def test_range_counts_only_who_subscribes() -> None:
-    given_out = assign_range([member("m1", A), member("m2", A, B), member("m3", B)], {A: 2, B: 4})
-    assert numbers(given_out["m2"], A) == [1] and numbers(given_out["m2"], B) == [0, 1]
-    assert numbers(given_out["m3"], B) == [2, 3]
+def test_range_divides_each_topic_among_its_subscribers() -> None:
+    assignment = assign_range([member("m1", A), member("m2", A, B), member("m3", B)], {A: 2, B: 4})
+    assert numbers(assignment["m2"], A) == [1] and numbers(assignment["m2"], B) == [0, 1]
+    assert numbers(assignment["m3"], B) == [2, 3]

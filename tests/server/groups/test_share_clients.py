@@ -1,7 +1,7 @@
-"""librdkafka's share consumers on three brokers as processes (KIP-932).
+"""librdkafka share consumers against three broker processes (KIP-932).
 
-Members share partitions, release and reject, crash, and go on while the brokers that they depend on are killed: what
-was acknowledged is never delivered again, and everything is processed.
+Members share partitions, release and reject records, and crash, and their brokers are killed. Every record must be
+processed, and none may be redelivered after it was acknowledged.
 """
 
 from __future__ import annotations
@@ -45,12 +45,12 @@ def test_members_share_partitions_while_a_broker_is_killed_and_restarted(
     written += texts("third", 60)
     brokers.write(topic, written[120:])
     members.until(lambda: {*members.done.values()} == {*written})
-    assert members.wrong == []
+    assert members.violations == []
     assert len({name for name, _, _ in members.deliveries}) > PARTITIONS - 1
     members.close()
 
 
-def test_what_was_released_comes_again_and_what_was_rejected_does_not(brokers: Brokers, topic: str) -> None:
+def test_released_records_are_redelivered_and_rejected_ones_are_not(brokers: Brokers, topic: str) -> None:
     def choose(message: Message) -> AcknowledgeType:
         value = message.value() or b""
         if value.startswith(b"poison"):
@@ -62,14 +62,14 @@ def test_what_was_released_comes_again_and_what_was_rejected_does_not(brokers: B
     members.add("m2")
     brokers.write(topic, texts("poison", 3) + texts("late", 12))
     members.until(lambda: len(members.done) == 15)
-    assert members.wrong == []
-    counts = {place: [n for _, each, n in members.deliveries if each == place] for place in members.done}
-    assert all(counts[place] == ([1] if value.startswith("poison") else [1, 2])
-               for place, value in members.done.items())  # fmt: skip
+    assert members.violations == []
+    counts = {record_id: [n for _, each, n in members.deliveries if each == record_id] for record_id in members.done}
+    assert all(counts[record_id] == ([1] if value.startswith("poison") else [1, 2])
+               for record_id, value in members.done.items())  # fmt: skip
     members.close()
 
 
-def test_what_is_released_again_and_again_is_given_up(brokers: Brokers, topic: str) -> None:
+def test_record_is_archived_at_delivery_count_limit(brokers: Brokers, topic: str) -> None:
     members = ShareMembers(brokers, topic, f"g-{topic}", lambda message: (
         AcknowledgeType.RELEASE if message.value() == b"hot-0" else AcknowledgeType.ACCEPT
     ))  # fmt: skip
@@ -78,11 +78,11 @@ def test_what_is_released_again_and_again_is_given_up(brokers: Brokers, topic: s
     members.until(lambda: len(members.deliveries) == 5)
     brokers.write(topic, texts("last", 3))
     members.until(lambda: len(members.done) == 3)
-    assert [count for _, place, count in members.deliveries if place not in members.done] == [1, 2, 3, 4, 5]
+    assert [count for _, record_id, count in members.deliveries if record_id not in members.done] == [1, 2, 3, 4, 5]
     members.close()
 
 
-def test_what_a_crashed_member_had_is_given_to_another(brokers: Brokers, topic: str) -> None:
+def test_records_of_crashed_member_are_redelivered(brokers: Brokers, topic: str) -> None:
     group = f"g-{topic}"
     set_group_configs(brokers, group, EARLIEST)
     brokers.write(topic, texts("held", 9))
@@ -99,11 +99,11 @@ def test_what_a_crashed_member_had_is_given_to_another(brokers: Brokers, topic: 
     members = ShareMembers(brokers, topic, group)
     members.add("m2")
     members.until(lambda: len(members.done) == 9)
-    assert 2 in {count for _, _, count in members.deliveries}, "nothing was in the crashed member's hands"
+    assert 2 in {count for _, _, count in members.deliveries}, "the crashed member had acquired no records"
     members.close()
 
 
-def test_a_group_that_reads_committed_is_given_what_was_committed(brokers: Brokers, topic: str) -> None:
+def test_read_committed_group_gets_only_committed_records(brokers: Brokers, topic: str) -> None:
     members = ShareMembers(brokers, topic, f"g-{topic}", **{"share.isolation.level": "read_committed"})
     members.add("m1")
     others = ShareMembers(brokers, topic, f"all-{topic}")

@@ -1,4 +1,4 @@
-"""Who is a member of a share group and what it reads (KIP-932); which records each one gets is `tests/server/share`."""
+"""Share group membership and assignment (KIP-932). Record delivery is tested in `tests/server/share`."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ class DrivenShares(DrivenConsumers):
 
     def share(self, member_id: str, epoch: int, *topics: str, **changes: Any) -> HeartbeatResponse:
         request = ShareHeartbeat(member_id, epoch, topics=topics or None, **changes)
-        token = self.ask(lambda token: self.shard.share_heartbeat(token, GROUP, request, self.now))
-        reply = self.replies[token]
-        assert isinstance(reply, HeartbeatResponse)
-        return reply
+        token = self.submit(lambda token: self.shard.share_heartbeat(token, GROUP, request, self.now))
+        response = self.responses[token]
+        assert isinstance(response, HeartbeatResponse)
+        return response
 
     @property
     def shares(self) -> ShareGroup:
@@ -35,18 +35,20 @@ class DrivenShares(DrivenConsumers):
         return group
 
 
-def test_members_read_the_same_partitions_at_once() -> None:
+def test_partitions_are_assigned_to_several_members_immediately() -> None:
     groups = DrivenShares({"orders": 2})
     first = groups.share("m1", 0, "orders")
     assert first.assignment is not None and groups.names(first.assignment) == ("orders-0", "orders-1")
-    replies = [groups.share(f"m{number}", 0, "orders") for number in (2, 3)]
-    assert all(reply.assignment for reply in replies), "three members, two partitions: everybody has one at once"
+    responses = [groups.share(f"m{number}", 0, "orders") for number in (2, 3)]
+    assert all(response.assignment for response in responses), (
+        "three members, two partitions: each gets one immediately"
+    )
     again = groups.share("m1", first.member_epoch)
     assert again.assignment is not None and len(again.assignment) == 1
     assert groups.share("m1", again.member_epoch).assignment is None, "nothing has changed"
 
 
-def test_other_epochs_are_fenced_and_lost_answers_forgiven() -> None:
+def test_wrong_epoch_is_fenced_except_retry_with_previous_epoch() -> None:
     groups = DrivenShares()
     epoch = groups.share("m1", 0, "orders").member_epoch
     groups.share("m2", 0, "orders")
@@ -60,7 +62,7 @@ def test_other_epochs_are_fenced_and_lost_answers_forgiven() -> None:
     ("member", "epoch", "topics", "changes"),
     [("", 0, ("orders",), {}), ("m1", 0, (), {}), ("m1", -2, (), {}), ("m1", 0, ("orders",), {"rack_id": ""})],
 )
-def test_requests_that_make_no_sense_are_refused(
+def test_malformed_heartbeat_is_rejected(
     member: str, epoch: int, topics: tuple[str, ...], changes: dict[str, Any]
 ) -> None:
     assert DrivenShares().share(member, epoch, *topics, **changes).error in (
@@ -69,37 +71,37 @@ def test_requests_that_make_no_sense_are_refused(
     )
 
 
-def test_who_leaves_or_falls_silent_is_gone() -> None:
+def test_member_is_removed_on_leave_or_session_timeout() -> None:
     groups = DrivenShares()
     groups.share("m1", 0, "orders")
     groups.share("m2", 0, "orders")
     assert groups.share("m2", -1).member_epoch == -1
     assert list(groups.shares.members) == ["m1"]
-    assert groups.leave("m1") == (ErrorCode.UNKNOWN_MEMBER_ID,), "LeaveGroup knows no share groups"
+    assert groups.leave("m1") == (ErrorCode.UNKNOWN_MEMBER_ID,), "LeaveGroup does not apply to share groups"
     groups.sleep(45_001)
     assert not groups.shares.members and groups.shares.state.value == "Empty"
 
 
-def test_a_full_group_takes_no_more_members() -> None:
+def test_full_group_rejects_new_members() -> None:
     groups = DrivenShares(share_members_max=1)
     groups.share("m1", 0, "orders")
     assert groups.share("m2", 0, "orders").error is ErrorCode.GROUP_MAX_SIZE_REACHED
 
 
-def test_a_group_may_have_timeouts_of_its_own_within_bounds() -> None:
+def test_group_timeout_overrides_are_clamped_to_broker_bounds() -> None:
     groups = DrivenShares(share_session_timeout_ms_min=1_000)
-    own = {"share.session.timeout.ms": "2000", "share.heartbeat.interval.ms": "1"}
-    groups.have_image(replace(groups.topics.image, configs={(GROUP_RESOURCE, GROUP): own}))
+    overrides = {"share.session.timeout.ms": "2000", "share.heartbeat.interval.ms": "1"}
+    groups.set_image(replace(groups.topics.image, configs={(GROUP_RESOURCE, GROUP): overrides}))
     assert groups.share("m1", 0, "orders").heartbeat_interval_ms == 5_000
     groups.sleep(2_001)
     assert not groups.shares.members
 
 
-def test_kinds_of_groups_do_not_mix() -> None:
+def test_requests_of_other_group_types_are_rejected() -> None:
     groups = DrivenShares()
     groups.share("m1", 0, "orders")
     assert Consumer(groups, "c1").beat().error is ErrorCode.GROUP_ID_NOT_FOUND
-    joined = groups.replies[groups.join()]
+    joined = groups.responses[groups.join()]
     assert joined.error is ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     assert groups.commit(5) is ErrorCode.GROUP_ID_NOT_FOUND
     listed = groups.shard.listed()
@@ -109,39 +111,39 @@ def test_kinds_of_groups_do_not_mix() -> None:
     assert others.share("m1", 0, "orders").error is ErrorCode.GROUP_ID_NOT_FOUND
 
 
-def test_a_new_coordinator_knows_the_group_and_what_it_has_read() -> None:
+def test_new_coordinator_loads_group_and_initialized_topics() -> None:
     groups = DrivenShares({"orders": 2, "payments": 1})
     groups.share("m1", 0, "orders", "payments")
     groups.share("m2", 0, "orders")
-    moved = groups.moved()
-    assert (moved.shares.epoch, moved.shares.targets) == (groups.shares.epoch, groups.shares.targets)
-    assert sorted(moved.shares.shared.values(), key=str) == [
+    failover = groups.failover()
+    assert (failover.shares.epoch, failover.shares.targets) == (groups.shares.epoch, groups.shares.targets)
+    assert sorted(failover.shares.shared.values(), key=str) == [
         SharedTopic("orders", (0, 1)),
         SharedTopic("payments", (0,)),
     ]
-    assert moved.share("m1", groups.shares.members["m1"].epoch).error is ErrorCode.NONE
-    assert moved.deleted() is ErrorCode.NON_EMPTY_GROUP
-    moved.share("m1", -1)
-    moved.share("m2", -1)
-    moved.sleep(8 * 24 * 3_600_000)
-    assert moved.shard.listed(), "it has no offsets that could expire"
-    assert moved.deleted() is ErrorCode.NONE
-    assert not moved.moved().shard.listed()
+    assert failover.share("m1", groups.shares.members["m1"].epoch).error is ErrorCode.NONE
+    assert failover.deleted() is ErrorCode.NON_EMPTY_GROUP
+    failover.share("m1", -1)
+    failover.share("m2", -1)
+    failover.sleep(8 * 24 * 3_600_000)
+    assert failover.shard.listed(), "it has no offsets that could expire"
+    assert failover.deleted() is ErrorCode.NONE
+    assert not failover.failover().shard.listed()
 
 
-def test_topics_that_are_gone_are_forgotten() -> None:
+def test_deleted_topic_is_removed_from_assignment_and_initialized_topics() -> None:
     groups = DrivenShares({"orders": 1, "payments": 1})
     epoch = groups.share("m1", 0, "orders", "payments").member_epoch
-    groups.have_topics({"payments": 2})
-    reply = groups.share("m1", epoch)
-    assert reply.assignment is not None and groups.names(reply.assignment) == ("payments-0", "payments-1")
+    groups.set_topics({"payments": 2})
+    response = groups.share("m1", epoch)
+    assert response.assignment is not None and groups.names(response.assignment) == ("payments-0", "payments-1")
     assert list(groups.shares.shared.values()) == [SharedTopic("payments", (0, 1))]
 
 
 @given(st.lists(st.frozensets(st.sampled_from([UUID(int=1), UUID(int=2)])), max_size=6), st.integers(0, 8))
 @settings(max_examples=200, deadline=None)
-def test_every_partition_has_a_reader_and_every_member_something_to_read(wants: list[Any], size: int) -> None:
-    subscribers = [Subscriber(f"m{number}", None, topics, frozenset()) for number, topics in enumerate(wants)]
+def test_simple_assignor_covers_every_partition_and_member(subscriptions: list[Any], size: int) -> None:
+    subscribers = [Subscriber(f"m{number}", None, topics, frozenset()) for number, topics in enumerate(subscriptions)]
     sizes = {UUID(int=1): size, UUID(int=2): 3}
     assigned = assign_shared(subscribers, sizes)
     for topic, count in sizes.items():

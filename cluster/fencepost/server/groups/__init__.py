@@ -1,7 +1,7 @@
 """The group coordinator's state machines: membership and committed offsets.
 
-`classic`, `consumer` and `share` hold one protocol each, `migration` what lies between the first two. The rest is what
-they have in common.
+`classic`, `consumer` and `share` each implement one protocol, and `migration` converts between the first two. The other
+modules are common to all three.
 """
 
 from fencepost.base.moments import Moment
@@ -25,7 +25,7 @@ from fencepost.server.groups.consumer.states import ConsumerGroupState, MemberSt
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, assigned_partitions
 from fencepost.server.groups.operation import Topics
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition, by_topic, named
-from fencepost.server.groups.record_codec import GroupKey, OffsetKey, Subject, read_key, read_offset
+from fencepost.server.groups.record_codec import GroupKey, OffsetKey, RecordType, read_key, read_offset
 from fencepost.server.groups.requests import (
     NO_COMMIT,
     UNSTABLE,
@@ -72,10 +72,10 @@ __all__ = [
     "Moment",
     "OffsetKey",
     "Partitions",
+    "RecordType",
     "ShareGroup",
     "ShareHeartbeat",
     "SharedTopic",
-    "Subject",
     "SyncRequest",
     "SyncResponse",
     "TopicIdPartition",

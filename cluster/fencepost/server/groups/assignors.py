@@ -17,7 +17,7 @@ from fencepost.server.groups.partitions import Partitions, TopicIdPartition
 
 
 class Subscriber(Struct, frozen=True):
-    """One member as an assignor sees it: the topics it wants, and its part of the last target assignment."""
+    """An assignor's view of a member: its subscribed topics and its previous target assignment."""
 
     member_id: str
     instance_id: str | None
@@ -25,132 +25,146 @@ class Subscriber(Struct, frozen=True):
     target: Partitions
 
 
-Sizes = Mapping[TopicId, int]
-"""How many partitions each topic has."""
+PartitionCounts = Mapping[TopicId, int]
+"""The number of partitions of each topic."""
 
-Assignor = Callable[[Sequence[Subscriber], Sizes], dict[str, Partitions]]
+Assignor = Callable[[Sequence[Subscriber], PartitionCounts], dict[str, Partitions]]
 
 
-def assign_range(subscribers: Sequence[Subscriber], sizes: Sizes) -> dict[str, Partitions]:
-    """Give each topic's partitions out in ranges; static members come first, by their instance ids."""
-    given: dict[str, list[TopicIdPartition]] = {each.member_id: [] for each in subscribers}
-    ordered = sorted(subscribers, key=lambda each: (each.instance_id is None, each.instance_id or each.member_id))
-    for topic_id in sorted(sizes):
-        wanting = [each for each in ordered if topic_id in each.topics]
-        for index, each in enumerate(wanting):
-            quota, extra = divmod(sizes[topic_id], len(wanting))
+def assign_range(subscribers: Sequence[Subscriber], partition_counts: PartitionCounts) -> dict[str, Partitions]:
+    """Assign each topic's partitions in contiguous ranges. Static members come first, ordered by instance ID."""
+    assignments: dict[str, list[TopicIdPartition]] = {member.member_id: [] for member in subscribers}
+    ordered = sorted(
+        subscribers, key=lambda member: (member.instance_id is None, member.instance_id or member.member_id)
+    )
+    for topic_id in sorted(partition_counts):
+        subscribed = [member for member in ordered if topic_id in member.topics]
+        for index, member in enumerate(subscribed):
+            quota, extra = divmod(partition_counts[topic_id], len(subscribed))
             start = index * quota + min(index, extra)
             end = start + quota + (index < extra)
-            given[each.member_id] += [TopicIdPartition(topic_id, number) for number in range(start, end)]
-    return {member_id: frozenset(partitions) for member_id, partitions in given.items()}
+            assignments[member.member_id] += [TopicIdPartition(topic_id, number) for number in range(start, end)]
+    return {member_id: frozenset(partitions) for member_id, partitions in assignments.items()}
 
 
-def assign_uniform(subscribers: Sequence[Subscriber], sizes: Sizes) -> dict[str, Partitions]:
-    """Give everybody as much as anybody else, as far as subscriptions allow, and leave what can stay where it is."""
-    ordered = sorted(subscribers, key=lambda each: each.member_id)
+def assign_uniform(subscribers: Sequence[Subscriber], partition_counts: PartitionCounts) -> dict[str, Partitions]:
+    """Balance the partitions as evenly as the subscriptions allow, moving as few as possible."""
+    ordered = sorted(subscribers, key=lambda member: member.member_id)
     if not ordered:
         return {}
-    taken: dict[TopicIdPartition, str] = {}
-    held: dict[str, list[TopicIdPartition]] = {}
-    for each in ordered:
-        kept = [part for part in sorted(each.target) if part not in taken and _may_hold(each, part, sizes)]
-        taken |= dict.fromkeys(kept, each.member_id)
-        held[each.member_id] = kept
-    free = [
-        part
-        for topic_id in sorted(sizes)
-        for number in range(sizes[topic_id])
-        if (part := TopicIdPartition(topic_id, number)) not in taken
+    owners: dict[TopicIdPartition, str] = {}
+    assignments_by_member: dict[str, list[TopicIdPartition]] = {}
+    for member in ordered:
+        kept = [tp for tp in sorted(member.target) if tp not in owners and _may_keep(member, tp, partition_counts)]
+        owners |= dict.fromkeys(kept, member.member_id)
+        assignments_by_member[member.member_id] = kept
+    unassigned = [
+        tp
+        for topic_id in sorted(partition_counts)
+        for number in range(partition_counts[topic_id])
+        if (tp := TopicIdPartition(topic_id, number)) not in owners
     ]
-    if all(each.topics == ordered[0].topics for each in ordered):
-        free = [part for part in free if part.topic_id in ordered[0].topics]
-        _fill_quotas(held, free)
+    if all(member.topics == ordered[0].topics for member in ordered):
+        unassigned = [tp for tp in unassigned if tp.topic_id in ordered[0].topics]
+        _fill_quotas(assignments_by_member, unassigned)
     else:
-        _give_to_the_poorest(ordered, held, free)
-        _level(ordered, held, sizes)
-    return {member_id: frozenset(partitions) for member_id, partitions in held.items()}
+        _assign_to_least_loaded(ordered, assignments_by_member, unassigned)
+        _balance(ordered, assignments_by_member, partition_counts)
+    return {member_id: frozenset(partitions) for member_id, partitions in assignments_by_member.items()}
 
 
-def _may_hold(subscriber: Subscriber, partition: TopicIdPartition, sizes: Sizes) -> bool:
-    return partition.topic_id in subscriber.topics and partition.partition < sizes.get(partition.topic_id, 0)
+def _may_keep(subscriber: Subscriber, partition: TopicIdPartition, partition_counts: PartitionCounts) -> bool:
+    return partition.topic_id in subscriber.topics and partition.partition < partition_counts.get(partition.topic_id, 0)
 
 
-def _fill_quotas(held: dict[str, list[TopicIdPartition]], free: list[TopicIdPartition]) -> None:
-    """All want the same: everybody's quota is known. Those who hold the most keep the extra ones."""
-    total = len(free) + sum(map(len, held.values()))
-    quota, extra = divmod(total, len(held))
-    richest_first = sorted(held, key=lambda member_id: -len(held[member_id]))
-    quotas = {member_id: quota + (place < extra) for place, member_id in enumerate(richest_first)}
-    for member_id, partitions in held.items():
-        free += partitions[quotas[member_id] :]
+def _fill_quotas(assignments_by_member: dict[str, list[TopicIdPartition]], unassigned: list[TopicIdPartition]) -> None:
+    """Balance members with identical subscriptions. The members with the most partitions keep the remainder."""
+    total = len(unassigned) + sum(map(len, assignments_by_member.values()))
+    quota, extra = divmod(total, len(assignments_by_member))
+    most_loaded_first = sorted(assignments_by_member, key=lambda member_id: -len(assignments_by_member[member_id]))
+    quotas = {member_id: quota + (rank < extra) for rank, member_id in enumerate(most_loaded_first)}
+    for member_id, partitions in assignments_by_member.items():
+        unassigned += partitions[quotas[member_id] :]
         del partitions[quotas[member_id] :]
-    remaining = iter(free)
-    for member_id, partitions in held.items():
+    remaining = iter(unassigned)
+    for member_id, partitions in assignments_by_member.items():
         while len(partitions) < quotas[member_id]:
             partitions.append(next(remaining))
 
 
-def _give_to_the_poorest(
-    subscribers: Sequence[Subscriber], held: dict[str, list[TopicIdPartition]], free: Iterable[TopicIdPartition]
+def _assign_to_least_loaded(
+    subscribers: Sequence[Subscriber],
+    assignments_by_member: dict[str, list[TopicIdPartition]],
+    unassigned: Iterable[TopicIdPartition],
 ) -> None:
-    """Give what nobody has to whoever wants it and has the least; topics that few want come first."""
-    wanting: dict[TopicId, list[str]] = {}
-    for each in subscribers:
-        for topic_id in sorted(each.topics):
-            wanting.setdefault(topic_id, []).append(each.member_id)
+    """Assign each partition to its least loaded subscriber, starting with the topics that have fewest subscribers."""
+    subscribed: dict[TopicId, list[str]] = {}
+    for member in subscribers:
+        for topic_id in sorted(member.topics):
+            subscribed.setdefault(topic_id, []).append(member.member_id)
     topics: dict[TopicId, list[TopicIdPartition]] = {}
-    for partition in free:
+    for partition in unassigned:
         topics.setdefault(partition.topic_id, []).append(partition)
-    for topic_id in sorted(topics, key=lambda key: (len(wanting.get(key, ())), key)):
-        poorest = [(len(held[member_id]), member_id) for member_id in wanting.get(topic_id, ())]
-        heapify(poorest)
-        for partition in topics[topic_id] if poorest else ():
-            count, member_id = heappop(poorest)
-            held[member_id].append(partition)
-            heappush(poorest, (count + 1, member_id))
+    for topic_id in sorted(topics, key=lambda key: (len(subscribed.get(key, ())), key)):
+        least_loaded = [
+            (len(assignments_by_member[member_id]), member_id) for member_id in subscribed.get(topic_id, ())
+        ]
+        heapify(least_loaded)
+        for partition in topics[topic_id] if least_loaded else ():
+            count, member_id = heappop(least_loaded)
+            assignments_by_member[member_id].append(partition)
+            heappush(least_loaded, (count + 1, member_id))
 
 
-def _level(subscribers: Sequence[Subscriber], held: dict[str, list[TopicIdPartition]], sizes: Sizes) -> None:
-    """Move partitions from whoever has more to whoever wants them and has at least two fewer, until nobody has.
+def _balance(
+    subscribers: Sequence[Subscriber],
+    assignments_by_member: dict[str, list[TopicIdPartition]],
+    partition_counts: PartitionCounts,
+) -> None:
+    """Move partitions to subscribers that have at least two fewer than the owner, until no such move is left.
 
-    Each move makes the counts more equal, so that it ends.
+    This terminates because every move makes the counts more even.
     """
     moved = True
     while moved:
         moved = False
-        for topic_id in sorted(sizes):
-            wanting = [each.member_id for each in subscribers if topic_id in each.topics]
-            while _move_one(topic_id, wanting, held):
+        for topic_id in sorted(partition_counts):
+            subscribed = [member.member_id for member in subscribers if topic_id in member.topics]
+            while _move_one(topic_id, subscribed, assignments_by_member):
                 moved = True
 
 
-def _move_one(topic_id: TopicId, wanting: Sequence[str], held: dict[str, list[TopicIdPartition]]) -> bool:
-    holding = [member_id for member_id in wanting if any(part.topic_id == topic_id for part in held[member_id])]
-    if not holding:
+def _move_one(
+    topic_id: TopicId, subscribed: Sequence[str], assignments_by_member: dict[str, list[TopicIdPartition]]
+) -> bool:
+    holders = [
+        member_id for member_id in subscribed if any(tp.topic_id == topic_id for tp in assignments_by_member[member_id])
+    ]
+    if not holders:
         return False
-    richest = max(holding, key=lambda member_id: len(held[member_id]))
-    poorest = min(wanting, key=lambda member_id: len(held[member_id]))
-    if len(held[richest]) - len(held[poorest]) < 2:
+    most_loaded = max(holders, key=lambda member_id: len(assignments_by_member[member_id]))
+    least_loaded = min(subscribed, key=lambda member_id: len(assignments_by_member[member_id]))
+    if len(assignments_by_member[most_loaded]) - len(assignments_by_member[least_loaded]) < 2:
         return False
-    partition = next(part for part in reversed(held[richest]) if part.topic_id == topic_id)
-    held[richest].remove(partition)
-    held[poorest].append(partition)
+    partition = next(tp for tp in reversed(assignments_by_member[most_loaded]) if tp.topic_id == topic_id)
+    assignments_by_member[most_loaded].remove(partition)
+    assignments_by_member[least_loaded].append(partition)
     return True
 
 
-def assign_shared(subscribers: Sequence[Subscriber], sizes: Sizes) -> dict[str, Partitions]:
-    """Deal each topic's partitions out in turn, going round members and partitions until both have had one."""
-    ordered = sorted(subscribers, key=lambda each: each.member_id)
-    given: dict[str, list[TopicIdPartition]] = {each.member_id: [] for each in ordered}
-    for topic_id in sorted(sizes):
-        wanting = [each.member_id for each in ordered if topic_id in each.topics]
-        size = sizes[topic_id]
-        for turn in range(max(len(wanting), size) if wanting and size else 0):
-            given[wanting[turn % len(wanting)]].append(TopicIdPartition(topic_id, turn % size))
-    return {member_id: frozenset(partitions) for member_id, partitions in given.items()}
+def assign_shared(subscribers: Sequence[Subscriber], partition_counts: PartitionCounts) -> dict[str, Partitions]:
+    """Assign round-robin, until every partition has a member and every subscriber has a partition of the topic."""
+    ordered = sorted(subscribers, key=lambda member: member.member_id)
+    assignments: dict[str, list[TopicIdPartition]] = {member.member_id: [] for member in ordered}
+    for topic_id in sorted(partition_counts):
+        subscribed = [member.member_id for member in ordered if topic_id in member.topics]
+        size = partition_counts[topic_id]
+        for index in range(max(len(subscribed), size) if subscribed and size else 0):
+            assignments[subscribed[index % len(subscribed)]].append(TopicIdPartition(topic_id, index % size))
+    return {member_id: frozenset(partitions) for member_id, partitions in assignments.items()}
 
 
 ASSIGNORS: Mapping[str, Assignor] = {"uniform": assign_uniform, "range": assign_range}
-"""The assignors of consumer groups by the names that members ask for."""
+"""The consumer group assignors, by the name that members request."""
 
 SHARE_ASSIGNOR = "simple"

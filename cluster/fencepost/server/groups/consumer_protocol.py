@@ -14,19 +14,19 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import INT16, INT32, Cursor, MalformedMessage, string
 
 CONSUMER_PROTOCOL = "consumer"
-"""The protocol type of consumers; others, such as Kafka Connect's, put something else into the bytes."""
+"""The protocol type of consumers. Other types, such as Kafka Connect's, embed different formats."""
 
 Protocols = tuple[tuple[str, bytes], ...]
-"""The assignors that a member supports, best first, each with the member's subscription as that assignor reads it.
+"""A member's supported assignors in order of preference, each with its encoded subscription.
 
-The bytes are the clients' own affair and are passed through untouched (KIP-429 and others live in them).
+The bytes belong to the clients (for example, KIP-429 data) and are forwarded unchanged.
 """
 
 _NO_DATA = INT32.pack(-1)
 
 
 class Subscription(Struct, frozen=True):
-    """What a consumer of the classic protocol says when it joins. Versions before 1 do not say what it owns."""
+    """A classic consumer's subscription. Version 0 has no owned partitions."""
 
     version: int
     topics: tuple[str, ...]
@@ -35,14 +35,14 @@ class Subscription(Struct, frozen=True):
 
 
 def read_topics(metadata: bytes) -> list[str]:
-    """Return the topics of a subscription; the rest is not looked at. Raises MalformedMessage."""
+    """Return the topics of a subscription, ignoring its other fields. Raises MalformedMessage."""
     cursor = Cursor(metadata)
-    cursor.number(INT16)  # the version; all begin with the topics
+    cursor.number(INT16)  # every version starts with the topics
     return [cursor.text(False) for _ in cursor.elements(False)]
 
 
 def read_subscription(metadata: bytes) -> Subscription:
-    """Read what a consumer says when it joins. Raises MalformedMessage."""
+    """Decode a subscription. Raises MalformedMessage."""
     cursor = Cursor(metadata)
     version = cursor.number(INT16)
     if version < 0:
@@ -52,13 +52,13 @@ def read_subscription(metadata: bytes) -> Subscription:
     owned = _partitions(cursor) if version >= 1 else ()
     rack_id = None
     if version >= 3:
-        cursor.number(INT32)  # the generation in which it owned them
+        cursor.number(INT32)  # the generation of the owned partitions
         rack_id = cursor.string(False)
     return Subscription(version, topics, owned, rack_id)
 
 
 def assigned_partitions(assignment: bytes) -> tuple[TopicPartition, ...]:
-    """Return the partitions of an assignment, in order; nothing when it is empty or no consumer's."""
+    """Return the sorted partitions of an assignment. Returns none if it is empty or not a consumer's."""
     try:
         return read_assignment(assignment)[0] if assignment else ()
     except MalformedMessage:
@@ -66,19 +66,16 @@ def assigned_partitions(assignment: bytes) -> tuple[TopicPartition, ...]:
 
 
 def read_assignment(assignment: bytes) -> tuple[tuple[TopicPartition, ...], bytes]:
-    """Return the partitions of an assignment, in order, and what its assignor put beside them.
-
-    Raises MalformedMessage.
-    """
+    """Return the sorted partitions and the user data of an assignment. Raises MalformedMessage."""
     cursor = Cursor(assignment)
     cursor.number(INT16)
     partitions = tuple(sorted(_partitions(cursor)))
-    says_more = cursor.position < len(assignment)
-    return partitions, bytes(cursor.data(False) or b"") if says_more else b""
+    has_user_data = cursor.position < len(assignment)
+    return partitions, bytes(cursor.data(False) or b"") if has_user_data else b""
 
 
 def write_assignment(partitions: Iterable[TopicPartition], version: int) -> bytes:
-    """Return an assignment in the version of the subscription that it answers."""
+    """Encode an assignment. `version` is that of the member's subscription."""
     topics: dict[str, list[int]] = {}
     for topic, number in partitions:
         topics.setdefault(topic, []).append(number)

@@ -21,18 +21,18 @@ from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 
-class Member(Struct, frozen=True):
-    """One member. `instance_id` is a static member's name (KIP-345)."""
+class BaseMember(Struct, frozen=True):
+    """A group member. `instance_id` is set for a static member (KIP-345)."""
 
     member_id: str
     instance_id: str | None
 
 
-M = TypeVar("M", bound=Member)
+M = TypeVar("M", bound=BaseMember)
 
 
-class Group(Generic[M]):
-    """One group. `members` keeps the order in which members came."""
+class BaseGroup(Generic[M]):
+    """A group of any type. `members` is in join order."""
 
     __slots__ = ()
 
@@ -43,28 +43,28 @@ class Group(Generic[M]):
     @property
     @abstractmethod
     def state(self) -> Enum:
-        """What the group is doing; the value is its name in Kafka."""
+        """The group's state, whose value is Kafka's name for it."""
 
     def static_member(self, instance_id: str | None) -> M | None:
-        """Return the member that has an instance id."""
+        """Return the member with this instance ID, if any."""
         if instance_id is None:
             return None
         return next((member for member in self.members.values() if member.instance_id == instance_id), None)
 
-    # --- admins -----------------------------------------------------------------------------------
+    # --- admin APIs -------------------------------------------------------------------------------
 
     @property
     def is_empty(self) -> bool:
-        """Whether it may be deleted, as it has no members."""
+        """Whether the group has no members and so can be deleted."""
         return not self.members
 
     @abstractmethod
     def listed(self) -> ListedGroup:
-        """Return it as ListGroups shows it."""
+        """Return the group's ListGroups entry."""
 
     @abstractmethod
     def tombstones(self) -> list[LogRecord]:
-        """Return the records that delete it, but not its offsets."""
+        """Return the tombstones that delete the group, excluding its offsets."""
 
     # --- committed offsets ------------------------------------------------------------------------
 
@@ -72,60 +72,60 @@ class Group(Generic[M]):
     def validate_offset_commit(
         self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
     ) -> ErrorCode:
-        """Return why somebody may not commit for it, or NONE (Kafka: `validateOffsetCommit`).
+        """Return the error for an offset commit, or NONE (Kafka: `validateOffsetCommit`).
 
-        Whoever is no member, such as an admin or a consumer that assigns itself, may commit for an empty group only. A
-        producer that does not say for which member it commits is fenced by its own epoch, and needs no group for that.
+        A non-member, such as an admin client or a standalone consumer, may commit only if the group is empty. A
+        transactional commit without member information is accepted, because the producer epoch fences it.
         """
 
-    def fetch_refusal(self, identity: MemberIdentity) -> ErrorCode:
-        """Return why a member may not be told offsets, or NONE."""
+    def validate_offset_fetch(self, identity: MemberIdentity) -> ErrorCode:
+        """Return the error for an offset fetch, or NONE."""
         return ErrorCode.NONE
 
-    def heard(self, member_id: str, now_ms: int) -> Self:
-        """Return it after a commit of a member, where that is a sign of life."""
+    def with_renewed_session(self, member_id: str, now_ms: int) -> Self:
+        """Return the group after a member's offset commit, for group types in which that counts as a heartbeat."""
         return self
 
     @abstractmethod
     def subscribed_topics(self) -> Collection[str] | None:
-        """Return the topics that any member subscribes to, in order; None when that cannot be known."""
+        """Return the sorted topics that any member subscribes to, or None if they are unknown."""
 
-    def offset_deletion_refusal(self) -> ErrorCode:
-        """Return why none of its offsets may be deleted, or NONE."""
+    def validate_offset_delete(self) -> ErrorCode:
+        """Return the error that prevents deleting any of the group's offsets, or NONE."""
         return ErrorCode.NONE
 
     def topics_in_use(self) -> Collection[str] | None:
-        """Return the topics whose offsets cannot expire; None when none of any topic can."""
+        """Return the topics whose offsets cannot expire, or None if no offset can."""
         return self.subscribed_topics()
 
     @property
     def empty_since_ms(self) -> int:
-        """Since when (1970) all of its offsets expire together; NO_TIMESTAMP when each counts from its own commit."""
+        """The wall-clock time from which all offsets expire together, or NO_TIMESTAMP to use each commit time."""
         return NO_TIMESTAMP
 
     @property
-    def ends_with_its_offsets(self) -> bool:
-        """Whether it is forgotten when its last offset has expired."""
+    def expires_with_offsets(self) -> bool:
+        """Whether the group is deleted when its last offset expires."""
         return self.is_empty
 
-    # --- time and the trace -----------------------------------------------------------------------
+    # --- timeouts and tracing ---------------------------------------------------------------------
 
     @abstractmethod
     def next_deadline_ms(self) -> int | None:
-        """Return when something happens to it if nobody asks it anything."""
+        """Return the group's earliest timeout."""
 
     @abstractmethod
-    def renewed(self, settings: GroupSettings, now_ms: int) -> Self:
-        """Return it as a new coordinator takes it over: all members have a full session to find that coordinator."""
+    def on_loaded(self, settings: GroupSettings, now_ms: int) -> Self:
+        """Return the group with every session restarted, so that members have time to find the new coordinator."""
 
     @abstractmethod
     def traced(self) -> GroupStateChanged:
-        """Return its state and generation as the trace tells of them."""
+        """Return the trace event for the group's state and generation."""
 
     @abstractmethod
     def owners(self, image: MetadataImage) -> Iterator[TraceEvent]:
-        """Yield what each member was told last to use, for a listener of the trace who comes late."""
+        """Yield each member's latest assignment, for a trace listener that attaches late."""
 
 
-AnyGroup = Group[Any]
-"""A group of any kind; the same id may be of one kind today and of another tomorrow."""
+AnyGroup = BaseGroup[Any]
+"""A group of any type. A group ID can change its type over time."""

@@ -19,11 +19,11 @@ from fencepost.base.ids import TopicId
 from fencepost.base.moments import Moment
 from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.groups import ConsumerAssigned, GroupStateChanged
-from fencepost.server.groups.assignors import Sizes, Subscriber
-from fencepost.server.groups.group import Group, Member
+from fencepost.server.groups.assignors import PartitionCounts, Subscriber
+from fencepost.server.groups.group import BaseGroup, BaseMember
 from fencepost.server.groups.operation import GroupOperation, Topics
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, named
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.requests import (
     UNKNOWN_MEMBER,
     DescribedConsumer,
@@ -34,18 +34,15 @@ from fencepost.server.groups.requests import (
 from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
-LEAVES = -1
-"""The member epoch of a member that leaves."""
+LEAVE_EPOCH = -1
+"""The member epoch in a request to leave."""
 
-JOINS = 0
-"""The member epoch of a member that joins."""
+JOIN_EPOCH = 0
+"""The member epoch in a request to join."""
 
 
-class ModernMember(Member, frozen=True):
-    """One member: what it says of itself, the epoch that it has reached, and what it may read there.
-
-    All but `expires_ms` is written to the log.
-    """
+class ModernMember(BaseMember, frozen=True):
+    """A member's metadata, epoch and current assignment. Everything except `expires_ms` is persisted."""
 
     instance_id: str | None = None
     rack_id: str | None = None
@@ -59,20 +56,20 @@ class ModernMember(Member, frozen=True):
 
     @property
     def next_deadline_ms(self) -> int:
-        """When it is thrown out if nothing is heard of it."""
+        """The time at which the member's session expires."""
         return self.expires_ms
 
     @property
     def is_classic(self) -> bool:
-        """Whether it still speaks the classic protocol (KIP-848, migration)."""
+        """Whether the member uses the classic protocol during a migration (KIP-848)."""
         return False
 
     def in_epoch(self, epoch: int) -> Self:
-        """Return the member in another epoch; that of before is remembered, in case the answer gets lost."""
+        """Return the member in a new epoch. The previous epoch is kept in case the response is lost."""
         return replace(self, epoch=epoch, previous_epoch=self.epoch)
 
     def described(self, target: Partitions) -> DescribedConsumer:
-        """Return it as admins see it."""
+        """Return the member's entry in a describe response."""
         return DescribedConsumer(
             self.member_id,
             self.instance_id,
@@ -91,25 +88,25 @@ class ModernMember(Member, frozen=True):
 M = TypeVar("M", bound=ModernMember)
 
 
-class Keys(NamedTuple):
-    """The keys under which one kind of group is written."""
+class GroupRecordTypes(NamedTuple):
+    """The record types of one group type."""
 
-    group: Subject
-    member: Subject
-    target_epoch: Subject
-    target: Subject
-    current: Subject
+    group: RecordType
+    member: RecordType
+    target_epoch: RecordType
+    target: RecordType
+    current: RecordType
 
 
-class ModernGroup(Group[M], Struct, frozen=True):
-    """One group.
+class ModernGroup(BaseGroup[M], Struct, frozen=True):
+    """The base of consumer and share groups.
 
-    `epoch` rises with every change of members, subscriptions or subscribed topics; `target_epoch` is the epoch of
-    which `targets` is the assignment. `metadata_hash` is what the subscribed topics looked like at `epoch`.
-    `topics_seen` counts changes of the cluster's topics: it says which of them this group has looked at.
+    `epoch` is bumped whenever members, subscriptions or subscribed topics change. `targets` is the assignment computed
+    for `target_epoch`. `metadata_hash` is the hash of the subscribed topics at `epoch`. `topics_seen` is the last
+    `Topics.version` that the group has processed.
     """
 
-    keys: ClassVar[Keys]
+    keys: ClassVar[GroupRecordTypes]
 
     group_id: str
     epoch: int = 0
@@ -119,21 +116,21 @@ class ModernGroup(Group[M], Struct, frozen=True):
     targets: Mapping[str, Partitions] = field(default_factory=dict)
     topics_seen: int = -1
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     def topics_of(self, member: M) -> tuple[str, ...]:
-        """Return the topics that a member subscribes to, in order."""
+        """Return a member's subscribed topics, sorted."""
         return member.topics
 
     def subscribed_topics(self) -> tuple[str, ...]:
-        """Return the topics that any member subscribes to, in order."""
+        """Return the topics that any member subscribes to, sorted."""
         names: dict[str, None] = {}
         for member in self.members.values():
             names |= dict.fromkeys(self.topics_of(member))
         return tuple(sorted(names))
 
     def find_static(self, instance_id: str | None, member_id: str) -> M:
-        """Return the member with an instance id. Raises KafkaError without one, or when another process has it now."""
+        """Return the member with an instance ID. Raises KafkaError if it is unknown or has another member ID."""
         member = self.static_member(instance_id)
         if member is None:
             raise KafkaError(ErrorCode.UNKNOWN_MEMBER_ID, f"Instance id {instance_id} is unknown.")
@@ -145,40 +142,40 @@ class ModernGroup(Group[M], Struct, frozen=True):
         return member
 
     def find(self, identity: MemberIdentity) -> M:
-        """Return the member that speaks. Raises KafkaError."""
+        """Return the requesting member. Raises KafkaError."""
         if identity.instance_id is not None:
             return self.find_static(identity.instance_id, identity.member_id)
         member = self.members.get(identity.member_id)
         if member is None:
-            raise self.unknown(identity.member_id)
+            raise self.unknown_member_error(identity.member_id)
         return member
 
     def next_deadline_ms(self) -> int | None:
-        """Return when something happens to this group if nobody asks it anything."""
+        """Return the group's earliest timeout."""
         return min((member.next_deadline_ms for member in self.members.values()), default=None)
 
-    def late_members(self, now_ms: int) -> list[str]:
-        """Return the ids of the members whose time is up."""
+    def expired_members(self, now_ms: int) -> list[str]:
+        """Return the IDs of the members whose deadlines have passed."""
         return [member_id for member_id, member in self.members.items() if member.next_deadline_ms <= now_ms]
 
     def traced(self) -> GroupStateChanged:
-        """Return its state and epoch as the trace tells of them."""
+        """Return the trace event for the group's state and epoch."""
         return GroupStateChanged(self.group_id, self.state.value, self.epoch, tuple(self.members), "")
 
     def owners(self, image: MetadataImage) -> Iterator[TraceEvent]:
-        """Yield what each member was told last to use."""
+        """Yield each member's current assignment."""
         for member in self.members.values():
             partitions = tuple(map(str, named(member.assigned, image)))
             yield ConsumerAssigned(self.group_id, member.member_id, member.epoch, partitions)
 
-    # --- admins -----------------------------------------------------------------------------------
+    # --- admin APIs -------------------------------------------------------------------------------
 
     def listed(self) -> ListedGroup:
-        """Return it as ListGroups shows it."""
+        """Return the group's ListGroups entry."""
         return ListedGroup(self.group_id, self.state.value, self.group_type, self.group_type)
 
     def described(self, settings: GroupSettings) -> DescribedConsumerGroup:
-        """Return it as ConsumerGroupDescribe and ShareGroupDescribe show it."""
+        """Return the group's ConsumerGroupDescribe or ShareGroupDescribe entry."""
         members = tuple(
             member.described(self.targets.get(member_id, NO_PARTITIONS)) for member_id, member in self.members.items()
         )
@@ -186,51 +183,51 @@ class ModernGroup(Group[M], Struct, frozen=True):
         return DescribedConsumerGroup(self.group_id, self.state.value, self.epoch, self.target_epoch, assignor, members)
 
     def tombstones(self) -> list[LogRecord]:
-        """Return the records that delete it: of each member what it got before itself, and the group last."""
+        """Return the tombstones that delete the group: assignments before their members, and the group last."""
         found = [record for member_id in self.members for record in self.member_tombstones(member_id)]
         found += [(key, None) for key in self.own_keys()]
         found += [(write_key(key, self.group_id), None) for key in (self.keys.target_epoch, self.keys.group)]
         return found
 
     def member_tombstones(self, member_id: str) -> Iterator[LogRecord]:
-        """Return the records that delete a member."""
-        for subject in (self.keys.current, self.keys.target, self.keys.member):
-            yield write_key(subject, self.group_id, member_id), None
+        """Yield the tombstones that delete a member."""
+        for record_type in (self.keys.current, self.keys.target, self.keys.member):
+            yield write_key(record_type, self.group_id, member_id), None
 
-    # --- what differs from kind to kind -----------------------------------------------------------
+    # --- specific to the group type ---------------------------------------------------------------
 
     @abstractmethod
     def assignor(self, settings: GroupSettings) -> str:
-        """Return the name of the assignor that makes its target assignment."""
+        """Return the name of the assignor to use."""
 
     @abstractmethod
-    def assigned(
-        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    def compute_targets(
+        self, subscribers: Sequence[Subscriber], partition_counts: PartitionCounts, settings: GroupSettings
     ) -> dict[str, Partitions]:
-        """Return the target assignment of every member."""
+        """Compute the target assignment of every member."""
 
     @abstractmethod
     def own_keys(self) -> Iterator[bytes]:
-        """Return the keys of records that only this kind of group has."""
+        """Return the keys of the records that are specific to this group type."""
 
-    def resolved(self, topics: Topics, now: Moment) -> Self:
-        """Return it with what its subscriptions mean at present."""
+    def with_resolved_regexes(self, topics: Topics, now: Moment) -> Self:
+        """Return the group with any regular expressions resolved against the current topics."""
         return self
 
-    # --- refusals ---------------------------------------------------------------------------------
+    # --- errors -----------------------------------------------------------------------------------
 
-    def unknown(self, member_id: str) -> KafkaError:
-        """Return the refusal of somebody who is no member."""
+    def unknown_member_error(self, member_id: str) -> KafkaError:
+        """Return UNKNOWN_MEMBER_ID."""
         message = f"Member {member_id} is not a member of group {self.group_id}."
         return KafkaError(ErrorCode.UNKNOWN_MEMBER_ID, message)
 
-    def full(self, members_max: int) -> KafkaError:
-        """Return the refusal of one member too many."""
+    def group_full_error(self, members_max: int) -> KafkaError:
+        """Return GROUP_MAX_SIZE_REACHED."""
         message = f"The {self.group_type} group has reached its maximum capacity of {members_max} members."
         return KafkaError(ErrorCode.GROUP_MAX_SIZE_REACHED, message)
 
-    def fenced(self, member: M, epoch: int) -> KafkaError:
-        """Return the refusal of a member that speaks of another epoch than its own: it has to join again."""
+    def fenced_epoch_error(self, member: M, epoch: int) -> KafkaError:
+        """Return FENCED_MEMBER_EPOCH, which makes the member rejoin."""
         compared = "greater" if epoch > member.epoch else "smaller"
         message = (
             f"The {self.group_type} group member has a {compared} member epoch ({epoch}) than the one known by the "
@@ -240,12 +237,12 @@ class ModernGroup(Group[M], Struct, frozen=True):
 
     # --- committed offsets ------------------------------------------------------------------------
 
-    def fetch_refusal(self, identity: MemberIdentity) -> ErrorCode:
-        """Return why a member may not be told offsets, or NONE."""
-        return ErrorCode.NONE if identity.is_anonymous else self.epoch_refusal(identity)
+    def validate_offset_fetch(self, identity: MemberIdentity) -> ErrorCode:
+        """Return the error for an offset fetch, or NONE."""
+        return ErrorCode.NONE if identity.is_anonymous else self.validate_member_epoch(identity)
 
-    def epoch_refusal(self, identity: MemberIdentity) -> ErrorCode:
-        """Refuse who is no member, and a member in another epoch than its own: it does not know what it owns."""
+    def validate_member_epoch(self, identity: MemberIdentity) -> ErrorCode:
+        """Reject an unknown member, or one with the wrong epoch, whose view of its assignment may be stale."""
         member = self.members.get(identity.member_id)
         if member is None:
             return ErrorCode.UNKNOWN_MEMBER_ID
@@ -253,34 +250,34 @@ class ModernGroup(Group[M], Struct, frozen=True):
             return ErrorCode.NONE
         return ErrorCode.ILLEGAL_GENERATION if member.is_classic else ErrorCode.STALE_MEMBER_EPOCH
 
-    # --- the next group ---------------------------------------------------------------------------
+    # --- updates ----------------------------------------------------------------------------------
 
     def with_member(self, member: M) -> Self:
-        """Return the group with a member added or changed."""
+        """Return the group with a member added or updated."""
         return replace(self, members={**self.members, member.member_id: member})
 
     def without_members(self, member_ids: Collection[str], topics: Topics, now: Moment) -> Self:
-        """Return the group without members; its epoch rises, and the next heartbeat makes a new assignment."""
+        """Remove members and bump the group epoch. The next heartbeat computes a new target assignment."""
         members = {key: member for key, member in self.members.items() if key not in member_ids}
         targets = {key: target for key, target in self.targets.items() if key not in member_ids}
         return replace(self, members=members, targets=targets).with_topics(topics, now, has_changed=True)
 
     def with_topics(self, topics: Topics, now: Moment, *, has_changed: bool) -> Self:
-        """Return the group in the next epoch if members or subscriptions have changed, or the subscribed topics have.
+        """Bump the group epoch if members, subscriptions or subscribed topics have changed.
 
-        Regular expressions are looked up when they are new and whenever the cluster's topics change (Kafka: in the
-        background, at the latest after `group.consumer.regex.refresh.interval.ms`).
+        Regular expressions are resolved when they are new and whenever the cluster's topics change. Kafka resolves them
+        in the background, at least every `group.consumer.regex.refresh.interval.ms`.
         """
         if not has_changed and self.topics_seen == topics.version:
             return self
-        group = self.resolved(topics, now)
+        group = self.with_resolved_regexes(topics, now)
         metadata_hash = hash_of_topics(group.subscribed_topics(), topics.image)
-        is_next = has_changed or group != self or metadata_hash != self.metadata_hash
-        epoch = self.epoch + is_next
+        must_bump = has_changed or group != self or metadata_hash != self.metadata_hash
+        epoch = self.epoch + must_bump
         return replace(group, epoch=epoch, metadata_hash=metadata_hash, topics_seen=topics.version)
 
     def with_targets(self, topics: Topics, settings: GroupSettings) -> Self:
-        """Return the group with the target assignment of its epoch."""
+        """Compute a new target assignment if the group epoch is ahead of the target epoch."""
         if self.epoch <= self.target_epoch:
             return self
         found = topics.image.topics
@@ -293,33 +290,35 @@ class ModernGroup(Group[M], Struct, frozen=True):
             )
             for member in self.members.values()
         ]
-        sizes: dict[TopicId, int] = {
+        partition_counts: dict[TopicId, int] = {
             found[name].topic_id: len(found[name].partitions) for name in self.subscribed_topics() if name in found
         }
-        return replace(self, targets=self.assigned(subscribers, sizes, settings), target_epoch=self.epoch)
+        return replace(
+            self, targets=self.compute_targets(subscribers, partition_counts, settings), target_epoch=self.epoch
+        )
 
 
-def leave(turn: GroupOperation[Any], token: int, identities: Sequence[MemberIdentity]) -> None:
-    """LeaveGroup: let members go, which an admin may name; the answer has one error for each.
+def leave(operation: GroupOperation[Any], token: int, identities: Sequence[MemberIdentity]) -> None:
+    """Handle LeaveGroup, and respond with one error for each member.
 
-    Static members may be named without their member id.
+    An admin can name a static member by instance ID alone.
     """
-    group, errors, leaving = turn.group, [], []
+    group, errors, leaving = operation.group, [], []
     for identity in identities:
-        is_named_only = identity.instance_id is not None and identity.member_id == UNKNOWN_MEMBER
-        named = group.static_member(identity.instance_id) if is_named_only else None
+        has_only_instance_id = identity.instance_id is not None and identity.member_id == UNKNOWN_MEMBER
+        named = group.static_member(identity.instance_id) if has_only_instance_id else None
         try:
             leaving.append((named or group.find(identity)).member_id)
             errors.append(ErrorCode.NONE)
         except KafkaError as error:
             errors.append(error.code)
     if leaving:
-        turn.group = group.without_members(leaving, turn.topics, turn.now)
-    turn.answer(token, tuple(errors))
+        operation.group = group.without_members(leaving, operation.topics, operation.now)
+    operation.respond(token, tuple(errors))
 
 
 def hash_of_topics(names: Sequence[str], image: MetadataImage) -> int:
-    """Return a number that changes when topics come, go, are recreated or grow; 0 when none of them exists."""
+    """Return a hash that changes when a topic is created, deleted, recreated or expanded. It is 0 if none exist."""
     digest = blake2b(digest_size=8)
     is_empty = True
     for name in names:

@@ -15,9 +15,9 @@ from msgspec.structs import replace
 
 from fencepost.base.decisions import LogRecord
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, length, string, tagged
-from fencepost.server.groups.modern import Keys, ModernGroup, ModernMember
+from fencepost.server.groups.modern import GroupRecordTypes, ModernGroup, ModernMember
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition, by_topic
-from fencepost.server.groups.record_codec import GroupKey, Subject, write_key
+from fencepost.server.groups.record_codec import GroupKey, RecordType, write_key
 
 _VALUE_VERSION = 0
 _METADATA_HASH_TAG = 0
@@ -26,14 +26,15 @@ NO_TAGS = tagged(())
 M = TypeVar("M", bound=ModernMember)
 
 
-class Layout(Struct, Generic[M], frozen=True):
-    """How one kind of group is written. `own` is the key of records that only this kind has; `read_own` reads them.
+class RecordLayout(Struct, Generic[M], frozen=True):
+    """The record types and codecs of one group type.
 
-    `make_group` returns a group with an id and what its own records say, by their keys' detail.
+    `own` is the record type that only this group type has, and `read_own` decodes it. `make_group` builds a group from
+    its ID and those records, keyed by `GroupKey.detail`.
     """
 
-    keys: Keys
-    own: Subject
+    keys: GroupRecordTypes
+    own: RecordType
     make_group: Callable[[str, dict[str, Any]], ModernGroup[M]]
     make_member: Callable[[str], M]
     write_member: Callable[[M], bytes]
@@ -46,9 +47,9 @@ class Layout(Struct, Generic[M], frozen=True):
 
 
 def changes(
-    layout: Layout[M], before: ModernGroup[M] | None, after: ModernGroup[M], own: Iterable[LogRecord] = ()
+    layout: RecordLayout[M], before: ModernGroup[M] | None, after: ModernGroup[M], own: Iterable[LogRecord] = ()
 ) -> list[LogRecord]:
-    """Return the records that turn a group into another; None stands for no group. `own` follow the members."""
+    """Return the records that change `before` (None for a new group) into `after`. `own` follows the members."""
     keys, group_id = layout.keys, after.group_id
     members_before = {} if before is None else before.members
     targets_before = {} if before is None else before.targets
@@ -73,16 +74,16 @@ def changes(
     return found
 
 
-def _differs(write: Callable[[M], bytes], was: M | None, member: M) -> bool:
-    return was is not member and (was is None or write(was) != write(member))
+def _differs(write: Callable[[M], bytes], old: M | None, member: M) -> bool:
+    return old is not member and (old is None or write(old) != write(member))
 
 
-# --- from records to groups -------------------------------------------------------------------------
+# --- replay -----------------------------------------------------------------------------------------
 
 
 @dataclass(slots=True)
-class _Replayed:
-    """A group in the making, from records that compaction may have left in any order."""
+class _PartialGroup:
+    """A partly replayed group. After compaction, its records can be in any order."""
 
     epoch: int | None = None
     metadata_hash: int = 0
@@ -94,56 +95,56 @@ class _Replayed:
 
 
 class ReplayedGroups(Generic[M]):
-    """The groups of one kind in a log while it is read."""
+    """Rebuilds the groups of one type from the log."""
 
-    def __init__(self, layout: Layout[M]) -> None:
+    def __init__(self, layout: RecordLayout[M]) -> None:
         self._layout = layout
-        self._groups: dict[str, _Replayed] = {}
+        self._groups: dict[str, _PartialGroup] = {}
 
     def replay(self, key: GroupKey, value: bytes | None) -> None:
-        """Take one record in, if it is of this kind. Raises MalformedMessage; nothing has changed then."""
+        """Apply a record, if it belongs to this group type. Raises MalformedMessage without changing anything."""
         layout, keys, member_id = self._layout, self._layout.keys, key.detail
-        if key.subject not in (*keys, layout.own):
+        if key.record_type not in (*keys, layout.own):
             return
-        group = self._groups.setdefault(key.group_id, _Replayed())
+        group = self._groups.setdefault(key.group_id, _PartialGroup())
         if value is None:
-            self._forget(group, key)
+            self._replay_tombstone(group, key)
             return
         member = group.members.get(member_id) or layout.make_member(member_id)
-        if key.subject is keys.group:
+        if key.record_type is keys.group:
             group.epoch, group.metadata_hash = layout.read_group(value)
-        elif key.subject is keys.member:
+        elif key.record_type is keys.member:
             group.members[member_id] = layout.read_member(value, member)
             group.present[member_id] = None
-        elif key.subject is keys.current:
+        elif key.record_type is keys.current:
             group.members[member_id] = layout.read_current(value, member)
-        elif key.subject is keys.target:
+        elif key.record_type is keys.target:
             group.targets[member_id] = read_target(value)
-        elif key.subject is keys.target_epoch:
+        elif key.record_type is keys.target_epoch:
             group.target_epoch = read_target_epoch(value)
         else:
             group.own[key.detail] = layout.read_own(value)
 
-    def _forget(self, group: _Replayed, key: GroupKey) -> None:
+    def _replay_tombstone(self, group: _PartialGroup, key: GroupKey) -> None:
         layout, keys, member_id = self._layout, self._layout.keys, key.detail
-        if key.subject is keys.group:
+        if key.record_type is keys.group:
             del self._groups[key.group_id]
-        elif key.subject is keys.member:
+        elif key.record_type is keys.member:
             group.members.pop(member_id, None)
             group.present.pop(member_id, None)
-        elif key.subject is keys.current:
+        elif key.record_type is keys.current:
             if member_id in group.members:
-                said = layout.write_member(group.members[member_id])
-                group.members[member_id] = layout.read_member(said, layout.make_member(member_id))
-        elif key.subject is keys.target:
+                metadata = layout.write_member(group.members[member_id])
+                group.members[member_id] = layout.read_member(metadata, layout.make_member(member_id))
+        elif key.record_type is keys.target:
             group.targets.pop(member_id, None)
-        elif key.subject is keys.target_epoch:
+        elif key.record_type is keys.target_epoch:
             group.target_epoch = 0
         else:
             group.own.pop(key.detail, None)
 
     def finish(self) -> dict[str, Any]:
-        """Return the groups that the log has told of to the end; what was never said or taken back is left out."""
+        """Return the replayed groups, omitting groups and members that have no metadata record."""
         return {
             group_id: replace(
                 self._layout.make_group(group_id, group.own),
@@ -162,12 +163,12 @@ class ReplayedGroups(Generic[M]):
 
 
 def write_group(epoch: int, metadata_hash: int) -> bytes:
-    """Return the value of a group."""
-    return value_head() + INT32.pack(epoch) + tagged([(_METADATA_HASH_TAG, INT64.pack(metadata_hash))])
+    """Encode a group's metadata."""
+    return value_version() + INT32.pack(epoch) + tagged([(_METADATA_HASH_TAG, INT64.pack(metadata_hash))])
 
 
 def read_group(data: bytes) -> tuple[int, int]:
-    """Return a group's epoch and the hash of its subscribed topics, 0 when there is none."""
+    """Decode a group's epoch and metadata hash. A missing hash is 0."""
     cursor = open_value(data)
     epoch = cursor.number(INT32)
     hashes = [Cursor(value).number(INT64) for tag, value in cursor.tags() if tag == _METADATA_HASH_TAG]
@@ -175,32 +176,32 @@ def read_group(data: bytes) -> tuple[int, int]:
 
 
 def write_target_epoch(epoch: int) -> bytes:
-    """Return the value that says of which epoch the target assignment is."""
-    return value_head() + INT32.pack(epoch) + NO_TAGS
+    """Encode the target assignment's epoch."""
+    return value_version() + INT32.pack(epoch) + NO_TAGS
 
 
 def read_target_epoch(data: bytes) -> int:
-    """Return of which epoch the target assignment is."""
+    """Decode the target assignment's epoch."""
     return open_value(data).number(INT32)
 
 
 def write_target(partitions: Partitions) -> bytes:
-    """Return the value of one member's target assignment."""
-    return value_head() + write_partitions(partitions) + NO_TAGS
+    """Encode a member's target assignment."""
+    return value_version() + write_partitions(partitions) + NO_TAGS
 
 
 def read_target(data: bytes) -> Partitions:
-    """Read one member's target assignment."""
+    """Decode a member's target assignment."""
     return read_partitions(open_value(data))
 
 
-def value_head() -> bytes:
-    """Return the version with which a value begins."""
+def value_version() -> bytes:
+    """Return the version prefix of a value."""
     return INT16.pack(_VALUE_VERSION)
 
 
 def open_value(data: bytes) -> Cursor:
-    """Return a value after its version. Raises MalformedMessage for one that is not known."""
+    """Return a cursor after a value's version. Raises MalformedMessage for an unsupported version."""
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version != _VALUE_VERSION:
@@ -209,17 +210,17 @@ def open_value(data: bytes) -> Cursor:
 
 
 def write_texts(texts: Sequence[str]) -> bytes:
-    """Return an array of strings."""
+    """Encode a compact array of strings."""
     return length(len(texts), True) + b"".join(string(text, True) for text in texts)
 
 
 def read_texts(cursor: Cursor) -> tuple[str, ...]:
-    """Read an array of strings."""
+    """Decode a compact array of strings."""
     return tuple(cursor.text(True) for _ in cursor.elements(True))
 
 
 def write_partitions(partitions: Partitions) -> bytes:
-    """Return partitions by topic."""
+    """Encode partitions, grouped by topic ID."""
     topics = by_topic(partitions)
     parts = [length(len(topics), True)]
     for topic_id, numbers in topics.items():
@@ -228,7 +229,7 @@ def write_partitions(partitions: Partitions) -> bytes:
 
 
 def read_partitions(cursor: Cursor) -> Partitions:
-    """Read partitions by topic."""
+    """Decode partitions that are grouped by topic ID."""
     found: list[TopicIdPartition] = []
     for _ in cursor.elements(True):
         topic_id = cursor.topic_id()

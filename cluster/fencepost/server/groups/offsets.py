@@ -15,7 +15,7 @@ Offsets = Mapping[TopicPartition, CommitOffset]
 
 
 class CommittedOffsets:
-    """Offsets by group and partition. Records change them, nothing else does."""
+    """Offsets by group and partition. They change only by replaying records."""
 
     def __init__(self) -> None:
         self._by_group: dict[str, dict[TopicPartition, CommitOffset]] = {}
@@ -24,9 +24,9 @@ class CommittedOffsets:
     # --- records ----------------------------------------------------------------------------------
 
     def replay(self, key: OffsetKey, value: bytes | None) -> None:
-        """Take in a commit, or with None a tombstone. Raises MalformedMessage."""
+        """Apply an offset commit, or a tombstone if `value` is None. Raises MalformedMessage."""
         commit = None if value is None else read_offset(value)
-        self._pending.overtaken(key)
+        self._pending.supersede(key)
         offsets = self._by_group.setdefault(key.group_id, {})
         if commit is None:
             offsets.pop(key.partition, None)
@@ -36,71 +36,70 @@ class CommittedOffsets:
             del self._by_group[key.group_id]
 
     def replay_pending(self, producer_id: int, key: OffsetKey, value: bytes | None) -> None:
-        """Take in a commit that counts when its producer's transaction does. Raises MalformedMessage."""
+        """Apply a transactional offset commit, which is pending until its marker. Raises MalformedMessage."""
         self._pending.put(producer_id, key, None if value is None else read_offset(value))
 
     def replay_marker(self, producer_id: int, is_commit: bool) -> Mapping[OffsetKey, CommitOffset]:
-        """End a producer's transaction, and return the offsets that were pending in it."""
+        """Complete a producer's transaction, and return the offsets that were pending in it."""
         ended = self._pending.take(producer_id)
         if is_commit:
             for key, commit in ended.items():
                 self._by_group.setdefault(key.group_id, {})[key.partition] = commit
         return ended
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     @property
     def groups(self) -> Collection[str]:
-        """The groups that have offsets which count."""
+        """The groups that have committed offsets."""
         return self._by_group.keys()
 
-    def settled(self, group_id: str) -> Offsets:
-        """Return a group's offsets except those that an open transaction may change."""
+    def stable(self, group_id: str) -> Offsets:
+        """Return a group's offsets, excluding partitions that have a pending transactional commit."""
         offsets = self._by_group.get(group_id, {})
         pending = frozenset(key.partition for key in self._pending.of_group(group_id))
         return {partition: commit for partition, commit in offsets.items() if partition not in pending}
 
     def fetch(self, group_id: str, partitions: Sequence[TopicPartition] | None, require_stable: bool) -> Offsets:
-        """Return an offset for each partition, or (None) all there are.
+        """Return the offset of each partition, or all of the group's offsets if `partitions` is None.
 
-        NO_COMMIT where there is none, and with `require_stable` UNSTABLE where an open transaction may change it.
+        A partition without an offset gets NO_COMMIT. With `require_stable`, one with a pending commit gets UNSTABLE.
         """
         offsets = self._by_group.get(group_id, {})
-        wanted = offsets if partitions is None else partitions
-        found = {key: offsets.get(key, NO_COMMIT) for key in wanted}
+        requested = offsets if partitions is None else partitions
+        found = {key: offsets.get(key, NO_COMMIT) for key in requested}
         if require_stable:
-            found.update({key: UNSTABLE for key in wanted if OffsetKey(group_id, key) in self._pending})
+            found.update({key: UNSTABLE for key in requested if OffsetKey(group_id, key) in self._pending})
         return found
 
-    # --- forgetting -------------------------------------------------------------------------------
+    # --- deletion ---------------------------------------------------------------------------------
 
     def partitions(self, group_id: str) -> Collection[TopicPartition]:
-        """Return the partitions for which a group has offsets, pending ones too."""
+        """Return the partitions for which a group has committed or pending offsets."""
         pending = (key.partition for key in self._pending.of_group(group_id))
         return dict.fromkeys((*self._by_group.get(group_id, {}), *pending))
 
     def tombstones(self, group_id: str, partitions: Iterable[TopicPartition]) -> list[LogRecord]:
-        """Return the records that forget a group's offsets for some partitions."""
+        """Return the tombstones for a group's offsets in these partitions."""
         known = self.partitions(group_id)
         return [(write_offset_key(group_id, each), None) for each in partitions if each in known]
 
-    def tombstones_of_topics(self, are_gone: Callable[[str], bool]) -> list[LogRecord]:
-        """Return the records that forget all groups' offsets for the topics that are gone."""
-        gone = {
+    def tombstones_of_topics(self, is_deleted: Callable[[str], bool]) -> list[LogRecord]:
+        """Return the tombstones for every group's offsets in deleted topics."""
+        deleted = {
             OffsetKey(group_id, partition): None
             for group_id, offsets in self._by_group.items()
             for partition in offsets
-            if are_gone(partition.topic)
+            if is_deleted(partition.topic)
         }
-        gone |= self._pending.of_topics(are_gone)
-        return [(write_offset_key(key.group_id, key.partition), None) for key in gone]
+        deleted |= self._pending.of_topics(is_deleted)
+        return [(write_offset_key(key.group_id, key.partition), None) for key in deleted]
 
 
 class PendingOffsets:
-    """Offsets that were committed in a transaction that is still open (KIP-98, KIP-447), by producer, in order.
+    """Offsets committed in ongoing transactions (KIP-98, KIP-447), by producer, in commit order.
 
-    An offset that is committed outside of any transaction meanwhile is the newer one, whatever becomes of the
-    transaction.
+    A later non-transactional commit supersedes a pending offset, however the transaction ends.
     """
 
     def __init__(self) -> None:
@@ -110,7 +109,7 @@ class PendingOffsets:
         return any(key in offsets for offsets in self._by_producer.values())
 
     def put(self, producer_id: int, key: OffsetKey, commit: CommitOffset | None) -> None:
-        """Remember an offset until its producer's marker comes; None takes it back."""
+        """Hold an offset until its producer's marker arrives. None removes it."""
         offsets = self._by_producer.setdefault(producer_id, {})
         offsets.pop(key, None)
         if commit is not None:
@@ -119,29 +118,29 @@ class PendingOffsets:
             del self._by_producer[producer_id]
 
     def take(self, producer_id: int) -> dict[OffsetKey, CommitOffset]:
-        """The marker has come: return the offsets that are not pending any more."""
+        """Remove and return a producer's pending offsets."""
         return self._by_producer.pop(producer_id, {})
 
-    def overtaken(self, key: OffsetKey) -> None:
-        """An offset was committed, or deleted, outside of any transaction."""
+    def supersede(self, key: OffsetKey) -> None:
+        """Drop the pending offsets for a key that was committed or deleted outside a transaction."""
         for producer_id in [producer_id for producer_id, offsets in self._by_producer.items() if key in offsets]:
             self.put(producer_id, key, None)
 
     def of_group(self, group_id: str) -> Iterator[OffsetKey]:
-        """Go through what is pending for a group."""
+        """Yield the keys of a group's pending offsets."""
         for offsets in self._by_producer.values():
             yield from (key for key in offsets if key.group_id == group_id)
 
-    def of_topics(self, are_meant: Callable[[str], bool]) -> dict[OffsetKey, None]:
-        """Return what is pending for some topics, each once."""
+    def of_topics(self, matches: Callable[[str], bool]) -> dict[OffsetKey, None]:
+        """Return the distinct keys of the pending offsets in matching topics."""
         pending = (key for offsets in self._by_producer.values() for key in offsets)
-        return {key: None for key in pending if are_meant(key.partition.topic)}
+        return {key: None for key in pending if matches(key.partition.topic)}
 
 
 def commit_records(
     group_id: str, commits: Mapping[TopicPartition, CommitOffset], metadata_bytes_max: int
 ) -> tuple[list[LogRecord], dict[TopicPartition, ErrorCode]]:
-    """Return the records of a commit, and each partition's answer; a note that is too long spoils only its own."""
+    """Return a commit's records and each partition's error. Oversized metadata fails only its own partition."""
     records: list[LogRecord] = []
     errors: dict[TopicPartition, ErrorCode] = {}
     for partition, commit in commits.items():
@@ -153,34 +152,36 @@ def commit_records(
     return records, errors
 
 
-def deletion_refusals(
+def validate_deletion(
     group: AnyGroup, partitions: Sequence[TopicPartition]
 ) -> ErrorCode | dict[TopicPartition, ErrorCode]:
-    """Return why offsets may not be deleted: of the whole group, or of those partitions whose topics it reads."""
-    refusal = group.offset_deletion_refusal()
-    if refusal is not ErrorCode.NONE:
-        return refusal
-    read = group.subscribed_topics()
+    """Validate OffsetDelete. Returns a group-level error, or an error code for each partition."""
+    error = group.validate_offset_delete()
+    if error is not ErrorCode.NONE:
+        return error
+    in_use = group.subscribed_topics()
     return {
-        partition: ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC if read is None or partition.topic in read else ErrorCode.NONE
+        partition: ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC
+        if in_use is None or partition.topic in in_use
+        else ErrorCode.NONE
         for partition in partitions
     }
 
 
 def expired(group: AnyGroup, offsets: Offsets, now_wall_ms: int, retention_ms: int) -> list[TopicPartition]:
-    """Return the partitions whose offsets nobody has needed for `offsets.retention.minutes` by `now_wall_ms` (KIP-211).
+    """Return the partitions whose offsets have been unused for `offsets.retention.minutes` (KIP-211).
 
-    Offsets of topics that the group reads never expire. Of an empty classic group all expire together, counted from
-    when its last member left; of other groups each counts from its own commit. A retention that the client asked for
-    with an old version of OffsetCommit takes precedence.
+    Offsets of subscribed topics never expire. In an empty classic group, retention counts from when the last member
+    left. Otherwise it counts from each offset's commit. A retention time from an old OffsetCommit version takes
+    precedence.
     """
-    read, empty_since_ms = group.topics_in_use(), group.empty_since_ms
-    if read is None:
+    in_use, empty_since_ms = group.topics_in_use(), group.empty_since_ms
+    if in_use is None:
         return []
     return [
         partition
         for partition, commit in offsets.items()
-        if partition.topic not in read and _is_expired(commit, empty_since_ms, now_wall_ms, retention_ms)
+        if partition.topic not in in_use and _is_expired(commit, empty_since_ms, now_wall_ms, retention_ms)
     ]
 
 

@@ -17,7 +17,7 @@ from fencepost.server.metadata import MetadataImage
 
 
 class Topics(Struct, frozen=True):
-    """The cluster's topics as a group sees them. `version` counts how often they or the ACLs have changed.
+    """The cluster's topics, as seen by a group. `version` is incremented when topics or ACLs change.
 
     `may_describe` limits what a regular expression matches. It is None if there are ACLs but no client to check.
     """
@@ -32,7 +32,7 @@ G = TypeVar("G", bound=AnyGroup)
 
 @dataclass(slots=True)
 class GroupOperation(Generic[G]):
-    """The pending result of one operation on a group. `settings` are the group's own."""
+    """The pending result of one operation on a group. `settings` include the group's overrides."""
 
     group: G
     topics: Topics
@@ -43,10 +43,10 @@ class GroupOperation(Generic[G]):
 
     @property
     def now_ms(self) -> int:
-        """The monotonic time of the decision, from which deadlines are counted."""
+        """The monotonic time of the operation, from which deadlines are computed."""
         return self.now.monotonic_ms
 
-    def answer(self, token: int | None, reply: Any) -> None:
-        """Answer a request; nothing happens when there is none that waits."""
+    def respond(self, token: int | None, response: Any) -> None:
+        """Queue a response. Does nothing if `token` is None, which means that no request is pending."""
         if token is not None:
-            self.answers.append(Answer(token, reply))
+            self.answers.append(Answer(token, response))

@@ -10,7 +10,7 @@ from fencepost.server.metadata import MetadataImage
 
 
 class TopicIdPartition(NamedTuple):
-    """One partition of a topic, by id: a topic that is deleted and created again is another one (KIP-516)."""
+    """A partition identified by topic ID, which distinguishes a recreated topic from the old one (KIP-516)."""
 
     topic_id: TopicId
     partition: int
@@ -22,7 +22,7 @@ NO_PARTITIONS: Partitions = frozenset()
 
 
 def by_topic(partitions: Iterable[TopicIdPartition]) -> dict[TopicId, list[int]]:
-    """Return partition numbers by topic, both in order."""
+    """Return partition numbers by topic ID, both sorted."""
     topics: dict[TopicId, list[int]] = {}
     for topic_id, number in sorted(partitions):
         topics.setdefault(topic_id, []).append(number)
@@ -30,7 +30,7 @@ def by_topic(partitions: Iterable[TopicIdPartition]) -> dict[TopicId, list[int]]
 
 
 def named(partitions: Iterable[TopicIdPartition], image: MetadataImage) -> tuple[TopicPartition, ...]:
-    """Return partitions by their topics' names, in order; those of topics that are gone are left out."""
+    """Convert topic IDs to names, sorted. Partitions of deleted topics are omitted."""
     names = image.topic_names
     return tuple(
         sorted(TopicPartition(names[each.topic_id], each.partition) for each in partitions if each[0] in names)
@@ -38,7 +38,7 @@ def named(partitions: Iterable[TopicIdPartition], image: MetadataImage) -> tuple
 
 
 def identified(partitions: Iterable[TopicPartition], image: MetadataImage) -> Partitions:
-    """Return partitions by their topics' ids; those of topics that do not exist are left out."""
+    """Convert topic names to IDs. Partitions of unknown topics are omitted."""
     topics = image.topics
     return frozenset(
         TopicIdPartition(topics[each.topic].topic_id, each.partition) for each in partitions if each.topic in topics

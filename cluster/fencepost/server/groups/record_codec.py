@@ -21,11 +21,11 @@ _EXPIRING_OFFSET_VALUE_VERSION = 1
 _VALUE_VERSION_MAX = 4
 
 FLEXIBLE_FROM = 4
-"""The first version of offsets' and classic groups' values that is flexible."""
+"""The first flexible version of offset and classic group values."""
 
 
-class Subject(IntEnum):
-    """What a group's record is about; the numbers are the versions of the keys (Kafka: `CoordinatorRecordType`)."""
+class RecordType(IntEnum):
+    """The type of a group record. The value is its key version (Kafka: `CoordinatorRecordType`)."""
 
     CLASSIC_GROUP = 2
     GROUP = 3
@@ -43,60 +43,60 @@ class Subject(IntEnum):
 
 
 _WITH_DETAIL = (
-    Subject.MEMBER,
-    Subject.TARGET,
-    Subject.CURRENT,
-    Subject.REGEX,
-    Subject.SHARE_MEMBER,
-    Subject.SHARE_TARGET,
-    Subject.SHARE_CURRENT,
+    RecordType.MEMBER,
+    RecordType.TARGET,
+    RecordType.CURRENT,
+    RecordType.REGEX,
+    RecordType.SHARE_MEMBER,
+    RecordType.SHARE_TARGET,
+    RecordType.SHARE_CURRENT,
 )
 
 
 class OffsetKey(Struct, frozen=True):
-    """What an offset is for."""
+    """The key of a committed offset."""
 
     group_id: str
     partition: TopicPartition
 
 
 class GroupKey(Struct, frozen=True):
-    """What a value says: of a group, and for some subjects of one of its members or regular expressions."""
+    """The key of a group record. For some types, `detail` is a member ID or a regular expression."""
 
-    subject: Subject
+    record_type: RecordType
     group_id: str
     detail: str = ""
 
 
 def write_offset_key(group_id: str, partition: TopicPartition) -> bytes:
-    """Return the key of a committed offset."""
+    """Encode the key of a committed offset."""
     return b"".join(
         (INT16.pack(1), string(group_id, False), string(partition.topic, False), INT32.pack(partition.partition))
     )
 
 
-def write_key(subject: Subject, group_id: str, detail: str = "") -> bytes:
-    """Return the key of a group's record."""
-    head = INT16.pack(subject) + string(group_id, False)
-    return head + string(detail, False) if subject in _WITH_DETAIL else head
+def write_key(record_type: RecordType, group_id: str, detail: str = "") -> bytes:
+    """Encode the key of a group record."""
+    head = INT16.pack(record_type) + string(group_id, False)
+    return head + string(detail, False) if record_type in _WITH_DETAIL else head
 
 
 def read_key(data: bytes) -> OffsetKey | GroupKey | None:
-    """Return what a key stands for; None for one that is no business of this coordinator. Raises MalformedMessage."""
+    """Decode a key. Returns None for an unknown record type. Raises MalformedMessage."""
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version in OFFSET_KEY_VERSIONS:
         group_id = cursor.text(False)
         return OffsetKey(group_id, TopicPartition(cursor.text(False), cursor.number(INT32)))
-    if version not in Subject.__members__.values():
+    if version not in RecordType.__members__.values():
         return None
-    subject = Subject(version)
+    record_type = RecordType(version)
     group_id = cursor.text(False)
-    return GroupKey(subject, group_id, cursor.text(False) if subject in _WITH_DETAIL else "")
+    return GroupKey(record_type, group_id, cursor.text(False) if record_type in _WITH_DETAIL else "")
 
 
 def write_offset(commit: CommitOffset) -> bytes:
-    """Return the value of a committed offset. Only the version that can expire has no place for the leader epoch."""
+    """Encode a committed offset. The version with an expiry timestamp has no leader epoch."""
     if commit.expires_ms != NO_TIMESTAMP:
         head = INT16.pack(_EXPIRING_OFFSET_VALUE_VERSION) + INT64.pack(commit.offset)
         times = INT64.pack(commit.commit_timestamp_ms) + INT64.pack(commit.expires_ms)
@@ -106,7 +106,7 @@ def write_offset(commit: CommitOffset) -> bytes:
 
 
 def read_offset(data: bytes) -> CommitOffset:
-    """Read the value of a committed offset, versions 0 to 4. Raises MalformedMessage."""
+    """Decode a committed offset of version 0 to 4. Raises MalformedMessage."""
     cursor = Cursor(data)
     version = read_version(cursor)
     flexible = version >= FLEXIBLE_FROM
@@ -119,7 +119,7 @@ def read_offset(data: bytes) -> CommitOffset:
 
 
 def read_version(cursor: Cursor) -> int:
-    """Return the version with which a value begins. Raises MalformedMessage for one that is not known."""
+    """Read a value's version. Raises MalformedMessage if it is unsupported."""
     version = cursor.number(INT16)
     if not 0 <= version <= _VALUE_VERSION_MAX:
         raise MalformedMessage(f"unsupported value version {version}; expected 0 to {_VALUE_VERSION_MAX}")

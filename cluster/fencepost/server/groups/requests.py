@@ -11,18 +11,18 @@ from fencepost.base.ids import NO_EPOCH, NO_OFFSET
 from fencepost.server.groups.partitions import Partitions
 
 NO_GENERATION = -1
-"""Kafka's "no generation": of a commit by somebody who is no member, of an answer that is an error."""
+"""The generation in a non-member's commit or in an error response."""
 
 NO_TIMESTAMP = -1
 
 UNKNOWN_MEMBER = ""
-"""The member id of somebody who has none yet."""
+"""The member ID of a member that has not been assigned one."""
 
 
 class MemberIdentity(Struct, frozen=True):
-    """Who speaks, as every request of a member says it. `instance_id` is a static member's name (KIP-345).
+    """The member fields of a request. `instance_id` is set for a static member (KIP-345).
 
-    `generation` is the member's epoch where it speaks the new protocol (KIP-848).
+    With the consumer protocol (KIP-848), `generation` is the member epoch.
     """
 
     member_id: str
@@ -31,7 +31,7 @@ class MemberIdentity(Struct, frozen=True):
 
     @property
     def is_anonymous(self) -> bool:
-        """Whether it does not say for which member it speaks."""
+        """Whether the request has no generation, member ID or instance ID."""
         return self.generation < 0 and self.member_id == UNKNOWN_MEMBER and self.instance_id is None
 
 
@@ -39,7 +39,7 @@ class MemberIdentity(Struct, frozen=True):
 
 
 class CommitOffset(Struct, frozen=True):
-    """One offset of an OffsetCommit. `expires_ms` (since 1970) is set when the client asked for a retention."""
+    """An offset in an OffsetCommit request. `expires_ms` (wall clock) is set if the client gave a retention time."""
 
     offset: int
     leader_epoch: int = NO_EPOCH
@@ -49,17 +49,17 @@ class CommitOffset(Struct, frozen=True):
 
 
 NO_COMMIT = CommitOffset(NO_OFFSET)
-"""What OffsetFetch says of a partition for which nothing was committed."""
+"""The OffsetFetch result for a partition without a committed offset."""
 
 UNSTABLE = CommitOffset(NO_OFFSET, metadata="unstable")
-"""What OffsetFetch says of a partition whose offset an open transaction may still change."""
+"""The OffsetFetch result for a partition with a pending transactional commit."""
 
 
-# --- heartbeats of the new protocol -----------------------------------------------------------------
+# --- consumer and share group heartbeats ------------------------------------------------------------
 
 
 class HeartbeatResponse(Struct, frozen=True):
-    """The answer to ConsumerGroupHeartbeat and ShareGroupHeartbeat; `assignment` is None when it is what it was."""
+    """A ConsumerGroupHeartbeat or ShareGroupHeartbeat response. `assignment` is None if it is unchanged."""
 
     error: ErrorCode = ErrorCode.NONE
     error_message: str | None = None
@@ -73,7 +73,7 @@ class HeartbeatResponse(Struct, frozen=True):
 
 
 class ListedGroup(Struct, frozen=True):
-    """A group as ListGroups shows it. `group_type` is the name of its kind (Kafka: `GroupType`)."""
+    """A group in a ListGroups response (Kafka: `GroupType` for `group_type`)."""
 
     group_id: str
     state: str
@@ -82,7 +82,7 @@ class ListedGroup(Struct, frozen=True):
 
 
 class DescribedConsumer(Struct, frozen=True):
-    """A member as ConsumerGroupDescribe and ShareGroupDescribe show it."""
+    """A member in a ConsumerGroupDescribe or ShareGroupDescribe response."""
 
     member_id: str
     instance_id: str | None
@@ -98,7 +98,7 @@ class DescribedConsumer(Struct, frozen=True):
 
 
 class DescribedConsumerGroup(Struct, frozen=True):
-    """A group as ConsumerGroupDescribe and ShareGroupDescribe show it."""
+    """A group in a ConsumerGroupDescribe or ShareGroupDescribe response."""
 
     group_id: str
     state: str

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 
 class GroupSettings(Struct, frozen=True):
-    """The configs that groups go by; the names are Kafka's."""
+    """The group coordinator's configs (Kafka: `GroupCoordinatorConfig`)."""
 
     initial_rebalance_delay_ms: int = 3000
     session_timeout_ms_min: int = 6000
@@ -37,18 +37,18 @@ class GroupSettings(Struct, frozen=True):
     share_heartbeat_interval_ms_max: int = 15_000
     share_members_max: int = 200
 
-    def for_group(self, own: Mapping[str, str]) -> GroupSettings:
-        """Return the settings that hold for a group with configs of its own."""
+    def for_group(self, overrides: Mapping[str, str]) -> GroupSettings:
+        """Return the settings with a group's overrides applied."""
         changes: dict[str, Any] = {}
-        for name, value in own.items():
+        for name, value in overrides.items():
             field = name.replace(".", "_")
-            if field in _OF_ONE_GROUP:
-                least, most = getattr(self, f"{field}_min"), getattr(self, f"{field}_max")
-                changes[field] = max(least, min(int(value), most))
+            if field in _PER_GROUP_CONFIGS:
+                minimum, maximum = getattr(self, f"{field}_min"), getattr(self, f"{field}_max")
+                changes[field] = max(minimum, min(int(value), maximum))
         return replace(self, **changes) if changes else self
 
 
-_OF_ONE_GROUP = (
+_PER_GROUP_CONFIGS = (
     "consumer_session_timeout_ms",
     "consumer_heartbeat_interval_ms",
     "share_session_timeout_ms",

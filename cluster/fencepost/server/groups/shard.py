@@ -1,4 +1,8 @@
-"""The groups of one `__consumer_offsets` partition (Kafka: `GroupCoordinatorShard`)."""
+"""The groups of one `__consumer_offsets` partition (Kafka: `GroupCoordinatorShard`).
+
+A handler returns a `Decision` without changing the shard. The broker appends the decision's records and then calls
+`accept`. `token` identifies the request that a response belongs to.
+"""
 
 from __future__ import annotations
 
@@ -36,9 +40,9 @@ from fencepost.server.groups.group_deadlines import GroupDeadlines
 from fencepost.server.groups.migration import decisions as consumers
 from fencepost.server.groups.modern import ModernGroup
 from fencepost.server.groups.modern_records import ReplayedGroups
-from fencepost.server.groups.offsets import CommittedOffsets, commit_records, deletion_refusals, expired
+from fencepost.server.groups.offsets import CommittedOffsets, commit_records, expired, validate_deletion
 from fencepost.server.groups.operation import GroupOperation, Topics
-from fencepost.server.groups.record_codec import OffsetKey, Subject, read_key
+from fencepost.server.groups.record_codec import OffsetKey, RecordType, read_key
 from fencepost.server.groups.requests import UNKNOWN_MEMBER, CommitOffset, ListedGroup, MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.groups.share import heartbeat as shares
@@ -48,13 +52,13 @@ from fencepost.server.groups.share.record_codec import LAYOUT as SHARE_LAYOUT
 from fencepost.server.groups.share.record_codec import difference
 
 AnyGroup = ClassicGroup | ConsumerGroup | ShareGroup
-"""The same id may be a group of one kind today and of another tomorrow."""
+"""A group ID can change its type over time."""
 
 G = TypeVar("G", bound=AnyGroup)
 
 
 class GroupShard(Shard):
-    """Groups by id, and their offsets. `topics` returns the cluster's topics as this coordinator knows them."""
+    """Groups by ID, and their offsets. `topics` returns this broker's view of the cluster's topics."""
 
     def __init__(self, settings: GroupSettings, tracer: Tracer, topics: Callable[[], Topics]) -> None:
         self.settings = settings
@@ -66,33 +70,33 @@ class GroupShard(Shard):
         self._deadlines = GroupDeadlines()
         self._expiry_ms = 0
         self._is_loaded = False
-        self._not_looked_at: list[str] = []
+        self._unchecked_groups: list[str] = []
 
     # --- state ------------------------------------------------------------------------------------
 
     def replay(self, key: bytes | None, value: bytes | None) -> None:
-        """Take one record of the log in. Raises MalformedMessage when it is not what its version says."""
-        known = None if key is None else read_key(key)
-        if isinstance(known, OffsetKey):
-            self._offsets.replay(known, value)
-        elif known is None:
+        """Apply a record from the log. Raises MalformedMessage."""
+        decoded = None if key is None else read_key(key)
+        if isinstance(decoded, OffsetKey):
+            self._offsets.replay(decoded, value)
+        elif decoded is None:
             return
-        elif known.subject is not Subject.CLASSIC_GROUP:
+        elif decoded.record_type is not RecordType.CLASSIC_GROUP:
             for replayed in self._replayed:
-                replayed.replay(known, value)
+                replayed.replay(decoded, value)
         elif value is None:
-            self._groups.pop(known.group_id, None)
+            self._groups.pop(decoded.group_id, None)
         else:
-            self._groups[known.group_id] = read_group(known.group_id, value)
+            self._groups[decoded.group_id] = read_group(decoded.group_id, value)
 
     def replay_pending(self, producer_id: int, key: bytes | None, value: bytes | None) -> None:
-        """Take in a record of a transaction, which counts when its marker says so. Raises MalformedMessage."""
-        subject = None if key is None else read_key(key)
-        if isinstance(subject, OffsetKey):
-            self._offsets.replay_pending(producer_id, subject, value)
+        """Apply a transactional record, which is pending until its marker. Raises MalformedMessage."""
+        decoded = None if key is None else read_key(key)
+        if isinstance(decoded, OffsetKey):
+            self._offsets.replay_pending(producer_id, decoded, value)
 
     def replay_marker(self, producer_id: int, is_commit: bool) -> None:
-        """A producer's transaction has ended: its offsets count from now on, or never will."""
+        """Commit or discard a producer's pending offsets."""
         for key, commit in self._offsets.replay_marker(producer_id, is_commit).items():
             if is_commit:
                 self._groups.setdefault(key.group_id, ClassicGroup(key.group_id))
@@ -102,40 +106,40 @@ class GroupShard(Shard):
                 )
 
     def loaded(self, now_ms: int) -> None:
-        """The whole log was replayed: begin to serve. Members get a full session to find this coordinator."""
+        """Finish loading. Every session restarts, so that members have time to find this coordinator."""
         for replayed in self._replayed:
             self._groups |= replayed.finish()
         for group_id in self._offsets.groups:
             self._groups.setdefault(group_id, ClassicGroup(group_id))
         for group_id, group in tuple(self._groups.items()):
-            self._put(group_id, group.renewed(self._settings_of(group_id), now_ms))
+            self._put(group_id, group.on_loaded(self._settings_of(group_id), now_ms))
         self._is_loaded = True
         self._expiry_ms = now_ms + self.settings.offsets_retention_check_ms
 
     def accept(self, decision: Decision) -> None:
-        """Take in a decision whose records are in the log now."""
+        """Apply a decision whose records have been appended."""
         for key, value in decision.records:
             if decision.producer is not None:
                 self.replay_pending(decision.producer[0], key, value)
                 continue
-            subject = read_key(key)
-            if isinstance(subject, OffsetKey):
-                self._offsets.replay(subject, value)
+            decoded = read_key(key)
+            if isinstance(decoded, OffsetKey):
+                self._offsets.replay(decoded, value)
         if self._tracer.enabled:
             for event in decision.traces:
                 self._tracer.emit(event)
         for group_id, group in decision.after:
             if self._tracer.enabled:
-                for event in _changes(self._groups.get(group_id), group):
+                for event in _change_events(self._groups.get(group_id), group):
                     self._tracer.emit(event)
             self._put(group_id, group)
 
     def traced(self) -> Iterator[TraceEvent]:
-        """Yield what led to each group and its offsets, for a listener who comes late."""
+        """Yield the current state of each group and its offsets, for a trace listener that attaches late."""
         for group_id, group in self._groups.items():
-            yield from _changes(None, group)
+            yield from _change_events(None, group)
             yield from group.owners(self._topics().image)
-            for partition, commit in self._offsets.settled(group_id).items():
+            for partition, commit in self._offsets.stable(group_id).items():
                 yield OffsetCommitted(group_id, -1, *partition, commit.offset, NO_EPOCH)
 
     def _put(self, group_id: str, group: AnyGroup | None) -> None:
@@ -148,14 +152,14 @@ class GroupShard(Shard):
             self._deadlines.advance(group_id, deadline_ms)
 
     def next_deadline_ms(self) -> int | None:
-        """Return when `time_passed` should be asked at the latest."""
+        """Return the latest time at which `time_passed` must be called."""
         if not self._groups:
             return None
         deadline_ms = self._deadlines.next_ms()
         return self._expiry_ms if deadline_ms is None else min(deadline_ms, self._expiry_ms)
 
     def time_passed(self, now: Moment) -> Decision | None:
-        """Decide what time does to one group whose deadline has passed; None when there is none left."""
+        """Process one group whose deadline has passed. Returns None if there is none."""
         while (group_id := self._deadlines.take_due(now.monotonic_ms)) is not None:
             group = self._groups.get(group_id)
             if group is None:
@@ -166,43 +170,45 @@ class GroupShard(Shard):
                 continue
             match group:
                 case ClassicGroup():
-                    return time_passed(self._classic_turn(group, now))
+                    return time_passed(self._classic_operation(group, now))
                 case ConsumerGroup():
-                    return consumers.decide_time_passed(self._turn(group, now))
+                    return consumers.decide_time_passed(self._operation(group, now))
                 case ShareGroup():
-                    return shares.decide_time_passed(self._turn(group, now))
-        return self._expire_some(now)
+                    return shares.decide_time_passed(self._operation(group, now))
+        return self._expire_offsets(now)
 
-    def _expire_some(self, now: Moment) -> Decision | None:
-        """From time to time look through all groups, one decision a group, for offsets that have expired."""
-        if now.monotonic_ms >= self._expiry_ms:  # what cannot be written now is looked at again then
+    def _expire_offsets(self, now: Moment) -> Decision | None:
+        """Check all groups for expired offsets once per interval, returning one group's decision per call."""
+        if now.monotonic_ms >= self._expiry_ms:  # a failed write is retried at the next check
             self._expiry_ms = now.monotonic_ms + self.settings.offsets_retention_check_ms
-            self._not_looked_at = list(self._groups)
-        while self._not_looked_at:
-            group_id = self._not_looked_at.pop()
+            self._unchecked_groups = list(self._groups)
+        while self._unchecked_groups:
+            group_id = self._unchecked_groups.pop()
             group = self._groups.get(group_id)
             if group is None:
                 continue
-            offsets = self._offsets.settled(group_id)
-            gone = expired(group, offsets, now.wall_ms, self.settings.offsets_retention_ms)
-            records = self._offsets.tombstones(group_id, gone)
-            ends = group.ends_with_its_offsets and len(gone) == len(self._offsets.partitions(group_id))
-            if ends:
+            offsets = self._offsets.stable(group_id)
+            expired_partitions = expired(group, offsets, now.wall_ms, self.settings.offsets_retention_ms)
+            records = self._offsets.tombstones(group_id, expired_partitions)
+            deletes_group = group.expires_with_offsets and len(expired_partitions) == len(
+                self._offsets.partitions(group_id)
+            )
+            if deletes_group:
                 records += group.tombstones()
             if records:
-                after = ((group_id, None),) if ends else ()
-                return self._removing("expired", Decision(tuple(records), after=after, is_atomic=False))
+                after = ((group_id, None),) if deletes_group else ()
+                return self._with_removal_traces("expired", Decision(tuple(records), after=after, is_atomic=False))
         return None
 
     def retry_at(self, decision: Decision, at_ms: int) -> None:
-        """What time demands could not be written: ask again later."""
+        """Reschedule a timeout whose records could not be written."""
         for group_id, _ in decision.after:
             self._deadlines.set(group_id, at_ms)
 
     # --- members ----------------------------------------------------------------------------------
 
     def join(self, token: int, group_id: str, request: JoinRequest, now: Moment) -> Decision:
-        """JoinGroup: answered with a JoinReply, mostly when the others have joined too."""
+        """Handle JoinGroup. The JoinResponse is usually delayed until the other members have joined."""
         settings, member_id = self.settings, request.member.member_id
         if not settings.session_timeout_ms_min <= request.session_timeout_ms <= settings.session_timeout_ms_max:
             return reply_now(token, JoinResponse(ErrorCode.INVALID_SESSION_TIMEOUT, member_id))
@@ -212,53 +218,53 @@ class GroupShard(Shard):
             case ShareGroup():
                 return reply_now(token, JoinResponse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id))
             case ConsumerGroup() if group.members:
-                return consumers.decide_join(self._turn(group, now), token, request)
-            case ConsumerGroup():  # the next ones to use this name speak the classic protocol
+                return consumers.decide_join(self._operation(group, now), token, request)
+            case ConsumerGroup():  # an empty consumer group is replaced by a classic group
                 ended, group = group.tombstones(), None
         if group is None and member_id != UNKNOWN_MEMBER:
-            refused = reply_now(token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
-            return replace(refused, records=tuple(ended), after=((group_id, None),)) if ended else refused
-        decision = join(self._classic_turn(group or ClassicGroup(group_id), now), token, request)
+            rejection = reply_now(token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member_id))
+            return replace(rejection, records=tuple(ended), after=((group_id, None),)) if ended else rejection
+        decision = join(self._classic_operation(group or ClassicGroup(group_id), now), token, request)
         return replace(decision, records=(*ended, *decision.records)) if ended else decision
 
     def sync(self, token: int, group_id: str, request: SyncRequest, now: Moment) -> Decision:
-        """SyncGroup: answered with a SyncReply, once the leader's assignment is committed."""
+        """Handle SyncGroup. Responds with a SyncResponse once the leader's assignment is committed."""
         match self._groups.get(group_id):
             case ClassicGroup() as group:
-                return sync(self._classic_turn(group, now), token, request)
+                return sync(self._classic_operation(group, now), token, request)
             case ConsumerGroup() as group:
-                return consumers.decide_sync(self._turn(group, now), token, request)
+                return consumers.decide_sync(self._operation(group, now), token, request)
         return reply_now(token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
 
     def heartbeat(self, token: int, group_id: str, identity: MemberIdentity, now: Moment) -> Decision:
-        """Heartbeat: answered with an ErrorCode, at once."""
+        """Handle Heartbeat. Responds immediately with an ErrorCode."""
         match self._groups.get(group_id):
             case ClassicGroup() as group:
-                return heartbeat(self._classic_turn(group, now), token, identity)
+                return heartbeat(self._classic_operation(group, now), token, identity)
             case ConsumerGroup() as group:
-                return consumers.decide_classic_heartbeat(self._turn(group, now), token, identity)
+                return consumers.decide_classic_heartbeat(self._operation(group, now), token, identity)
         return reply_now(token, ErrorCode.UNKNOWN_MEMBER_ID)
 
     def leave(self, token: int, group_id: str, identities: Sequence[MemberIdentity], now: Moment) -> Decision:
-        """LeaveGroup: answered with a tuple of ErrorCodes, one for each who leaves."""
+        """Handle LeaveGroup. Responds with one ErrorCode per member."""
         match self._groups.get(group_id):
             case ClassicGroup() as group:
-                return leave(self._classic_turn(group, now), token, identities)
+                return leave(self._classic_operation(group, now), token, identities)
             case ConsumerGroup() as group:
-                return consumers.decide_leave(self._turn(group, now), token, identities)
+                return consumers.decide_leave(self._operation(group, now), token, identities)
         return reply_now(token, tuple(ErrorCode.UNKNOWN_MEMBER_ID for _ in identities))
 
     def consumer_heartbeat(self, token: int, group_id: str, request: HeartbeatRequest, now: Moment) -> Decision:
-        """ConsumerGroupHeartbeat: answered with a HeartbeatReply, once what it says is committed."""
+        """Handle ConsumerGroupHeartbeat. Responds with a HeartbeatResponse once its records are committed."""
         group = self._groups.get(group_id)
         own = group if isinstance(group, ConsumerGroup) else ConsumerGroup(group_id)
-        return consumers.decide_heartbeat(group, self._turn(own, now), token, request)
+        return consumers.decide_heartbeat(group, self._operation(own, now), token, request)
 
     def share_heartbeat(self, token: int, group_id: str, request: ShareHeartbeat, now: Moment) -> Decision:
-        """ShareGroupHeartbeat: answered with a HeartbeatReply, once what it says is committed."""
+        """Handle ShareGroupHeartbeat. Responds with a HeartbeatResponse once its records are committed."""
         group = self._groups.get(group_id)
         own = group if isinstance(group, ShareGroup) else ShareGroup(group_id)
-        return shares.decide_heartbeat(group, self._turn(own, now), token, request)
+        return shares.decide_heartbeat(group, self._operation(own, now), token, request)
 
     # --- offsets ----------------------------------------------------------------------------------
 
@@ -273,10 +279,11 @@ class GroupShard(Shard):
         supports_member_epoch: bool = False,
         producer: tuple[int, int] | None = None,
     ) -> Decision:
-        """OffsetCommit: answered with an ErrorCode for each partition, once committed.
+        """Handle OffsetCommit. Responds with an ErrorCode per partition once the records are committed.
 
-        `supports_member_epoch`: the request is version 9 or later and may carry a member epoch (KIP-848). With
-        a producer's id and epoch, TxnOffsetCommit: what it commits counts when its transaction does.
+        `supports_member_epoch` is set from version 9, where the generation can be a member epoch (KIP-848). For
+        TxnOffsetCommit, `producer` is the producer ID and epoch, and the offsets are pending until its transaction
+        commits.
         """
         group = self._groups.get(group_id)
         if group is None and identity.generation >= 0:
@@ -290,7 +297,7 @@ class GroupShard(Shard):
         if error is not ErrorCode.NONE:
             return reply_now(token, dict.fromkeys(commits, error))
         records, errors = commit_records(group_id, commits, self.settings.offset_metadata_bytes_max)
-        after = before.heard(identity.member_id, now.monotonic_ms)
+        after = before.with_renewed_session(identity.member_id, now.monotonic_ms)
         answers = (Answer(token, errors),)
         return Decision(records, answers, () if after is group else ((group_id, after),), producer=producer)
 
@@ -302,61 +309,61 @@ class GroupShard(Shard):
         identity: MemberIdentity | None = None,
         require_stable: bool = False,
     ) -> Decision:
-        """OffsetFetch: answered with an offset for each partition, or (None) for all that have one.
+        """Handle OffsetFetch. Responds with each partition's offset, or with all offsets if `partitions` is None.
 
-        A member of the new protocol says who it is; an ErrorCode tells that it is not, or no longer.
-        `require_stable`: an offset that an open transaction may change is UNSTABLE (KIP-447).
+        A consumer protocol member passes its `identity`, and gets an ErrorCode if that is unknown or stale. With
+        `require_stable`, an offset with a pending transactional commit is UNSTABLE (KIP-447).
         """
         group = self._groups.get(group_id)
-        error = ErrorCode.NONE if group is None or identity is None else group.fetch_refusal(identity)
+        error = ErrorCode.NONE if group is None or identity is None else group.validate_offset_fetch(identity)
         if error is not ErrorCode.NONE:
             return reply_now(token, error)
         return reply_when_committed(token, self._offsets.fetch(group_id, partitions, require_stable))
 
     def delete_offsets(self, token: int, group_id: str, partitions: Sequence[TopicPartition]) -> Decision:
-        """OffsetDelete: answered with one ErrorCode for the whole, or with one for each partition."""
+        """Handle OffsetDelete. Responds with a group-level ErrorCode, or with one per partition."""
         group = self._groups.get(group_id)
         if group is None:
             return reply_now(token, ErrorCode.GROUP_ID_NOT_FOUND)
-        refusals = deletion_refusals(group, partitions)
-        if isinstance(refusals, ErrorCode):
-            return reply_now(token, refusals)
-        allowed = [key for key, error in refusals.items() if error is ErrorCode.NONE]
-        return self._removing(
-            "deleted", Decision(self._offsets.tombstones(group_id, allowed), (Answer(token, refusals),))
+        errors = validate_deletion(group, partitions)
+        if isinstance(errors, ErrorCode):
+            return reply_now(token, errors)
+        allowed = [key for key, error in errors.items() if error is ErrorCode.NONE]
+        return self._with_removal_traces(
+            "deleted", Decision(self._offsets.tombstones(group_id, allowed), (Answer(token, errors),))
         )
 
     def on_topics_deleted(self, topics: Sequence[str]) -> Decision:
-        """Topics were deleted: so are all offsets committed for them, pending ones too. Nobody is answered."""
-        return self._removing(
+        """Delete all committed and pending offsets of deleted topics."""
+        return self._with_removal_traces(
             "topic-deleted", Decision(self._offsets.tombstones_of_topics(lambda name: name in topics), is_atomic=False)
         )
 
     def delete_offsets_of_missing_topics(self) -> Decision:
-        """The same, of those that were deleted while nobody coordinated.
+        """Delete the offsets of topics that were deleted while the partition had no coordinator.
 
-        Whoever coordinated before took offsets of topics only that it knew, and did not know yet of its successor, who
-        therefore knows of all of them.
+        This is safe because the previous coordinator accepted offsets only for topics in its metadata, which predates
+        this leader's election. So this broker's metadata covers all of those topics.
         """
         topics = self._topics().image.topics
-        return self._removing(
+        return self._with_removal_traces(
             "topic-deleted",
             Decision(self._offsets.tombstones_of_topics(lambda name: name not in topics), is_atomic=False),
         )
 
-    # --- whole groups -----------------------------------------------------------------------------
+    # --- admin APIs -------------------------------------------------------------------------------
 
     def describe(self, token: int, group_id: str) -> Decision:
-        """DescribeGroups: answered with a DescribedGroup, or None when there is no such classic group."""
+        """Handle DescribeGroups. Responds with a DescribedGroup, or None if there is no such classic group."""
         group = self._groups.get(group_id)
         if not isinstance(group, ClassicGroup):
             return reply_now(token, None)
         return reply_when_committed(token, group.described())
 
     def describe_consumers(self, token: int, group_id: str) -> Decision:
-        """ConsumerGroupDescribe: answered with a DescribedConsumerGroup, or None when there is no such group.
+        """Handle ConsumerGroupDescribe. Responds with a DescribedConsumerGroup, or None if there is no such group.
 
-        Of a classic group the answer is its DescribedGroup, so that the two can be told apart.
+        For a classic group it responds with a DescribedGroup, so that the caller can distinguish the two cases.
         """
         group = self._groups.get(group_id)
         if not isinstance(group, ConsumerGroup):
@@ -364,7 +371,7 @@ class GroupShard(Shard):
         return reply_when_committed(token, group.described(self._settings_of(group_id)))
 
     def describe_shares(self, token: int, group_id: str) -> Decision:
-        """ShareGroupDescribe: answered with a DescribedConsumerGroup and the topics it shares; None without a group."""
+        """Handle ShareGroupDescribe. Responds with a DescribedConsumerGroup and its initialized topics, or None."""
         group = self._groups.get(group_id)
         if not isinstance(group, ShareGroup):
             return reply_now(token, None)
@@ -373,9 +380,9 @@ class GroupShard(Shard):
     def alter_share_topics(
         self, token: int, group_id: str, added: Mapping[TopicId, SharedTopic], removed: Collection[TopicId]
     ) -> Decision:
-        """An admin has moved a share group, or let it forget topics: answered with an ErrorCode, once committed.
+        """Add or remove a share group's initialized topics for an admin. Responds with an ErrorCode once committed.
 
-        A group that nobody has joined yet begins with what is added.
+        Adding topics creates the group if it does not exist.
         """
         known = self._groups.get(group_id)
         if known is None and not added:
@@ -386,21 +393,21 @@ class GroupShard(Shard):
         if group.members:
             return reply_now(token, ErrorCode.NON_EMPTY_GROUP)
         kept = {topic_id: topic for topic_id, topic in group.shared.items() if topic_id not in removed}
-        more = {topic_id: topic.and_those_of(kept.get(topic_id)) for topic_id, topic in added.items()}
+        more = {topic_id: topic.merged_with(kept.get(topic_id)) for topic_id, topic in added.items()}
         after = replace(group, shared={**kept, **more})
         records = difference(None if known is None else group, after)
         return Decision(records, (Answer(token, ErrorCode.NONE),), ((group_id, after),))
 
     def has(self, group_id: str) -> bool:
-        """Whether there is a group of any kind."""
+        """Whether a group of any type has this ID."""
         return group_id in self._groups
 
     def listed(self) -> list[ListedGroup]:
-        """ListGroups: every group, by id."""
+        """Handle ListGroups. Returns every group, sorted by ID."""
         return [group.listed() for _, group in sorted(self._groups.items())]
 
     def delete(self, token: int, group_id: str) -> Decision:
-        """DeleteGroups: answered with an ErrorCode; only an empty group can be deleted, with all its offsets."""
+        """Handle DeleteGroups, which deletes an empty group and its offsets. Responds with an ErrorCode."""
         group = self._groups.get(group_id)
         if group is None:
             return reply_now(token, ErrorCode.GROUP_ID_NOT_FOUND)
@@ -409,11 +416,13 @@ class GroupShard(Shard):
         offsets = self._offsets.tombstones(group_id, self._offsets.partitions(group_id))
         records = (*offsets, *group.tombstones())
         answers = (Answer(token, ErrorCode.NONE),)
-        return self._removing("group-deleted", Decision(records, answers, after=((group_id, None),), is_atomic=False))
+        return self._with_removal_traces(
+            "group-deleted", Decision(records, answers, after=((group_id, None),), is_atomic=False)
+        )
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- helpers ----------------------------------------------------------------------------------
 
-    def _removing(self, reason: str, decision: Decision) -> Decision:
+    def _with_removal_traces(self, reason: str, decision: Decision) -> Decision:
         """Add a trace event for each offset tombstone of a decision."""
         if not self._tracer.enabled:
             return decision
@@ -421,31 +430,31 @@ class GroupShard(Shard):
         removed = [OffsetRemoved(key.group_id, *key.partition, reason) for key in keys if isinstance(key, OffsetKey)]
         return replace(decision, traces=removed)
 
-    def _turn(self, group: G, now: Moment) -> GroupOperation[G]:
+    def _operation(self, group: G, now: Moment) -> GroupOperation[G]:
         return GroupOperation(group, self._topics(), self._settings_of(group.group_id), now)
 
-    def _classic_turn(self, group: ClassicGroup, now: Moment) -> ClassicOperation:
+    def _classic_operation(self, group: ClassicGroup, now: Moment) -> ClassicOperation:
         return ClassicOperation(group, self._topics(), self.settings, now)
 
     def _settings_of(self, group_id: str) -> GroupSettings:
         return self.settings.for_group(self._topics().image.group_configs(group_id))
 
 
-def _changes(before: AnyGroup | None, after: AnyGroup | None) -> Iterator[TraceEvent]:
-    """Tell of another state or epoch, and of members of the new protocol that are gone.
+def _change_events(before: AnyGroup | None, after: AnyGroup | None) -> Iterator[TraceEvent]:
+    """Yield trace events for a changed state or epoch, and for removed consumer or share group members.
 
-    A group that changes its kind begins again.
+    A group that changes its type is traced as a new group.
     """
-    known = before if type(before) is type(after) else None
+    previous = before if type(before) is type(after) else None
     if isinstance(before, ModernGroup):
-        staying = () if known is None or after is None else after.members
+        remaining = () if previous is None or after is None else after.members
         yield from (
-            ConsumerGone(before.group_id, member_id) for member_id in before.members if member_id not in staying
+            ConsumerGone(before.group_id, member_id) for member_id in before.members if member_id not in remaining
         )
     if after is not None:
-        was = GroupStateChanged(after.group_id, "Empty", 0, (), "") if known is None else known.traced()
-        now = after.traced()
-        if (was.state, was.generation) != (now.state, now.generation):
-            yield now
+        old = GroupStateChanged(after.group_id, "Empty", 0, (), "") if previous is None else previous.traced()
+        new = after.traced()
+        if (old.state, old.generation) != (new.state, new.generation):
+            yield new
     elif before is not None:
         yield replace(before.traced(), state="Dead", members=(), leader="")

@@ -15,18 +15,18 @@ from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.groups.classic.requests import DescribedGroup, DescribedMember, JoinedMember
 from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.consumer_protocol import CONSUMER_PROTOCOL, Protocols, assigned_partitions, read_topics
-from fencepost.server.groups.group import Group, Member
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.group import BaseGroup, BaseMember
+from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.requests import NO_TIMESTAMP, ListedGroup, MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
 from fencepost.server.metadata import MetadataImage
 
 
-class ClassicMember(Member, frozen=True):
-    """One member. Everything up to `assignment` is written to the log, the rest lives as long as its coordinator.
+class ClassicMember(BaseMember, frozen=True):
+    """A member of a classic group. The fields up to `assignment` are persisted, and the rest are only in memory.
 
-    `is_new`: it has not been part of a generation yet. `join_token` and `sync_token` are requests of it that wait
-    for their answer. `owes_sync`: it got a generation and did not ask for its assignment yet.
+    `is_new` is set until its first generation. `join_token` and `sync_token` identify its pending JoinGroup and
+    SyncGroup requests. `is_pending_sync` is set from the start of a generation until it sends SyncGroup.
     """
 
     client_id: str
@@ -39,30 +39,30 @@ class ClassicMember(Member, frozen=True):
     is_new: bool = False
     join_token: int | None = None
     sync_token: int | None = None
-    owes_sync: bool = False
+    is_pending_sync: bool = False
 
     @property
     def expiry_ms(self) -> int | None:
-        """When it is thrown out; one that waits for the others is not late, unless it was never a member."""
-        waits = self.join_token is not None or self.sync_token is not None
-        return None if waits and not self.is_new else self.expires_ms
+        """The session deadline. None while a JoinGroup or SyncGroup is pending, unless the member is new."""
+        is_waiting = self.join_token is not None or self.sync_token is not None
+        return None if is_waiting and not self.is_new else self.expires_ms
 
-    def heard(self, now_ms: int) -> ClassicMember:
-        """Return the member after a sign of life, which does not shorten the time that a new one has."""
+    def with_renewed_session(self, now_ms: int) -> ClassicMember:
+        """Return the member with its session extended. A new member's longer timeout is not shortened."""
         expires_ms = now_ms + self.session_timeout_ms
         return replace(self, expires_ms=max(expires_ms, self.expires_ms) if self.is_new else expires_ms)
 
     def metadata_for(self, protocol: str | None) -> bytes:
-        """Return its subscription as an assignor reads it; empty for one that it does not support."""
+        """Return the member's metadata for a protocol, or empty bytes if it does not support that protocol."""
         return next((metadata for name, metadata in self.protocols if name == protocol), b"")
 
 
-class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
-    """One group. `members` and `pending` keep the order in which members came.
+class ClassicGroup(BaseGroup[ClassicMember], Struct, frozen=True):
+    """A classic group. `members` and `pending` are in join order.
 
-    `pending` are ids that were given away (KIP-394) and the time until which their owners have to come back.
-    `join_deadline_ms` ends the wait for members to join again, `sync_deadline_ms` for them to fetch assignments.
-    In an empty group's first rebalance `initial_delay_left_ms` is how much longer it may wait for newcomers.
+    `pending` maps member IDs that were issued but not used yet (KIP-394) to their deadlines. `join_deadline_ms` and
+    `sync_deadline_ms` end the join and sync phases. In the first rebalance of an empty group, `initial_delay_left_ms`
+    limits how much longer new members can extend the join phase.
     """
 
     group_type = "classic"
@@ -79,22 +79,22 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
     join_deadline_ms: int | None = None
     sync_deadline_ms: int | None = None
     initial_delay_left_ms: int | None = None
-    has_newcomers: bool = False
+    has_new_members: bool = False
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     @property
     def rebalance_timeout_ms(self) -> int:
-        """How long a rebalance may take: as long as the most patient member grants."""
+        """The largest rebalance timeout of any member."""
         return max((member.rebalance_timeout_ms for member in self.members.values()), default=0)
 
     @property
     def all_have_joined(self) -> bool:
-        """Whether nobody has to be waited for, neither members nor those who were given an id."""
+        """Whether every member has rejoined and no member ID is pending."""
         return not self.pending and all(member.join_token is not None for member in self.members.values())
 
     def find(self, identity: MemberIdentity) -> ClassicMember | ErrorCode:
-        """Return the member that speaks, or UNKNOWN_MEMBER_ID; FENCED_INSTANCE_ID when another took its place."""
+        """Return the requesting member, or UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID if it has been replaced."""
         if identity.instance_id is not None:
             owner = self.static_member(identity.instance_id)
             if owner is None:
@@ -102,15 +102,15 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
             return owner if owner.member_id == identity.member_id else ErrorCode.FENCED_INSTANCE_ID
         return self.members.get(identity.member_id, ErrorCode.UNKNOWN_MEMBER_ID)
 
-    def find_present(self, identity: MemberIdentity) -> ClassicMember | ErrorCode:
-        """The same, for a member of the present generation: ILLEGAL_GENERATION when it speaks of another."""
+    def find_in_generation(self, identity: MemberIdentity) -> ClassicMember | ErrorCode:
+        """Like `find`, but also returns ILLEGAL_GENERATION if the request is not for the current generation."""
         member = self.find(identity)
         if isinstance(member, ClassicMember) and identity.generation != self.generation:
             return ErrorCode.ILLEGAL_GENERATION
         return member
 
     def next_deadline_ms(self) -> int | None:
-        """Return when something happens to this group if nobody asks it anything."""
+        """Return the group's earliest timeout."""
         return min(self._deadlines_ms(), default=None)
 
     def _deadlines_ms(self) -> Iterator[int]:
@@ -123,12 +123,12 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
         if self.sync_deadline_ms is not None:
             yield self.sync_deadline_ms
 
-    def renewed(self, settings: GroupSettings, now_ms: int) -> ClassicGroup:
-        """Return it as a new coordinator takes it over."""
-        return self.with_members({key: member.heard(now_ms) for key, member in self.members.items()})
+    def on_loaded(self, settings: GroupSettings, now_ms: int) -> ClassicGroup:
+        """Return the group with every session restarted, for a new coordinator."""
+        return self.with_members({key: member.with_renewed_session(now_ms) for key, member in self.members.items()})
 
     def joined_members(self) -> tuple[JoinedMember, ...]:
-        """Return the members as the leader is told of them."""
+        """Return the member list for the leader's JoinGroup response."""
         return tuple(
             JoinedMember(member.member_id, member.instance_id, member.metadata_for(self.protocol))
             for member in self.members.values()
@@ -137,13 +137,13 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
     # --- protocols --------------------------------------------------------------------------------
 
     def supports(self, protocol_type: str, protocols: Protocols) -> bool:
-        """Whether somebody with these protocols could be a member: all members must share at least one."""
+        """Whether a member with these protocols may join, which requires a protocol that all members support."""
         if not self.members:
             return bool(protocol_type and protocols)
-        shared = self.shared_protocols()
+        shared = self.common_protocols()
         return self.protocol_type == protocol_type and any(name in shared for name, _ in protocols)
 
-    def shared_protocols(self) -> tuple[str, ...]:
+    def common_protocols(self) -> tuple[str, ...]:
         """Return the protocols that all members support, in the first member's order."""
         members = tuple(self.members.values())
         if not members:
@@ -151,31 +151,31 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
         names = [[name for name, _ in member.protocols] for member in members]
         return tuple(name for name in names[0] if all(name in others for others in names[1:]))
 
-    def chosen_protocol(self) -> str:
-        """Return the protocol that most members like best among those that all support.
+    def select_protocol(self) -> str:
+        """Return the common protocol that most members prefer (Kafka: `selectProtocol`).
 
-        Where Kafka leaves a tie to the order of a hash map, the first member's preference decides.
+        Kafka breaks ties by hash map order. Here, the first member's preference wins.
         """
-        shared = self.shared_protocols()
-        assert shared, "whoever shares no protocol with the others is not let in"
+        shared = self.common_protocols()
+        assert shared, "the members have no protocol in common"
         votes = dict.fromkeys(shared, 0)
         for member in self.members.values():
             votes[next(name for name, _ in member.protocols if name in votes)] += 1
         return max(shared, key=votes.__getitem__)
 
-    # --- admins and the trace ---------------------------------------------------------------------
+    # --- admin APIs and tracing -------------------------------------------------------------------
 
     @property
     def is_empty(self) -> bool:
-        """Whether it may be deleted, also when ids were given out that nobody has used yet."""
+        """Whether the group is Empty and so can be deleted, even if it has pending member IDs."""
         return self.state is GroupState.EMPTY
 
     def listed(self) -> ListedGroup:
-        """Return it as ListGroups shows it."""
+        """Return the group's ListGroups entry."""
         return ListedGroup(self.group_id, self.state.value, self.protocol_type or "", self.group_type)
 
     def described(self) -> DescribedGroup:
-        """Return it as DescribeGroups shows it: what members chose only while that holds."""
+        """Return the group's DescribeGroups entry. The protocol and metadata are included only while it is Stable."""
         is_stable = self.state is GroupState.STABLE
         members = tuple(
             DescribedMember(
@@ -192,16 +192,16 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
         return DescribedGroup(self.group_id, self.state.value, self.protocol_type or "", protocol, members)
 
     def tombstones(self) -> list[LogRecord]:
-        """Return the record that deletes it."""
-        return [(write_key(Subject.CLASSIC_GROUP, self.group_id), None)]
+        """Return the tombstone that deletes the group."""
+        return [(write_key(RecordType.CLASSIC_GROUP, self.group_id), None)]
 
     def traced(self) -> GroupStateChanged:
-        """Return its state and generation as the trace tells of them."""
+        """Return the trace event for the group's state and generation."""
         members = tuple(self.members)
         return GroupStateChanged(self.group_id, self.state.value, self.generation, members, self.leader or "")
 
     def owners(self, image: MetadataImage) -> Iterator[TraceEvent]:
-        """Yield what each member was told last to use; only of consumers it is known."""
+        """Yield each member's latest assignment. Only consumer protocol assignments can be parsed."""
         for member in self.members.values() if self.protocol_type == CONSUMER_PROTOCOL else ():
             partitions = tuple(map(str, assigned_partitions(member.assignment)))
             owner = member.instance_id or member.member_id
@@ -212,27 +212,27 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
     def validate_offset_commit(
         self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
     ) -> ErrorCode:
-        """Return why somebody may not commit for it, or NONE."""
+        """Return the error for an offset commit, or NONE."""
         if in_transaction and identity.is_anonymous:
             return ErrorCode.NONE
         if identity.generation < 0 and self.is_empty:
             return ErrorCode.NONE
         if identity.is_anonymous:
             return ErrorCode.UNKNOWN_MEMBER_ID
-        member = self.find_present(identity)
+        member = self.find_in_generation(identity)
         if isinstance(member, ErrorCode):
             return member
-        # It has joined the next generation and not yet learned what it owns there.
-        is_between = self.state is GroupState.COMPLETING and not in_transaction
-        return ErrorCode.REBALANCE_IN_PROGRESS if is_between else ErrorCode.NONE
+        # The member has joined the new generation but has not received its assignment yet.
+        is_awaiting_assignment = self.state is GroupState.COMPLETING and not in_transaction
+        return ErrorCode.REBALANCE_IN_PROGRESS if is_awaiting_assignment else ErrorCode.NONE
 
-    def heard(self, member_id: str, now_ms: int) -> ClassicGroup:
-        """Return it after a commit: a member that commits is alive."""
+    def with_renewed_session(self, member_id: str, now_ms: int) -> ClassicGroup:
+        """Return the group after an offset commit, which counts as a heartbeat."""
         member = self.members.get(member_id)
-        return self if member is None else self.with_member(member.heard(now_ms))
+        return self if member is None else self.with_member(member.with_renewed_session(now_ms))
 
     def subscribed_topics(self) -> tuple[str, ...] | None:
-        """Return the topics that members read; None when a member's subscription cannot be understood."""
+        """Return the subscribed topics, or None if a member's subscription cannot be parsed."""
         topics: list[str] = []
         for member in self.members.values():
             for _, metadata in member.protocols[:1]:
@@ -242,37 +242,37 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
                     return None
         return tuple(sorted({*topics}))
 
-    def offset_deletion_refusal(self) -> ErrorCode:
-        """Return why none of its offsets may be deleted: only of consumers it is known what they read."""
+    def validate_offset_delete(self) -> ErrorCode:
+        """Return NON_EMPTY_GROUP if the group has members that are not consumers, whose subscriptions are unknown."""
         is_known = self.is_empty or self.protocol_type == CONSUMER_PROTOCOL
         return ErrorCode.NONE if is_known else ErrorCode.NON_EMPTY_GROUP
 
     def topics_in_use(self) -> tuple[str, ...] | None:
-        """Return the topics whose offsets cannot expire: all, while members come and go."""
-        if self.is_empty or self.protocol_type is None:  # without a type: offsets of somebody who is no member
+        """Return the topics whose offsets cannot expire, or None (all topics) during a rebalance."""
+        if self.is_empty or self.protocol_type is None:  # no protocol type: a group of standalone consumers
             return ()
         is_known = self.protocol_type == CONSUMER_PROTOCOL and self.state is GroupState.STABLE
         return self.subscribed_topics() if is_known else None
 
     @property
     def empty_since_ms(self) -> int:
-        """Since when all of its offsets expire together: since its last member left."""
+        """The time at which the last member left. All offsets expire together, counted from then."""
         return self.state_timestamp_ms if self.is_empty and self.protocol_type is not None else NO_TIMESTAMP
 
     @property
-    def ends_with_its_offsets(self) -> bool:
-        """Whether it is forgotten with its last offset: not while somebody was given an id and has not used it yet."""
+    def expires_with_offsets(self) -> bool:
+        """Whether the group is deleted when its last offset expires. A pending member ID prevents that."""
         return self.is_empty and not self.pending
 
-    # --- the next group ---------------------------------------------------------------------------
+    # --- updates ----------------------------------------------------------------------------------
 
     def with_member(self, member: ClassicMember) -> ClassicGroup:
-        """Return the group with a member added or changed. The first one leads."""
+        """Return the group with a member added or updated. The first member becomes the leader."""
         members = {**self.members, member.member_id: member}
         return replace(self, members=members, leader=self.leader or member.member_id)
 
     def without_member(self, member_id: str) -> ClassicGroup:
-        """Return the group without a member; when it led, one that has joined again leads, else the first."""
+        """Return the group without a member. A new leader is the first member that has rejoined, or else the first."""
         members = {key: member for key, member in self.members.items() if key != member_id}
         leader = self.leader
         if leader == member_id:
@@ -281,9 +281,9 @@ class ClassicGroup(Group[ClassicMember], Struct, frozen=True):
         return replace(self, members=members, leader=leader)
 
     def with_members(self, members: Mapping[str, ClassicMember]) -> ClassicGroup:
-        """Return the group with every member replaced; the same ids."""
+        """Return the group with updated members, which must have the same IDs."""
         return replace(self, members=members)
 
     def without_pending(self, member_id: str) -> ClassicGroup:
-        """Return the group without an id that was given away."""
+        """Return the group without a pending member ID."""
         return replace(self, pending={key: until for key, until in self.pending.items() if key != member_id})

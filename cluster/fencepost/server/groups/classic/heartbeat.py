@@ -11,13 +11,13 @@ from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.requests import MemberIdentity
 
 
-def heartbeat(turn: ClassicOperation, token: int, identity: MemberIdentity) -> Decision:
-    """Take a sign of life; REBALANCE_IN_PROGRESS tells the member to join again."""
-    member = turn.group.find_present(identity)
+def heartbeat(operation: ClassicOperation, token: int, identity: MemberIdentity) -> Decision:
+    """Handle a heartbeat. REBALANCE_IN_PROGRESS makes the member rejoin."""
+    member = operation.group.find_in_generation(identity)
     if isinstance(member, ErrorCode):
-        turn.answer(token, member)
+        operation.respond(token, member)
     else:
-        turn.group = turn.group.with_member(member.heard(turn.now_ms))
-        is_preparing = turn.group.state is GroupState.PREPARING
-        turn.answer(token, ErrorCode.REBALANCE_IN_PROGRESS if is_preparing else ErrorCode.NONE)
-    return replace(turn.decision(), waits_for_commit=False)
+        operation.group = operation.group.with_member(member.with_renewed_session(operation.now_ms))
+        is_preparing = operation.group.state is GroupState.PREPARING
+        operation.respond(token, ErrorCode.REBALANCE_IN_PROGRESS if is_preparing else ErrorCode.NONE)
+    return replace(operation.decision(), waits_for_commit=False)

@@ -8,68 +8,70 @@ from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode
 from fencepost.server.groups.classic.group import ClassicMember
 from fencepost.server.groups.classic.operation import ClassicOperation
-from fencepost.server.groups.classic.rebalance import answer_join, complete_if_all_joined, rebalance
+from fencepost.server.groups.classic.rebalance import complete_if_all_joined, rebalance, send_join_response
 from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncResponse
 from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.requests import UNKNOWN_MEMBER
 
 
-def join(turn: ClassicOperation, token: int, request: JoinRequest) -> Decision:
-    """Decide on a JoinGroup whose session timeout was found acceptable."""
+def join(operation: ClassicOperation, token: int, request: JoinRequest) -> Decision:
+    """Handle a JoinGroup request whose session timeout has been validated."""
     if request.member.member_id == UNKNOWN_MEMBER:
-        _join_unknown(turn, token, request)
+        _join_unknown(operation, token, request)
     else:
-        _join_known(turn, token, request)
-    return turn.decision()
+        _join_known(operation, token, request)
+    return operation.decision()
 
 
-def _join_unknown(turn: ClassicOperation, token: int, request: JoinRequest) -> None:
-    if not turn.group.supports(request.protocol_type, request.protocols):
-        _refuse(turn, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER)
-    elif (former := turn.group.static_member(request.member.instance_id)) is not None:
-        _replace_static(turn, token, request, former)
-    elif _is_full(turn):
-        _refuse(turn, token, ErrorCode.GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER)
+def _join_unknown(operation: ClassicOperation, token: int, request: JoinRequest) -> None:
+    if not operation.group.supports(request.protocol_type, request.protocols):
+        _reject(operation, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER)
+    elif (old_member := operation.group.static_member(request.member.instance_id)) is not None:
+        _replace_static(operation, token, request, old_member)
+    elif _is_full(operation):
+        _reject(operation, token, ErrorCode.GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER)
     elif request.member.instance_id is None and request.requires_known_member_id:
-        until_ms = turn.now_ms + request.session_timeout_ms
-        turn.group = replace(turn.group, pending={**turn.group.pending, request.new_member_id: until_ms})
-        _refuse(turn, token, ErrorCode.MEMBER_ID_REQUIRED, request.new_member_id)
+        deadline_ms = operation.now_ms + request.session_timeout_ms
+        operation.group = replace(
+            operation.group, pending={**operation.group.pending, request.new_member_id: deadline_ms}
+        )
+        _reject(operation, token, ErrorCode.MEMBER_ID_REQUIRED, request.new_member_id)
     else:
-        _add(turn, token, request, request.new_member_id)
+        _add_member(operation, token, request, request.new_member_id)
 
 
-def _join_known(turn: ClassicOperation, token: int, request: JoinRequest) -> None:
-    group, member_id = turn.group, request.member.member_id
+def _join_known(operation: ClassicOperation, token: int, request: JoinRequest) -> None:
+    group, member_id = operation.group, request.member.member_id
     if member_id in group.pending and request.member.instance_id is None:
         if group.supports(request.protocol_type, request.protocols):
-            turn.group = group.without_pending(member_id)
-            _add(turn, token, request, member_id)
+            operation.group = group.without_pending(member_id)
+            _add_member(operation, token, request, member_id)
         else:
-            _refuse(turn, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id)
+            _reject(operation, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id)
         return
     member = group.find(request.member)
     if isinstance(member, ErrorCode):
-        _refuse(turn, token, member, member_id)
+        _reject(operation, token, member, member_id)
     elif not group.supports(request.protocol_type, request.protocols):
-        _refuse(turn, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id)
+        _reject(operation, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, member_id)
     else:
-        _rejoin(turn, token, request, member)
+        _rejoin(operation, token, request, member)
 
 
-def _rejoin(turn: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember) -> None:
-    """A member joins again. If nothing is new, because its answer was lost, it hears of the same generation again."""
-    group = turn.group
+def _rejoin(operation: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember) -> None:
+    """Handle a known member's JoinGroup. An unchanged retry after a lost response gets the current generation."""
+    group = operation.group
     is_unchanged = member.protocols == request.protocols
     is_leader = group.leader == member.member_id
-    is_repetition = is_unchanged and (
+    is_retry = is_unchanged and (
         group.state is GroupState.COMPLETING or (group.state is GroupState.STABLE and not is_leader)
     )
-    if is_repetition:
-        turn.group = group.with_member(member.heard(turn.now_ms))
-        answer_join(turn, member, token, tells_members=is_leader)
+    if is_retry:
+        operation.group = group.with_member(member.with_renewed_session(operation.now_ms))
+        send_join_response(operation, member, token, includes_members=is_leader)
         return
-    # An earlier JoinGroup of it that still waits was given up by its client.
-    turn.answer(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
+    # The client has abandoned any earlier JoinGroup that is still pending.
+    operation.respond(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
     changed = replace(
         member,
         protocols=request.protocols,
@@ -79,27 +81,27 @@ def _rejoin(turn: ClassicOperation, token: int, request: JoinRequest, member: Cl
         client_host=request.client_host,
     )
     if group.state in (GroupState.COMPLETING, GroupState.STABLE):
-        rebalance_others_first(turn, changed, token)
+        _rejoin_and_rebalance(operation, changed, token)
     else:
-        turn.group = group.with_member(replace(changed, join_token=token).heard(turn.now_ms))
-        complete_if_all_joined(turn)
+        operation.group = group.with_member(replace(changed, join_token=token).with_renewed_session(operation.now_ms))
+        complete_if_all_joined(operation)
 
 
-def rebalance_others_first(turn: ClassicOperation, member: ClassicMember, token: int) -> None:
-    """Begin a rebalance that this member has joined already.
+def _rejoin_and_rebalance(operation: ClassicOperation, member: ClassicMember, token: int) -> None:
+    """Mark the member as joined, then start a rebalance.
 
-    It must be counted as joined when the rebalance looks who is missing, and not be told that one has begun.
+    In this order, the rebalance neither waits for the member nor sends it REBALANCE_IN_PROGRESS.
     """
-    turn.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
-    joined = replace(member, join_token=token, sync_token=None, owes_sync=False)
-    turn.group = turn.group.with_member(joined.heard(turn.now_ms))
-    rebalance(turn)
+    operation.respond(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
+    joined = replace(member, join_token=token, sync_token=None, is_pending_sync=False)
+    operation.group = operation.group.with_member(joined.with_renewed_session(operation.now_ms))
+    rebalance(operation)
 
 
-def _add(turn: ClassicOperation, token: int, request: JoinRequest, member_id: str) -> None:
-    """Let a new member in. It is thrown out only after five minutes while its first rebalance lasts (KIP-394)."""
-    if _is_full(turn):
-        _refuse(turn, token, ErrorCode.GROUP_MAX_SIZE_REACHED, member_id)
+def _add_member(operation: ClassicOperation, token: int, request: JoinRequest, member_id: str) -> None:
+    """Add a new member. During its first rebalance, its session timeout is five minutes (KIP-394)."""
+    if _is_full(operation):
+        _reject(operation, token, ErrorCode.GROUP_MAX_SIZE_REACHED, member_id)
         return
     member = ClassicMember(
         member_id,
@@ -109,29 +111,29 @@ def _add(turn: ClassicOperation, token: int, request: JoinRequest, member_id: st
         request.session_timeout_ms,
         request.rebalance_timeout_ms,
         request.protocols,
-        expires_ms=turn.now_ms + turn.settings.new_member_timeout_ms,
+        expires_ms=operation.now_ms + operation.settings.new_member_timeout_ms,
         is_new=True,
         join_token=token,
     )
-    group = turn.group
+    group = operation.group
     protocol_type = group.protocol_type if group.members else request.protocol_type
-    has_newcomers = group.initial_delay_left_ms is not None
-    turn.group = replace(group, protocol_type=protocol_type, has_newcomers=has_newcomers).with_member(member)
-    rebalance(turn)
+    has_new_members = group.initial_delay_left_ms is not None
+    operation.group = replace(group, protocol_type=protocol_type, has_new_members=has_new_members).with_member(member)
+    rebalance(operation)
 
 
-def _replace_static(turn: ClassicOperation, token: int, request: JoinRequest, former: ClassicMember) -> None:
-    """A static member has restarted: it takes the place of its former self, which is fenced (KIP-345).
+def _replace_static(operation: ClassicOperation, token: int, request: JoinRequest, old_member: ClassicMember) -> None:
+    """Replace a restarted static member's old member ID, which is fenced (KIP-345).
 
-    When the group is stable and would choose the same protocol, nobody else notices: the new id is written, and the
-    member gets the assignment that it had.
+    If the group is Stable and its selected protocol would not change, there is no rebalance: the new ID is persisted,
+    and the member keeps its assignment.
     """
     fenced = ErrorCode.FENCED_INSTANCE_ID
-    turn.answer(former.join_token, JoinResponse(fenced, former.member_id))
-    turn.answer(former.sync_token, SyncResponse(fenced))
-    before = turn.group
+    operation.respond(old_member.join_token, JoinResponse(fenced, old_member.member_id))
+    operation.respond(old_member.sync_token, SyncResponse(fenced))
+    before = operation.group
     member = replace(
-        former,
+        old_member,
         member_id=request.new_member_id,
         client_id=request.client_id,
         client_host=request.client_host,
@@ -140,46 +142,46 @@ def _replace_static(turn: ClassicOperation, token: int, request: JoinRequest, fo
         protocols=request.protocols,
         join_token=None,
         sync_token=None,
-    ).heard(turn.now_ms)
+    ).with_renewed_session(operation.now_ms)
     members = {
-        (member.member_id if key == former.member_id else key): (member if key == former.member_id else other)
+        (member.member_id if key == old_member.member_id else key): (member if key == old_member.member_id else other)
         for key, other in before.members.items()
     }
-    leader = member.member_id if before.leader == former.member_id else before.leader
-    turn.group = replace(before, members=members, leader=leader)
-    if before.state is GroupState.STABLE and turn.group.chosen_protocol() == before.protocol:
-        turn.is_written = True
-        _answer_replaced(turn, token, request, member, former_leader=before.leader or "")
+    leader = member.member_id if before.leader == old_member.member_id else before.leader
+    operation.group = replace(before, members=members, leader=leader)
+    if before.state is GroupState.STABLE and operation.group.select_protocol() == before.protocol:
+        operation.must_persist = True
+        _respond_to_replaced_member(operation, token, request, member, old_leader=before.leader or "")
     elif before.state in (GroupState.STABLE, GroupState.COMPLETING):
-        rebalance_others_first(turn, member, token)
+        _rejoin_and_rebalance(operation, member, token)
     else:
-        turn.group = turn.group.with_member(replace(member, join_token=token))
-        complete_if_all_joined(turn)
+        operation.group = operation.group.with_member(replace(member, join_token=token))
+        complete_if_all_joined(operation)
 
 
-def _answer_replaced(
-    turn: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember, former_leader: str
+def _respond_to_replaced_member(
+    operation: ClassicOperation, token: int, request: JoinRequest, member: ClassicMember, old_leader: str
 ) -> None:
-    """Tell a leader that came back not to assign again: in so many words (KIP-814), or by naming its former self."""
-    group = turn.group
+    """Respond so that a returning leader skips the assignment: by flag (KIP-814), or by naming its old ID as leader."""
+    group = operation.group
     is_leader = group.leader == member.member_id
     skips = request.supports_skip_assignment and is_leader
-    reply = JoinResponse(
+    response = JoinResponse(
         ErrorCode.NONE,
         member.member_id,
         group.generation,
         group.protocol_type,
         group.protocol,
-        (group.leader or "") if request.supports_skip_assignment else former_leader,
+        (group.leader or "") if request.supports_skip_assignment else old_leader,
         group.joined_members() if skips else (),
         skip_assignment=skips,
     )
-    turn.answer(token, reply)
+    operation.respond(token, response)
 
 
-def _is_full(turn: ClassicOperation) -> bool:
-    return len(turn.group.members) >= turn.settings.members_max
+def _is_full(operation: ClassicOperation) -> bool:
+    return len(operation.group.members) >= operation.settings.members_max
 
 
-def _refuse(turn: ClassicOperation, token: int, error: ErrorCode, member_id: str) -> None:
-    turn.answer(token, JoinResponse(error, member_id))
+def _reject(operation: ClassicOperation, token: int, error: ErrorCode, member_id: str) -> None:
+    operation.respond(token, JoinResponse(error, member_id))

@@ -11,23 +11,25 @@ from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.record_codec import write_group
 from fencepost.server.groups.classic.states import GroupEvent, next_state
 from fencepost.server.groups.operation import GroupOperation
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 
 
 @dataclass(slots=True)
 class ClassicOperation(GroupOperation[ClassicGroup]):
-    """`is_written` says that the group has to be written; `lost_members` counts those that were removed."""
+    """An operation on a classic group. `must_persist` is set if the group's metadata record has to be written."""
 
-    is_written: bool = False
-    lost_members: int = 0
+    must_persist: bool = False
+    removed_members: int = 0
 
-    def become(self, event: GroupEvent) -> None:
-        """Let the group's state change; an event that the state does not know is a bug."""
+    def transition(self, event: GroupEvent) -> None:
+        """Apply a state transition. An invalid transition fails an assertion."""
         state = next_state(self.group.state, event)
         self.group = replace(self.group, state=state, state_timestamp_ms=self.now.wall_ms)
 
     def decision(self) -> Decision:
-        """Return what was decided."""
+        """Return the records, responses and new group of this operation."""
         group_id = self.group.group_id
-        records = ((write_key(Subject.CLASSIC_GROUP, group_id), write_group(self.group)),) if self.is_written else ()
+        records = (
+            ((write_key(RecordType.CLASSIC_GROUP, group_id), write_group(self.group)),) if self.must_persist else ()
+        )
         return Decision(records, tuple(self.answers), ((group_id, self.group),))

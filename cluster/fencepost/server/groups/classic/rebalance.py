@@ -1,4 +1,15 @@
-"""Prepares and completes the rebalance of a classic group."""
+"""Prepares and completes the rebalance of a classic group.
+
+A rebalance is a barrier with two phases. When member B joins a Stable group that has member A in generation 1:
+
+    B: JoinGroup        PreparingRebalance. The response is delayed.
+    A: Heartbeat        Gets REBALANCE_IN_PROGRESS.
+    A: JoinGroup        All have joined: CompletingRebalance, generation 2. The leader's response lists the members.
+    A, B: SyncGroup     The leader's request has the assignment. Once that is committed, both get their part: Stable.
+
+A dynamic member that does not rejoin within the rebalance timeout is removed. The first rebalance of an empty group
+also waits for `group.initial.rebalance.delay.ms`, so that members that start together share a generation.
+"""
 
 from __future__ import annotations
 
@@ -12,153 +23,157 @@ from fencepost.server.groups.classic.states import GroupEvent, GroupState
 
 MAY_REBALANCE = (GroupState.EMPTY, GroupState.COMPLETING, GroupState.STABLE)
 
-ABSENCE_MS_MIN = 1000
-"""Between two looks whether a static member is back, also when all of them grant a rebalance less time, or none."""
+STATIC_REJOIN_WAIT_MS_MIN = 1000
+"""The shortest wait for absent static members, even if their rebalance timeouts are shorter or zero."""
 
 
-def rebalance(turn: ClassicOperation) -> None:
-    """Members have changed: begin a rebalance unless one is under way, and end it when nobody is missing."""
-    if turn.group.state in MAY_REBALANCE:
-        _prepare(turn)
-    complete_if_all_joined(turn)
+def rebalance(operation: ClassicOperation) -> None:
+    """Start a rebalance unless one is in progress, and complete the join phase if all members have joined."""
+    if operation.group.state in MAY_REBALANCE:
+        _prepare(operation)
+    complete_if_all_joined(operation)
 
 
-def complete_if_all_joined(turn: ClassicOperation) -> None:
-    """Hand out the next generation if it has been waited for long enough. An empty group's delay is kept."""
-    group = turn.group
-    waits_for_newcomers = group.initial_delay_left_ms is not None and group.members
-    if group.state is GroupState.PREPARING and group.all_have_joined and not waits_for_newcomers:
-        _complete(turn)
+def complete_if_all_joined(operation: ClassicOperation) -> None:
+    """Complete the join phase if all members have joined, except during the initial rebalance delay."""
+    group = operation.group
+    is_in_initial_delay = group.initial_delay_left_ms is not None and group.members
+    if group.state is GroupState.PREPARING and group.all_have_joined and not is_in_initial_delay:
+        _complete(operation)
 
 
-def join_deadline_passed(turn: ClassicOperation) -> None:
-    """The wait for members is over, unless newcomers to an empty group have prolonged it."""
-    group = turn.group
+def join_deadline_passed(operation: ClassicOperation) -> None:
+    """Complete the join phase, or extend the initial rebalance delay if new members arrived during it."""
+    group = operation.group
     left_ms = group.initial_delay_left_ms
-    if left_ms and group.has_newcomers:
-        delay_ms = min(turn.settings.initial_rebalance_delay_ms, left_ms)
-        turn.group = replace(
+    if left_ms and group.has_new_members:
+        delay_ms = min(operation.settings.initial_rebalance_delay_ms, left_ms)
+        operation.group = replace(
             group,
-            has_newcomers=False,
+            has_new_members=False,
             initial_delay_left_ms=left_ms - delay_ms,
-            join_deadline_ms=turn.now_ms + delay_ms,
+            join_deadline_ms=operation.now_ms + delay_ms,
         )
     else:
-        _complete(turn)
+        _complete(operation)
 
 
-def remove_member(turn: ClassicOperation, member: ClassicMember) -> None:
-    """Let a member go: what it still waits for ends with UNKNOWN_MEMBER_ID. The caller rebalances afterwards."""
-    turn.answer(member.join_token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member.member_id))
-    turn.answer(member.sync_token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
-    turn.group = turn.group.without_member(member.member_id)
-    turn.lost_members += 1
+def remove_member(operation: ClassicOperation, member: ClassicMember) -> None:
+    """Remove a member, failing its pending requests with UNKNOWN_MEMBER_ID. The caller then rebalances."""
+    operation.respond(member.join_token, JoinResponse(ErrorCode.UNKNOWN_MEMBER_ID, member.member_id))
+    operation.respond(member.sync_token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
+    operation.group = operation.group.without_member(member.member_id)
+    operation.removed_members += 1
 
 
-def answer_join(turn: ClassicOperation, member: ClassicMember, token: int, *, tells_members: bool) -> None:
-    """Tell a member of the present generation."""
-    group = turn.group
-    reply = JoinResponse(
+def send_join_response(
+    operation: ClassicOperation, member: ClassicMember, token: int, *, includes_members: bool
+) -> None:
+    """Send a member the JoinGroup response for the current generation."""
+    group = operation.group
+    response = JoinResponse(
         ErrorCode.NONE,
         member.member_id,
         group.generation,
         group.protocol_type,
         group.protocol,
         group.leader or "",
-        group.joined_members() if tells_members else (),
+        group.joined_members() if includes_members else (),
     )
-    turn.answer(token, reply)
+    operation.respond(token, response)
 
 
-def _prepare(turn: ClassicOperation) -> None:
-    group = turn.group
+def _prepare(operation: ClassicOperation) -> None:
+    group = operation.group
     was_empty = group.state is GroupState.EMPTY
     if group.state is GroupState.COMPLETING:
-        _refuse_waiting_syncs(turn)
-    turn.become(GroupEvent.REBALANCE)
-    timeout_ms = turn.group.rebalance_timeout_ms
+        _reject_pending_syncs(operation)
+    operation.transition(GroupEvent.REBALANCE)
+    timeout_ms = operation.group.rebalance_timeout_ms
     initial_left_ms = None
     if was_empty:
-        delay_ms = turn.settings.initial_rebalance_delay_ms
+        delay_ms = operation.settings.initial_rebalance_delay_ms
         initial_left_ms = max(timeout_ms - delay_ms, 0)
         timeout_ms = min(delay_ms, timeout_ms)
-    turn.group = replace(
-        turn.group,
-        join_deadline_ms=turn.now_ms + timeout_ms,
+    operation.group = replace(
+        operation.group,
+        join_deadline_ms=operation.now_ms + timeout_ms,
         sync_deadline_ms=None,
         initial_delay_left_ms=initial_left_ms,
-        has_newcomers=False,
+        has_new_members=False,
     )
 
 
-def _refuse_waiting_syncs(turn: ClassicOperation) -> None:
-    """The generation ends before it was assigned: members that wait for their share have to join again.
+def _reject_pending_syncs(operation: ClassicOperation) -> None:
+    """Fail pending SyncGroup requests, because the generation ends before its assignment arrived.
 
-    From then on no member has an assignment (Kafka: `resetAndPropagateAssignmentError`).
+    All assignments are cleared (Kafka: `resetAndPropagateAssignmentWithError`).
     """
     members = {}
-    for member in turn.group.members.values():
-        turn.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
+    for member in operation.group.members.values():
+        operation.respond(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
         waited = member.sync_token is not None
-        after = member.heard(turn.now_ms) if waited else member
-        members[member.member_id] = replace(after, assignment=b"", sync_token=None, owes_sync=False)
-    turn.group = turn.group.with_members(members)
+        after = member.with_renewed_session(operation.now_ms) if waited else member
+        members[member.member_id] = replace(after, assignment=b"", sync_token=None, is_pending_sync=False)
+    operation.group = operation.group.with_members(members)
 
 
-def _complete(turn: ClassicOperation) -> None:
-    """Throw out who did not join again, and begin the next generation with the others (Kafka: `completeJoin`).
+def _complete(operation: ClassicOperation) -> None:
+    """Remove the members that did not rejoin, and start the next generation (Kafka: `completeClassicGroupJoin`).
 
-    Static members stay although they have not joined: they may be restarting (KIP-345).
+    Static members are kept even if they have not rejoined, because they may be restarting (KIP-345).
     """
-    group = turn.group
+    group = operation.group
     late = [member for member in group.members.values() if member.join_token is None]
     for member in late:
         if member.instance_id is None:
-            remove_member(turn, member)
-    members = turn.group.members
+            remove_member(operation, member)
+    members = operation.group.members
     if not members:
-        _end_empty(turn)
+        _complete_empty(operation)
         return
     joined = [member.member_id for member in members.values() if member.join_token is not None]
-    if not joined:  # only static members, none of them back: wait for them until their sessions end
-        deadline_ms = turn.now_ms + max(turn.group.rebalance_timeout_ms, ABSENCE_MS_MIN)
-        turn.group = replace(turn.group, join_deadline_ms=deadline_ms, initial_delay_left_ms=None)
+    if not joined:  # only absent static members are left: wait until they rejoin or their sessions expire
+        deadline_ms = operation.now_ms + max(operation.group.rebalance_timeout_ms, STATIC_REJOIN_WAIT_MS_MIN)
+        operation.group = replace(operation.group, join_deadline_ms=deadline_ms, initial_delay_left_ms=None)
         return
-    if turn.group.leader not in joined:
-        turn.group = replace(turn.group, leader=joined[0])
-    _begin_generation(turn)
+    if operation.group.leader not in joined:
+        operation.group = replace(operation.group, leader=joined[0])
+    _begin_generation(operation)
 
 
-def _end_empty(turn: ClassicOperation) -> None:
-    turn.become(GroupEvent.EMPTIED)
-    turn.group = replace(
-        turn.group,
-        generation=turn.group.generation + 1,
+def _complete_empty(operation: ClassicOperation) -> None:
+    operation.transition(GroupEvent.EMPTIED)
+    operation.group = replace(
+        operation.group,
+        generation=operation.group.generation + 1,
         protocol=None,
         leader=None,
         join_deadline_ms=None,
         initial_delay_left_ms=None,
     )
-    turn.is_written = True
+    operation.must_persist = True
 
 
-def _begin_generation(turn: ClassicOperation) -> None:
-    """Hand the next generation out. Until it is assigned, the last assignment is what members may still own."""
-    turn.become(GroupEvent.GENERATION)
-    group = turn.group
-    turn.group = group = replace(
+def _begin_generation(operation: ClassicOperation) -> None:
+    """Start the next generation. Until it is assigned, members may still own their previous assignments."""
+    operation.transition(GroupEvent.GENERATION)
+    group = operation.group
+    operation.group = group = replace(
         group,
         generation=group.generation + 1,
-        protocol=group.chosen_protocol(),
+        protocol=group.select_protocol(),
         join_deadline_ms=None,
-        sync_deadline_ms=turn.now_ms + group.rebalance_timeout_ms,
+        sync_deadline_ms=operation.now_ms + group.rebalance_timeout_ms,
         initial_delay_left_ms=None,
-        has_newcomers=False,
+        has_new_members=False,
     )
     members = {}
     for member in group.members.values():
         if member.join_token is not None:
-            answer_join(turn, member, member.join_token, tells_members=member.member_id == group.leader)
-        begun = replace(member, join_token=None, is_new=False, owes_sync=True)
-        members[member.member_id] = begun if member.join_token is None else begun.heard(turn.now_ms)
-    turn.group = group.with_members(members)
+            send_join_response(operation, member, member.join_token, includes_members=member.member_id == group.leader)
+        updated = replace(member, join_token=None, is_new=False, is_pending_sync=True)
+        members[member.member_id] = (
+            updated if member.join_token is None else updated.with_renewed_session(operation.now_ms)
+        )
+    operation.group = group.with_members(members)

@@ -12,7 +12,7 @@ _GROUP_VALUE_VERSION = 3
 
 
 def write_group(group: ClassicGroup) -> bytes:
-    """Return the value of a group: what its next coordinator has to know."""
+    """Encode the group metadata that the next coordinator needs."""
     parts = [
         INT16.pack(_GROUP_VALUE_VERSION),
         string(group.protocol_type or "", False),
@@ -37,9 +37,9 @@ def write_group(group: ClassicGroup) -> bytes:
 
 
 def read_group(group_id: str, data: bytes) -> ClassicGroup:
-    """Read the value of a group, versions 0 to 4: stable, or empty without members. Raises MalformedMessage.
+    """Decode a group metadata value of version 0 to 4, as a Stable or Empty group. Raises MalformedMessage.
 
-    Of the protocols that a member supports only the chosen one was written; it joins with the others again.
+    Only the selected protocol is persisted. Members send their other protocols when they rejoin.
     """
     cursor = Cursor(data)
     version = read_version(cursor)

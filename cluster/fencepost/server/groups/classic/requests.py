@@ -12,10 +12,10 @@ from fencepost.server.groups.requests import NO_GENERATION, MemberIdentity
 
 
 class JoinRequest(Struct, frozen=True):
-    """JoinGroup. `new_member_id` is what somebody without a member id shall be called, if it comes to that.
+    """A JoinGroup request. `new_member_id` is assigned to the member if it needs an ID.
 
-    `requires_known_member_id`: whoever has no id is given one and has to come again with it (version 4, KIP-394).
-    `supports_skip_assignment`: a leader that comes back may be told not to assign again (version 9, KIP-814).
+    With `requires_known_member_id`, a member without an ID is issued one and must rejoin with it (version 4, KIP-394).
+    With `supports_skip_assignment`, a returning leader can be made to skip the assignment (version 9, KIP-814).
     """
 
     member: MemberIdentity
@@ -31,7 +31,7 @@ class JoinRequest(Struct, frozen=True):
 
 
 class JoinedMember(Struct, frozen=True):
-    """One member as the leader is told of it."""
+    """A member in the leader's JoinGroup response."""
 
     member_id: str
     instance_id: str | None
@@ -39,7 +39,7 @@ class JoinedMember(Struct, frozen=True):
 
 
 class JoinResponse(Struct, frozen=True):
-    """The answer to JoinGroup; only the leader is told who the members are."""
+    """A JoinGroup response. Only the leader's has `members`."""
 
     error: ErrorCode
     member_id: str
@@ -52,7 +52,7 @@ class JoinResponse(Struct, frozen=True):
 
 
 class SyncRequest(Struct, frozen=True):
-    """SyncGroup; the leader's carries what each member gets. Protocols are given from version 5 on (KIP-559)."""
+    """A SyncGroup request. Only the leader's has assignments. The protocol fields exist from version 5 (KIP-559)."""
 
     member: MemberIdentity
     assignments: Mapping[str, bytes]
@@ -61,7 +61,7 @@ class SyncRequest(Struct, frozen=True):
 
 
 class SyncResponse(Struct, frozen=True):
-    """The answer to SyncGroup."""
+    """A SyncGroup response."""
 
     error: ErrorCode
     protocol_type: str | None = None
@@ -70,7 +70,7 @@ class SyncResponse(Struct, frozen=True):
 
 
 class DescribedMember(Struct, frozen=True):
-    """A member as DescribeGroups shows it; metadata only while the group is stable."""
+    """A member in a DescribeGroups response. `metadata` is empty unless the group is Stable."""
 
     member_id: str
     instance_id: str | None
@@ -81,7 +81,7 @@ class DescribedMember(Struct, frozen=True):
 
 
 class DescribedGroup(Struct, frozen=True):
-    """A group as DescribeGroups shows it."""
+    """A group in a DescribeGroups response."""
 
     group_id: str
     state: str

@@ -7,41 +7,41 @@ from enum import Enum
 
 
 class GroupState(Enum):
-    """What a group is doing; the value is its name in DescribeGroups and ListGroups."""
+    """The state of a classic group. The value is its name in DescribeGroups and ListGroups."""
 
     EMPTY = "Empty"
-    """No members; it may hold offsets."""
+    """The group has no members, but may have offsets."""
 
     PREPARING = "PreparingRebalance"
-    """Waiting until all members have joined again."""
+    """Waiting for all members to rejoin."""
 
     COMPLETING = "CompletingRebalance"
-    """A generation was handed out; its leader owes the assignment."""
+    """A new generation has started, and is waiting for the leader's assignment."""
 
     STABLE = "Stable"
-    """Every member may know its assignment."""
+    """The assignment is available to every member."""
 
     DEAD = "Dead"
-    """Deleted. Nobody ever sees such a group: it is no longer there."""
+    """Deleted. Clients never see this state, because the group is removed."""
 
 
 class GroupEvent(Enum):
-    """What changes a group's state."""
+    """An event that changes a group's state."""
 
     REBALANCE = "rebalance"
-    """A member came, changed or left."""
+    """A member joined, changed its metadata or left."""
 
     GENERATION = "generation"
-    """All members have joined again, or their time is up."""
+    """The join phase completed with at least one member."""
 
     EMPTIED = "emptied"
-    """The same, but nobody is left."""
+    """The join phase completed with no members."""
 
     ASSIGNED = "assigned"
-    """The leader has said who gets what."""
+    """The leader sent the assignment."""
 
     DELETED = "deleted"
-    """DeleteGroups, or nothing is left to remember."""
+    """The group was deleted by DeleteGroups, or its last offset expired."""
 
 
 TRANSITIONS: Mapping[GroupState, Mapping[GroupEvent, GroupState]] = {
@@ -62,11 +62,11 @@ TRANSITIONS: Mapping[GroupState, Mapping[GroupEvent, GroupState]] = {
     },
     GroupState.DEAD: {},
 }
-"""The next state by present state and event; a pair that is missing is a bug of the caller."""
+"""The next state for each state and event. A missing pair is an invalid transition."""
 
 
 def next_state(state: GroupState, event: GroupEvent) -> GroupState:
     """Return the state after `event`. Raises AssertionError for a transition that is not in the table."""
     after = TRANSITIONS[state].get(event)
-    assert after is not None, f"a group that is {state.value} cannot take {event.value}"
+    assert after is not None, f"invalid group transition: {event.value} in state {state.value}"
     return after

@@ -10,19 +10,19 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
 from fencepost.base.regexes import matching
-from fencepost.server.groups.assignors import ASSIGNORS, Sizes, Subscriber
+from fencepost.server.groups.assignors import ASSIGNORS, PartitionCounts, Subscriber
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState
-from fencepost.server.groups.modern import JOINS, Keys, ModernGroup
+from fencepost.server.groups.modern import JOIN_EPOCH, GroupRecordTypes, ModernGroup
 from fencepost.server.groups.operation import Topics
 from fencepost.server.groups.partitions import Partitions, TopicIdPartition
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.requests import MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
 
 
 class ResolvedRegex(Struct, frozen=True):
-    """The topics that a regular expression means. `version` is the metadata offset at which it was looked up."""
+    """The topics that match a regular expression, as of the metadata offset `version`."""
 
     topics: tuple[str, ...]
     version: int
@@ -30,18 +30,20 @@ class ResolvedRegex(Struct, frozen=True):
 
 
 class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
-    """One group. `regexes` are the regular expressions to which members subscribe, with what they mean."""
+    """A consumer group. `regexes` maps each subscribed regular expression to its matching topics."""
 
     group_type = "consumer"
-    keys = Keys(Subject.GROUP, Subject.MEMBER, Subject.TARGET_EPOCH, Subject.TARGET, Subject.CURRENT)
+    keys = GroupRecordTypes(
+        RecordType.GROUP, RecordType.MEMBER, RecordType.TARGET_EPOCH, RecordType.TARGET, RecordType.CURRENT
+    )
 
     regexes: Mapping[str, ResolvedRegex] = field(default_factory=dict)
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     @property
     def state(self) -> ConsumerGroupState:
-        """What the group is doing: it follows from its epochs and members."""
+        """The group's state, derived from its epochs and members."""
         if not self.members:
             return ConsumerGroupState.EMPTY
         if self.epoch > self.target_epoch:
@@ -52,11 +54,11 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
 
     @property
     def has_only_classic_members(self) -> bool:
-        """Whether nobody is left who speaks the new protocol."""
+        """Whether no member uses the consumer protocol."""
         return all(member.is_classic for member in self.members.values())
 
     def owned_by_others(self, member_id: str) -> Partitions:
-        """Return all partitions that somebody else owns or may still own."""
+        """Return the partitions that other members own or have yet to revoke."""
         owned: list[TopicIdPartition] = []
         for member in self.members.values():
             if member.member_id != member_id:
@@ -64,16 +66,16 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
         return frozenset(owned)
 
     def topics_of(self, member: ConsumerMember) -> tuple[str, ...]:
-        """Return the topics that a member subscribes to, by name and by regular expression, in order."""
+        """Return a member's subscribed topics, by name or by regular expression, sorted."""
         resolved = self.regexes.get(member.regex) if member.regex else None
         if resolved is None:
             return member.topics
         return tuple(sorted({*member.topics, *resolved.topics}))
 
     def assignor(self, settings: GroupSettings) -> str:
-        """Return the assignor that most members ask for; the first of `group.consumer.assignors` when nobody does.
+        """Return the assignor that most members request, or the first in `group.consumer.assignors` if none do.
 
-        Where Kafka leaves a tie to the order of a hash map, the first of the configured ones wins.
+        Kafka breaks ties by hash map order. Here, the configured order decides.
         """
         votes = dict.fromkeys(settings.assignors, 0)
         for member in self.members.values():
@@ -81,23 +83,23 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
                 votes[member.assignor] += 1
         return max(settings.assignors, key=votes.__getitem__)
 
-    def assigned(
-        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    def compute_targets(
+        self, subscribers: Sequence[Subscriber], partition_counts: PartitionCounts, settings: GroupSettings
     ) -> dict[str, Partitions]:
-        """Return the target assignment of every member, in the order of members."""
-        given = ASSIGNORS[self.assignor(settings)](subscribers, sizes)
-        return {member_id: given[member_id] for member_id in self.members}
+        """Compute the target assignment of every member, in member order."""
+        targets = ASSIGNORS[self.assignor(settings)](subscribers, partition_counts)
+        return {member_id: targets[member_id] for member_id in self.members}
 
     def own_keys(self) -> Iterator[bytes]:
-        """Return the keys of its regular expressions."""
-        return (write_key(Subject.REGEX, self.group_id, regex) for regex in self.regexes)
+        """Return the record keys of the group's regular expressions."""
+        return (write_key(RecordType.REGEX, self.group_id, regex) for regex in self.regexes)
 
     # --- committed offsets ------------------------------------------------------------------------
 
     def validate_offset_commit(
         self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
     ) -> ErrorCode:
-        """Return why somebody may not commit for it, or NONE."""
+        """Return the error for an offset commit, or NONE."""
         if in_transaction and identity.is_anonymous:
             return ErrorCode.NONE
         if identity.generation < 0 and not self.members:
@@ -105,45 +107,46 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
         member = self.members.get(identity.member_id)
         if member is not None and not member.is_classic and not (supports_member_epoch or in_transaction):
             return ErrorCode.UNSUPPORTED_VERSION
-        refusal = self.epoch_refusal(identity)
-        is_stale = refusal is ErrorCode.STALE_MEMBER_EPOCH
-        return ErrorCode.ILLEGAL_GENERATION if in_transaction and is_stale else refusal  # producers know no epochs
+        error = self.validate_member_epoch(identity)
+        is_stale = error is ErrorCode.STALE_MEMBER_EPOCH
+        # TxnOffsetCommit has no STALE_MEMBER_EPOCH.
+        return ErrorCode.ILLEGAL_GENERATION if in_transaction and is_stale else error
 
-    # --- the next group ---------------------------------------------------------------------------
+    # --- updates ----------------------------------------------------------------------------------
 
     def with_topics(self, topics: Topics, now: Moment, *, has_changed: bool) -> ConsumerGroup:
-        """Follow changed topics. With ACLs, new matches wait for a heartbeat of a member that has a pattern."""
+        """Apply topic changes. With ACLs, new matches wait for a heartbeat from a member that has a pattern."""
         group = ModernGroup.with_topics(self, topics, now, has_changed=has_changed)
         return replace(group, topics_seen=self.topics_seen) if group.regexes and topics.may_describe is None else group
 
-    def resolved(self, topics: Topics, now: Moment) -> ConsumerGroup:
-        """Return it with what its regular expressions mean at present."""
-        wanted = dict.fromkeys(member.regex for member in self.members.values() if member.regex)
+    def with_resolved_regexes(self, topics: Topics, now: Moment) -> ConsumerGroup:
+        """Return the group with its regular expressions resolved against the current topics."""
+        subscribed = dict.fromkeys(member.regex for member in self.members.values() if member.regex)
         regexes: dict[str, ResolvedRegex] = {}
-        for regex in wanted:
-            known = self.regexes.get(regex)
-            if known is not None and self.topics_seen == topics.version:
-                regexes[regex] = known
+        for regex in subscribed:
+            previous = self.regexes.get(regex)
+            if previous is not None and self.topics_seen == topics.version:
+                regexes[regex] = previous
                 continue
-            is_allowed = topics.may_describe or frozenset(known.topics if known else ()).__contains__
+            is_allowed = topics.may_describe or frozenset(previous.topics if previous else ()).__contains__
             found = tuple(filter(is_allowed, matching(regex, topics.image.topics)))
-            is_same = known is not None and known.topics == found
+            is_same = previous is not None and previous.topics == found
             fresh = ResolvedRegex(found, topics.image.offset, now.wall_ms)
-            regexes[regex] = known if is_same and known is not None else fresh
+            regexes[regex] = previous if is_same and previous is not None else fresh
         return replace(self, regexes=regexes)
 
-    def replace_static(self, former: ConsumerMember, member_id: str) -> ConsumerGroup:
-        """A static member is back under another id: it takes over what its former self was assigned (KIP-345)."""
-        back = replace(former, member_id=member_id, epoch=JOINS, previous_epoch=JOINS)
-        targets = {(member_id if key == former.member_id else key): target for key, target in self.targets.items()}
+    def replace_static(self, old_member: ConsumerMember, member_id: str) -> ConsumerGroup:
+        """Move a static member's assignment to its new member ID when it rejoins (KIP-345)."""
+        new_member = replace(old_member, member_id=member_id, epoch=JOIN_EPOCH, previous_epoch=JOIN_EPOCH)
+        targets = {(member_id if key == old_member.member_id else key): target for key, target in self.targets.items()}
         members = {
-            (member_id if key == former.member_id else key): (back if key == former.member_id else other)
+            (member_id if key == old_member.member_id else key): (new_member if key == old_member.member_id else other)
             for key, other in self.members.items()
         }
         return replace(self, members=members, targets=targets)
 
-    def renewed(self, settings: GroupSettings, now_ms: int) -> ConsumerGroup:
-        """Return it as a new coordinator takes it over."""
+    def on_loaded(self, settings: GroupSettings, now_ms: int) -> ConsumerGroup:
+        """Return the group with every session restarted, for a new coordinator."""
         session_ms = settings.consumer_session_timeout_ms
-        members = {key: member.renewed(session_ms, now_ms) for key, member in self.members.items()}
+        members = {key: member.on_loaded(session_ms, now_ms) for key, member in self.members.items()}
         return replace(self, members=members, topics_seen=-1)

@@ -11,24 +11,24 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.regexes import check_regex
 from fencepost.base.trace.groups import ConsumerReported
 from fencepost.server.groups.consumer.group import ConsumerGroup
-from fencepost.server.groups.consumer.member import LEAVES_FOR_A_WHILE, ConsumerMember
+from fencepost.server.groups.consumer.member import STATIC_LEAVE_EPOCH, ConsumerMember
 from fencepost.server.groups.consumer.reconciliation import reconcile
 from fencepost.server.groups.consumer.states import MemberState
-from fencepost.server.groups.modern import JOINS, LEAVES
+from fencepost.server.groups.modern import JOIN_EPOCH, LEAVE_EPOCH
 from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions, named
 from fencepost.server.groups.requests import HeartbeatResponse, MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
 
 TIMEOUT_UNCHANGED = -1
-"""A rebalance timeout that did not change since the last heartbeat."""
+"""The rebalance timeout of a request that leaves it unchanged."""
 
 
 class HeartbeatRequest(Struct, frozen=True):
-    """ConsumerGroupHeartbeat. What is None did not change since the last one.
+    """A ConsumerGroupHeartbeat request. A field that is None is unchanged since the previous heartbeat.
 
-    `needs_member_id`: the client makes its own member id (version 1, KIP-1082); otherwise `new_member_id` is given to
-    whoever has none. `owned` is what the member owns by its own account.
+    With `needs_member_id`, the client generates its member ID (version 1, KIP-1082). Otherwise a member without one
+    gets `new_member_id`. `owned` is the assignment that the member reports.
     """
 
     member_id: str
@@ -47,29 +47,29 @@ class HeartbeatRequest(Struct, frozen=True):
     may_describe: Callable[[str], bool] = lambda _: True
 
     @property
-    def says_everything(self) -> bool:
-        """Whether it is a full request, which is answered with the assignment even if that has not changed."""
-        says_topics = self.topics is not None or self.regex is not None
-        is_full = self.rebalance_timeout_ms != TIMEOUT_UNCHANGED and says_topics and self.owned is not None
-        return self.member_epoch == JOINS or is_full
+    def is_full_request(self) -> bool:
+        """Whether this is a full request, whose response includes the assignment even if it is unchanged."""
+        has_subscription = self.topics is not None or self.regex is not None
+        is_full = self.rebalance_timeout_ms != TIMEOUT_UNCHANGED and has_subscription and self.owned is not None
+        return self.member_epoch == JOIN_EPOCH or is_full
 
 
 def check_heartbeat(request: HeartbeatRequest, settings: GroupSettings) -> None:
-    """Raise KafkaError when a request makes no sense whatever the group is."""
-    _refuse_if(request.instance_id == "", "InstanceId can't be empty.")
-    _refuse_if(request.rack_id == "", "RackId can't be empty.")
-    is_known = request.member_epoch > 0 or request.member_epoch in (LEAVES, LEAVES_FOR_A_WHILE)
-    _refuse_if((request.needs_member_id or is_known) and not request.member_id.strip(), "MemberId can't be empty.")
-    if request.member_epoch == JOINS:
+    """Validate a request independently of the group's state. Raises KafkaError."""
+    _reject_if(request.instance_id == "", "InstanceId can't be empty.")
+    _reject_if(request.rack_id == "", "RackId can't be empty.")
+    must_exist = request.member_epoch > 0 or request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH)
+    _reject_if((request.needs_member_id or must_exist) and not request.member_id.strip(), "MemberId can't be empty.")
+    if request.member_epoch == JOIN_EPOCH:
         no_timeout = request.rebalance_timeout_ms == TIMEOUT_UNCHANGED
-        _refuse_if(no_timeout, "RebalanceTimeoutMs must be provided in first request.")
+        _reject_if(no_timeout, "RebalanceTimeoutMs must be provided in first request.")
         owns_something = request.owned is None or bool(request.owned)
-        _refuse_if(owns_something, "TopicPartitions must be empty when (re-)joining.")
+        _reject_if(owns_something, "TopicPartitions must be empty when (re-)joining.")
         no_topics = request.topics is None and request.regex is None
-        _refuse_if(no_topics, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
-    elif request.member_epoch == LEAVES_FOR_A_WHILE:
-        _refuse_if(request.instance_id is None, "InstanceId can't be null.")
-    _refuse_if(request.member_epoch < LEAVES_FOR_A_WHILE, "MemberEpoch is invalid.")
+        _reject_if(no_topics, "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.")
+    elif request.member_epoch == STATIC_LEAVE_EPOCH:
+        _reject_if(request.instance_id is None, "InstanceId can't be null.")
+    _reject_if(request.member_epoch < STATIC_LEAVE_EPOCH, "MemberEpoch is invalid.")
     if request.assignor is not None and request.assignor not in settings.assignors:
         supported = ", ".join(settings.assignors)
         message = f"ServerAssignor {request.assignor} is not supported. Supported assignors: {supported}."
@@ -78,84 +78,90 @@ def check_heartbeat(request: HeartbeatRequest, settings: GroupSettings) -> None:
         check_regex("SubscribedTopicRegex", request.regex)
 
 
-def _refuse_if(condition: bool, message: str) -> None:
+def _reject_if(condition: bool, message: str) -> None:
     if condition:
         raise KafkaError(ErrorCode.INVALID_REQUEST, message)
 
 
-def heartbeat(turn: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
-    """Decide on a heartbeat. Raises KafkaError when it is refused."""
-    if request.member_epoch in (LEAVES, LEAVES_FOR_A_WHILE):
-        _leave(turn, token, request)
+def heartbeat(operation: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
+    """Handle a heartbeat. Raises KafkaError if it is rejected."""
+    if request.member_epoch in (LEAVE_EPOCH, STATIC_LEAVE_EPOCH):
+        _leave(operation, token, request)
         return
-    before = _member_who_speaks(turn, request)
-    member = _updated(turn, before, request)
+    before = _get_or_create_member(operation, request)
+    member = _updated_member(operation, before, request)
     if member.regex:
-        turn.topics = replace(turn.topics, may_describe=request.may_describe)
-    after = take_step(turn, before, member, request.owned)
+        operation.topics = replace(operation.topics, may_describe=request.may_describe)
+    after = update_and_reconcile(operation, before, member, request.owned)
     if request.owned is not None:
-        owned = tuple(map(str, named(request.owned, turn.topics.image)))
-        turn.traces.append(ConsumerReported(turn.group.group_id, after.member_id, request.member_epoch, owned))
-    tells = request.says_everything or after.assigned != before.assigned
-    reply = HeartbeatResponse(
+        owned = tuple(map(str, named(request.owned, operation.topics.image)))
+        operation.traces.append(
+            ConsumerReported(operation.group.group_id, after.member_id, request.member_epoch, owned)
+        )
+    sends_assignment = request.is_full_request or after.assigned != before.assigned
+    response = HeartbeatResponse(
         member_id=after.member_id,
         member_epoch=after.epoch,
-        heartbeat_interval_ms=turn.settings.consumer_heartbeat_interval_ms,
-        assignment=after.assigned if tells else None,
+        heartbeat_interval_ms=operation.settings.consumer_heartbeat_interval_ms,
+        assignment=after.assigned if sends_assignment else None,
     )
-    turn.answer(token, reply)
+    operation.respond(token, response)
 
 
-def _member_who_speaks(turn: GroupOperation[ConsumerGroup], request: HeartbeatRequest) -> ConsumerMember:
-    """Return the member as it was; a new one when somebody joins. Raises KafkaError."""
-    group, joins = turn.group, request.member_epoch == JOINS
+def _get_or_create_member(operation: GroupOperation[ConsumerGroup], request: HeartbeatRequest) -> ConsumerMember:
+    """Return the existing member, or a new one if it is joining. Raises KafkaError."""
+    group, is_joining = operation.group, request.member_epoch == JOIN_EPOCH
     member_id = request.member_id or request.new_member_id
-    if len(group.members) >= turn.settings.consumers_max and member_id not in group.members:
-        raise group.full(turn.settings.consumers_max)
+    if len(group.members) >= operation.settings.consumers_max and member_id not in group.members:
+        raise group.group_full_error(operation.settings.consumers_max)
     if request.instance_id is not None:
-        return _static_member(turn, request, member_id)
+        return _static_member(operation, request, member_id)
     member = group.members.get(member_id)
     if member is None:
-        if not joins:
-            raise group.unknown(member_id)
+        if not is_joining:
+            raise group.unknown_member_error(member_id)
         return ConsumerMember(member_id)
     _check_epoch(group, member, request)
     return member
 
 
-def _static_member(turn: GroupOperation[ConsumerGroup], request: HeartbeatRequest, member_id: str) -> ConsumerMember:
-    member = turn.group.static_member(request.instance_id)
-    if request.member_epoch == JOINS:
+def _static_member(
+    operation: GroupOperation[ConsumerGroup], request: HeartbeatRequest, member_id: str
+) -> ConsumerMember:
+    member = operation.group.static_member(request.instance_id)
+    if request.member_epoch == JOIN_EPOCH:
         if member is None:
-            return turn.group.members.get(member_id, ConsumerMember(member_id))
-        if not member.is_classic and member.epoch != LEAVES_FOR_A_WHILE:
+            return operation.group.members.get(member_id, ConsumerMember(member_id))
+        if not member.is_classic and member.epoch != STATIC_LEAVE_EPOCH:
             message = (
                 f"Static member {member_id} with instance id {request.instance_id} cannot join the group because the "
                 f"instance id is owned by {member.member_id} member."
             )
             raise KafkaError(ErrorCode.UNRELEASED_INSTANCE_ID, message)
-        turn.group = turn.group.replace_static(member, member_id)
-        return turn.group.members[member_id]
-    found = turn.group.find_static(request.instance_id, member_id)
-    _check_epoch(turn.group, found, request)
+        operation.group = operation.group.replace_static(member, member_id)
+        return operation.group.members[member_id]
+    found = operation.group.find_static(request.instance_id, member_id)
+    _check_epoch(operation.group, found, request)
     return found
 
 
 def _check_epoch(group: ConsumerGroup, member: ConsumerMember, request: HeartbeatRequest) -> None:
-    """Fence whoever speaks of another epoch; only the answer that brought it to its present one may be lost.
+    """Fence a member with the wrong epoch. The previous epoch is accepted, in case the last response was lost.
 
-    Whoever was fenced gives everything up and joins again: that is never refused.
+    Epoch 0 is always accepted, because a fenced member abandons its partitions and rejoins with it.
     """
     epoch, owned = request.member_epoch, request.owned
-    if epoch in (JOINS, member.epoch):
+    if epoch in (JOIN_EPOCH, member.epoch):
         return
-    is_repetition = epoch == member.previous_epoch and owned is not None and owned <= member.assigned
-    if epoch > member.epoch or not is_repetition:
-        raise group.fenced(member, epoch)
+    is_retry = epoch == member.previous_epoch and owned is not None and owned <= member.assigned
+    if epoch > member.epoch or not is_retry:
+        raise group.fenced_epoch_error(member, epoch)
 
 
-def _updated(turn: GroupOperation[ConsumerGroup], member: ConsumerMember, request: HeartbeatRequest) -> ConsumerMember:
-    """Return the member with what it says of itself now, after this sign of life."""
+def _updated_member(
+    operation: GroupOperation[ConsumerGroup], member: ConsumerMember, request: HeartbeatRequest
+) -> ConsumerMember:
+    """Return the member with the request's fields applied and its session renewed."""
     timeout_ms = request.rebalance_timeout_ms
     return replace(
         member,
@@ -168,24 +174,27 @@ def _updated(turn: GroupOperation[ConsumerGroup], member: ConsumerMember, reques
         client_id=request.client_id,
         client_host=request.client_host,
         classic=None,
-        expires_ms=turn.now_ms + turn.settings.consumer_session_timeout_ms,
+        expires_ms=operation.now_ms + operation.settings.consumer_session_timeout_ms,
         join_deadline_ms=None,
         sync_deadline_ms=None,
     )
 
 
-def take_step(
-    turn: GroupOperation[ConsumerGroup], before: ConsumerMember, member: ConsumerMember, reported: Partitions | None
+def update_and_reconcile(
+    operation: GroupOperation[ConsumerGroup],
+    before: ConsumerMember,
+    member: ConsumerMember,
+    reported: Partitions | None,
 ) -> ConsumerMember:
-    """Take in what a member says of itself, and bring it a step nearer to its target assignment.
+    """Store the updated member, recompute the target assignment if needed, and run one reconciliation step.
 
-    The group's epoch rises when the member subscribes again, and when the group is new, as it must leave epoch 0; a new
-    member that wants no topic changes nothing. Partitions that must be revoked get a deadline.
+    The group epoch is bumped if the subscription changed or the group is still at epoch 0. A new member with an empty
+    subscription does not bump it. A member that must revoke partitions gets a deadline for that.
     """
-    group = turn.group.with_member(member)
+    group = operation.group.with_member(member)
     resubscribes = (before.topics, before.regex or "") != (member.topics, member.regex or "")
-    group = group.with_topics(turn.topics, turn.now, has_changed=group.epoch == 0 or resubscribes)
-    group = group.with_targets(turn.topics, turn.settings)
+    group = group.with_topics(operation.topics, operation.now, has_changed=group.epoch == 0 or resubscribes)
+    group = group.with_targets(operation.topics, operation.settings)
     target = group.targets.get(member.member_id, NO_PARTITIONS)
     others = NO_PARTITIONS
     if not member.is_reconciled_to(group.target_epoch):
@@ -193,20 +202,20 @@ def take_step(
     after = reconcile(member, group.target_epoch, target, others, reported)
     if after is not member:
         is_revoking = after.state is MemberState.UNREVOKED_PARTITIONS and not after.is_classic
-        deadline_ms = turn.now_ms + after.rebalance_timeout_ms if is_revoking else None
+        deadline_ms = operation.now_ms + after.rebalance_timeout_ms if is_revoking else None
         after = replace(after, revoke_deadline_ms=deadline_ms)
-    turn.group = group.with_member(after)
+    operation.group = group.with_member(after)
     return after
 
 
-def _leave(turn: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
-    """Let a member go, for good or, when it is static, for a while. Raises KafkaError."""
-    group = turn.group
+def _leave(operation: GroupOperation[ConsumerGroup], token: int, request: HeartbeatRequest) -> None:
+    """Remove a member, or mark a static member as temporarily absent. Raises KafkaError."""
+    group = operation.group
     member = group.find(MemberIdentity(request.member_id, request.instance_id))
-    if request.member_epoch == LEAVES_FOR_A_WHILE:
-        # It owns nothing now, but what it was assigned is kept for it until its session ends.
-        stepped_out = replace(member, epoch=LEAVES_FOR_A_WHILE, revoking=NO_PARTITIONS, revoke_deadline_ms=None)
-        turn.group = group.with_member(stepped_out)
+    if request.member_epoch == STATIC_LEAVE_EPOCH:
+        # The member no longer owns anything, but its assignment is reserved until its session expires.
+        absent = replace(member, epoch=STATIC_LEAVE_EPOCH, revoking=NO_PARTITIONS, revoke_deadline_ms=None)
+        operation.group = group.with_member(absent)
     else:
-        turn.group = group.without_members([member.member_id], turn.topics, turn.now)
-    turn.answer(token, HeartbeatResponse(member_id=member.member_id, member_epoch=request.member_epoch))
+        operation.group = group.without_members([member.member_id], operation.topics, operation.now)
+    operation.respond(token, HeartbeatResponse(member_id=member.member_id, member_epoch=request.member_epoch))

@@ -1,6 +1,6 @@
 """An immutable member of a consumer group (Kafka: `ConsumerGroupMember`).
 
-Times are milliseconds of the monotonic clock; a deadline that is None is not set.
+Times are monotonic milliseconds. A deadline of None is not set.
 """
 
 from __future__ import annotations
@@ -14,22 +14,22 @@ from fencepost.server.groups.modern import ModernMember
 from fencepost.server.groups.partitions import NO_PARTITIONS, Partitions
 from fencepost.server.groups.requests import DescribedConsumer
 
-LEAVES_FOR_A_WHILE = -2
-"""The member epoch of a static member that will be back: its partitions wait for it."""
+STATIC_LEAVE_EPOCH = -2
+"""The member epoch of a static member that leaves temporarily and keeps its assignment."""
 
 
 class ClassicMemberMetadata(Struct, frozen=True):
-    """What is known of a member that still speaks the classic protocol."""
+    """The metadata of a member that uses the classic protocol."""
 
     session_timeout_ms: int
     protocols: Protocols
 
 
 class ConsumerMember(ModernMember, frozen=True):
-    """One member, with what more it says of itself, up to `classic`, and its way to its target assignment.
+    """A consumer group member: its metadata (up to `classic`) and its reconciliation state.
 
-    `assigned` is what the member may use, `revoking` what it was told to give up and may still own. The deadlines live
-    as long as the coordinator.
+    `assigned` are the partitions that it may consume. `revoking` are those that it must revoke and may still own. The
+    deadlines are not persisted.
     """
 
     regex: str | None = None
@@ -44,26 +44,26 @@ class ConsumerMember(ModernMember, frozen=True):
 
     @property
     def owned(self) -> Partitions:
-        """What nobody else may be given: what it was assigned, and what it has not given up yet."""
+        """The assigned and not yet revoked partitions, which no other member may get."""
         return self.assigned | self.revoking
 
     @property
     def next_deadline_ms(self) -> int:
-        """When it is thrown out, or told to hurry, if nothing is heard of it."""
+        """The earliest of the session, revocation, join and sync deadlines."""
         deadlines = (self.revoke_deadline_ms, self.join_deadline_ms, self.sync_deadline_ms)
         return min([self.expires_ms, *(deadline for deadline in deadlines if deadline is not None)])
 
     @property
     def is_classic(self) -> bool:
-        """Whether it still speaks the classic protocol."""
+        """Whether the member uses the classic protocol."""
         return self.classic is not None
 
     def is_reconciled_to(self, epoch: int) -> bool:
-        """Whether it has all that the target assignment of an epoch gives it."""
+        """Whether the member is Stable at the given target epoch."""
         return self.state is MemberState.STABLE and self.epoch == epoch
 
-    def renewed(self, session_ms: int, now_ms: int) -> ConsumerMember:
-        """Return it with a full session before it, and time to revoke what it must."""
+    def on_loaded(self, session_ms: int, now_ms: int) -> ConsumerMember:
+        """Return the member with its session and revocation timeouts restarted."""
         if self.classic is not None:
             return replace(self, expires_ms=now_ms + self.classic.session_timeout_ms)
         is_revoking = self.state is MemberState.UNREVOKED_PARTITIONS and bool(self.revoking)
@@ -74,5 +74,5 @@ class ConsumerMember(ModernMember, frozen=True):
         )
 
     def described(self, target: Partitions) -> DescribedConsumer:
-        """Return it as admins see it."""
+        """Return the member's ConsumerGroupDescribe entry."""
         return replace(ModernMember.described(self, target), regex=self.regex)

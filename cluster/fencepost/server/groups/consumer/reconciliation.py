@@ -1,6 +1,13 @@
-"""Moves a member one step toward its target assignment (Kafka: `CurrentAssignmentBuilder`).
+"""Moves a member one step toward its target assignment (KIP-848; Kafka: `CurrentAssignmentBuilder`).
 
-A member gets no new partition before it has revoked its old ones, and never one that another member may still own.
+A member gets no new partition before it has revoked its old ones, and never one that another member may still own. Each
+heartbeat is one step, and there is no group-wide barrier. When B joins and the target for epoch 2 moves p1 from A to B:
+
+    heartbeat of     response            state
+    B                epoch 2, []         UNRELEASED_PARTITIONS: A still owns p1
+    A                epoch 1, [p0]       UNREVOKED_PARTITIONS
+    A, owning [p0]   epoch 2             STABLE
+    B                epoch 2, [p1]       STABLE
 """
 
 from __future__ import annotations
@@ -19,9 +26,9 @@ def reconcile(
     owned_by_others: Partitions,
     reported: Partitions | None,
 ) -> ConsumerMember:
-    """Return the member after one step, or as it is when none is due.
+    """Return the member after one step, or the same object if there is nothing to do.
 
-    `reported` is what the member says that it owns now; None when it does not say.
+    `reported` are the owned partitions in the request, or None if it has none.
     """
     has_revoked = reported is not None and not reported & member.revoking
     if not is_due(member.state, is_behind=member.epoch != target_epoch, has_revoked=has_revoked):
@@ -37,5 +44,5 @@ def reconcile(
     state = next_member_state(member.state, event)
     reconciled = replace(member, state=state, assigned=kept | released, revoking=NO_PARTITIONS)
     if reconciled == member and member.epoch == target_epoch:
-        return member  # it still waits
+        return member  # still waiting for unreleased partitions
     return reconciled.in_epoch(target_epoch)

@@ -13,24 +13,24 @@ from fencepost.server.groups.consumer.member import ClassicMemberMetadata, Consu
 from fencepost.server.groups.consumer.states import MemberState
 from fencepost.server.groups.modern_records import (
     NO_TAGS,
-    Layout,
+    RecordLayout,
     changes,
     open_value,
     read_group,
     read_partitions,
     read_texts,
-    value_head,
+    value_version,
     write_group,
     write_partitions,
     write_texts,
 )
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 
 _CLASSIC_MEMBER_TAG = 0
 
 
 def difference(before: ConsumerGroup | None, after: ConsumerGroup) -> list[LogRecord]:
-    """Return the records that turn a group into another; None stands for no group."""
+    """Return the records that change `before` into `after`. `before` is None for a new group."""
     return changes(LAYOUT, before, after, _regex_records(before, after))
 
 
@@ -38,20 +38,20 @@ def _regex_records(before: ConsumerGroup | None, after: ConsumerGroup) -> Iterat
     regexes = {} if before is None else before.regexes
     for regex in regexes:
         if regex not in after.regexes:
-            yield write_key(Subject.REGEX, after.group_id, regex), None
+            yield write_key(RecordType.REGEX, after.group_id, regex), None
     for regex, resolved in after.regexes.items():
         if regexes.get(regex) != resolved:
-            yield write_key(Subject.REGEX, after.group_id, regex), write_regex(resolved)
+            yield write_key(RecordType.REGEX, after.group_id, regex), write_regex(resolved)
 
 
 def write_current(member: ConsumerMember) -> bytes:
-    """Return the value of a member's current assignment."""
+    """Encode a member's current assignment."""
     head = INT32.pack(member.epoch) + INT32.pack(member.previous_epoch) + bytes((member.state,))
-    return value_head() + head + write_partitions(member.assigned) + write_partitions(member.revoking) + NO_TAGS
+    return value_version() + head + write_partitions(member.assigned) + write_partitions(member.revoking) + NO_TAGS
 
 
 def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
-    """Return a member with the current assignment that a value says."""
+    """Decode a current assignment into `member`."""
     cursor = open_value(data)
     epoch, previous_epoch = cursor.number(INT32), cursor.number(INT32)
     state = cursor.take(1)[0]
@@ -69,9 +69,9 @@ def read_current(data: bytes, member: ConsumerMember) -> ConsumerMember:
 
 
 def write_member(member: ConsumerMember) -> bytes:
-    """Return the value of what a member says of itself."""
+    """Encode a member's metadata."""
     parts = [
-        value_head(),
+        value_version(),
         string(member.instance_id, True),
         string(member.rack_id, True),
         string(member.client_id, True),
@@ -86,7 +86,7 @@ def write_member(member: ConsumerMember) -> bytes:
 
 
 def read_member(data: bytes, member: ConsumerMember) -> ConsumerMember:
-    """Return a member with what a value says of it."""
+    """Decode member metadata into `member`."""
     cursor = open_value(data)
     changed = replace(
         member,
@@ -104,13 +104,13 @@ def read_member(data: bytes, member: ConsumerMember) -> ConsumerMember:
 
 
 def write_regex(resolved: ResolvedRegex) -> bytes:
-    """Return the value of a regular expression: what it means at present."""
+    """Encode a resolved regular expression."""
     times = INT64.pack(resolved.version) + INT64.pack(resolved.timestamp_ms)
-    return value_head() + write_texts(resolved.topics) + times + NO_TAGS
+    return value_version() + write_texts(resolved.topics) + times + NO_TAGS
 
 
 def read_regex(data: bytes) -> ResolvedRegex:
-    """Read what a regular expression means."""
+    """Decode a resolved regular expression."""
     cursor = open_value(data)
     return ResolvedRegex(read_texts(cursor), cursor.number(INT64), cursor.number(INT64))
 
@@ -123,7 +123,7 @@ def _write_classic(classic: ClassicMemberMetadata) -> bytes:
 
 
 def _read_classic(cursor: Cursor) -> ClassicMemberMetadata:
-    if cursor.unsigned_varint() == 0:  # a structure that may be null begins with whether it is there
+    if cursor.unsigned_varint() == 0:  # a nullable struct starts with a presence marker
         raise MalformedMessage("the classic member metadata is null")
     session_timeout_ms = cursor.number(INT32)
     protocols = []
@@ -134,9 +134,9 @@ def _read_classic(cursor: Cursor) -> ClassicMemberMetadata:
     return ClassicMemberMetadata(session_timeout_ms, tuple(protocols))
 
 
-LAYOUT = Layout(
+LAYOUT = RecordLayout(
     ConsumerGroup.keys,
-    Subject.REGEX,
+    RecordType.REGEX,
     lambda group_id, own: ConsumerGroup(group_id, regexes=own),
     ConsumerMember,
     write_member,
@@ -147,4 +147,4 @@ LAYOUT = Layout(
     write_group,
     read_group,
 )
-"""How consumer groups are written."""
+"""The record layout of consumer groups."""

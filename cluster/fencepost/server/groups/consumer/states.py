@@ -7,44 +7,47 @@ from enum import Enum, IntEnum
 
 
 class MemberState(IntEnum):
-    """How far a member is on its way to its target assignment; the numbers are those of the records."""
+    """A member's reconciliation state. The values are those stored in the records."""
 
     STABLE = 0
-    """It was given all that it gets in its epoch."""
+    """The member has its full assignment for its epoch."""
 
     UNREVOKED_PARTITIONS = 1
-    """It was told to give partitions up, and has not said that it did."""
+    """The member must revoke partitions, and has not acknowledged that yet."""
 
     UNRELEASED_PARTITIONS = 2
-    """It waits for partitions that others have not given up yet."""
+    """The member is waiting for partitions that other members have not revoked yet."""
 
 
 class MemberEvent(Enum):
-    """What a step of reconciliation finds."""
+    """The outcome of a reconciliation step."""
 
     MUST_REVOKE = "must revoke"
-    """It owns what it shall no longer have; nothing new is given before that is revoked."""
+    """The member owns partitions outside its target, and must revoke them before it gets new ones."""
 
     MUST_WAIT = "must wait"
-    """Nothing is left to revoke, but others still own a part of what it shall have."""
+    """The member has nothing to revoke, but other members still own part of its target."""
 
     RECONCILED = "reconciled"
-    """It has what it shall have."""
+    """The member has its target assignment."""
 
 
-_FROM_ANYWHERE: Mapping[MemberEvent, MemberState] = {
+_FROM_ANY_STATE: Mapping[MemberEvent, MemberState] = {
     MemberEvent.MUST_REVOKE: MemberState.UNREVOKED_PARTITIONS,
     MemberEvent.MUST_WAIT: MemberState.UNRELEASED_PARTITIONS,
     MemberEvent.RECONCILED: MemberState.STABLE,
 }
 
 TRANSITIONS: Mapping[MemberState, Mapping[MemberEvent, MemberState]] = {
-    MemberState.STABLE: _FROM_ANYWHERE,
-    MemberState.UNREVOKED_PARTITIONS: _FROM_ANYWHERE,
-    MemberState.UNRELEASED_PARTITIONS: _FROM_ANYWHERE,
+    MemberState.STABLE: _FROM_ANY_STATE,
+    MemberState.UNREVOKED_PARTITIONS: _FROM_ANY_STATE,
+    MemberState.UNRELEASED_PARTITIONS: _FROM_ANY_STATE,
 }
-"""The next state by present state and event. Any may follow any, because the target may change at any time; what the
-states differ in is whether a step may be taken at all (`is_due`)."""
+"""The next state for each state and event.
+
+Every transition is valid, because the target can change at any time. The states differ in when a step is allowed (see
+`is_due`).
+"""
 
 
 def next_member_state(state: MemberState, event: MemberEvent) -> MemberState:
@@ -53,9 +56,10 @@ def next_member_state(state: MemberState, event: MemberEvent) -> MemberState:
 
 
 def is_due(state: MemberState, *, is_behind: bool, has_revoked: bool) -> bool:
-    """Return whether a member in this state takes a step now.
+    """Return whether a member in this state should be reconciled now.
 
-    `is_behind`: its epoch is not the target's. `has_revoked`: it says that it owns nothing of what it must give up.
+    `is_behind` is set if its epoch is not the target epoch, and `has_revoked` if it reports owning none of the
+    partitions that it must revoke.
     """
     if state is MemberState.STABLE:
         return is_behind
@@ -63,13 +67,13 @@ def is_due(state: MemberState, *, is_behind: bool, has_revoked: bool) -> bool:
 
 
 class ConsumerGroupState(Enum):
-    """What a group is doing; the value is its name in ConsumerGroupDescribe and ListGroups."""
+    """The state of a consumer group. The value is its name in ConsumerGroupDescribe and ListGroups."""
 
     EMPTY = "Empty"
-    """No members; it may hold offsets."""
+    """The group has no members, but may have offsets."""
 
     ASSIGNING = "Assigning"
-    """Its epoch was raised and the new target assignment is not made yet."""
+    """The group epoch was bumped, and the new target assignment has not been computed yet."""
 
     RECONCILING = "Reconciling"
     """Some members do not have their target assignment yet."""
@@ -78,4 +82,4 @@ class ConsumerGroupState(Enum):
     """All members have their target assignment."""
 
     DEAD = "Dead"
-    """Deleted. Nobody ever sees such a group: it is no longer there."""
+    """Deleted. Clients never see this state, because the group is removed."""

@@ -28,13 +28,13 @@ from fencepost.server.metadata import MetadataImage
 
 UPGRADING = ("upgrade", "bidirectional")
 DOWNGRADING = ("downgrade", "bidirectional")
-"""The policies that allow each way."""
+"""The migration policies that allow each direction."""
 
 
 def upgraded(group: ClassicGroup, settings: GroupSettings, image: MetadataImage, now: Moment) -> ConsumerGroup:
-    """Return the consumer group that a classic group becomes. Raises KafkaError when it cannot or must not.
+    """Convert a classic group to a consumer group. Raises KafkaError if that is impossible or disabled.
 
-    Each member keeps what it was assigned last: nobody else gets it before the member has given it up.
+    Each member keeps its last assignment, so no other member gets those partitions before they are revoked.
     """
     _check_upgrade(group, settings)
     members: dict[str, ConsumerMember] = {}
@@ -56,7 +56,8 @@ def upgraded(group: ClassicGroup, settings: GroupSettings, image: MetadataImage,
                 "re-attempting the upgrade."
             )
             raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, message)
-        kept = [partition for partition in assigned if partition not in taken]  # its assignor may be wrong
+        # A faulty assignor may assign one twice.
+        kept = [partition for partition in assigned if partition not in taken]
         taken += kept
         members[member.member_id] = ConsumerMember(
             member.member_id,
@@ -96,7 +97,7 @@ def _metadata_of(group: ClassicGroup, member: ClassicMember) -> bytes:
 
 
 def may_downgrade(group: ConsumerGroup, settings: GroupSettings) -> bool:
-    """Whether a group of which only these members are left is to become classic."""
+    """Whether the remaining members allow a downgrade to a classic group."""
     allowed = settings.migration_policy.lower() in DOWNGRADING
     return (
         allowed
@@ -107,9 +108,9 @@ def may_downgrade(group: ConsumerGroup, settings: GroupSettings) -> bool:
 
 
 def downgraded(group: ConsumerGroup, image: MetadataImage, now: Moment) -> ClassicGroup:
-    """Return the classic group that a consumer group becomes; all its members speak the classic protocol.
+    """Convert a consumer group that has only classic members to a classic group.
 
-    It is stable with the target assignment, which the caller ends with a rebalance if somebody has left.
+    The result is Stable with the target assignment. If a member has left, the caller starts a rebalance.
     """
     members = {
         member_id: _classic_member(member, group.targets.get(member_id, NO_PARTITIONS), image, now)
@@ -124,11 +125,11 @@ def downgraded(group: ConsumerGroup, image: MetadataImage, now: Moment) -> Class
         members=members,
         state_timestamp_ms=now.wall_ms,
     )
-    return replace(classic, protocol=classic.chosen_protocol())
+    return replace(classic, protocol=classic.select_protocol())
 
 
 def _classic_member(member: ConsumerMember, target: Partitions, image: MetadataImage, now: Moment) -> ClassicMember:
-    assert member.classic is not None, "whoever speaks the new protocol cannot be in a classic group"
+    assert member.classic is not None, "only classic members can be downgraded"
     version = read_subscription(member.classic.protocols[0][1]).version
     return ClassicMember(
         member.member_id,

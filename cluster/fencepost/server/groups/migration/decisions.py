@@ -18,121 +18,128 @@ from fencepost.server.groups.consumer.record_codec import difference
 from fencepost.server.groups.group import AnyGroup
 from fencepost.server.groups.migration import classic_members
 from fencepost.server.groups.migration.conversion import downgraded, may_downgrade, upgraded
-from fencepost.server.groups.modern import JOINS, leave
+from fencepost.server.groups.modern import JOIN_EPOCH, leave
 from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.requests import HeartbeatResponse, MemberIdentity
 
-ConsumerTurn = GroupOperation[ConsumerGroup]
+ConsumerOperation = GroupOperation[ConsumerGroup]
 
 
-def decide_heartbeat(group: AnyGroup | None, turn: ConsumerTurn, token: int, request: HeartbeatRequest) -> Decision:
-    """ConsumerGroupHeartbeat, answered with a HeartbeatReply. The turn's group is a new one if `group` is no other."""
+def decide_heartbeat(
+    group: AnyGroup | None, operation: ConsumerOperation, token: int, request: HeartbeatRequest
+) -> Decision:
+    """Handle ConsumerGroupHeartbeat. Unless `group` is a consumer group, the operation starts from a new one."""
     try:
-        check_heartbeat(request, turn.settings)
-        waiting = _become_consumer_group(group, turn, request)
-        heartbeat(turn, token, request)
+        check_heartbeat(request, operation.settings)
+        waiting = _maybe_upgrade(group, operation, request)
+        heartbeat(operation, token, request)
     except KafkaError as error:
         return reply_now(token, HeartbeatResponse(error.code, error.message or None, request.member_id))
-    decision = _decided(group, turn)
+    decision = _to_decision(group, operation)
     return replace(decision, answers=(*waiting, *decision.answers))
 
 
-def _become_consumer_group(group: AnyGroup | None, turn: ConsumerTurn, request: HeartbeatRequest) -> Sequence[Answer]:
-    """Make the turn's group the one that is meant; return what classic members hear that waited in it.
+def _maybe_upgrade(group: AnyGroup | None, operation: ConsumerOperation, request: HeartbeatRequest) -> Sequence[Answer]:
+    """Upgrade a classic group if needed, and return the responses to its pending requests.
 
-    Only who joins makes a group, or a consumer group of a classic one. Raises KafkaError(GROUP_ID_NOT_FOUND).
+    Only a joining member can create or upgrade a group. Raises KafkaError(GROUP_ID_NOT_FOUND).
     """
-    group_id, joins = turn.group.group_id, request.member_epoch == JOINS
-    if isinstance(group, ConsumerGroup) or (joins and group is None):
+    group_id, is_joining = operation.group.group_id, request.member_epoch == JOIN_EPOCH
+    if isinstance(group, ConsumerGroup) or (is_joining and group is None):
         return ()
     if group is None:
-        kind = "Group" if request.member_epoch < JOINS else "Consumer group"
+        kind = "Group" if request.member_epoch < JOIN_EPOCH else "Consumer group"
         raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"{kind} {group_id} not found.")
-    if not joins or not isinstance(group, ClassicGroup):
+    if not is_joining or not isinstance(group, ClassicGroup):
         raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} is not a consumer group.")
     if group.is_empty:
         return ()
-    turn.group = upgraded(group, turn.settings, turn.topics.image, turn.now)
-    ending = ClassicOperation(group, turn.topics, turn.settings, turn.now)
+    operation.group = upgraded(group, operation.settings, operation.topics.image, operation.now)
+    old_operation = ClassicOperation(group, operation.topics, operation.settings, operation.now)
     for member in group.members.values():
-        ending.answer(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
-        ending.answer(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
-    return ending.answers
+        old_operation.respond(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
+        old_operation.respond(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
+    return old_operation.answers
 
 
-def decide_join(turn: ConsumerTurn, token: int, request: JoinRequest) -> Decision:
-    """JoinGroup of a classic member, answered with a JoinReply."""
-    before = turn.group
-    former = before.static_member(request.member.instance_id)
+def decide_join(operation: ConsumerOperation, token: int, request: JoinRequest) -> Decision:
+    """Handle a classic member's JoinGroup. Responds with a JoinResponse."""
+    before = operation.group
+    old_member = before.static_member(request.member.instance_id)
     try:
-        classic_members.join(turn, token, request)
+        classic_members.join(operation, token, request)
     except KafkaError as error:
         return reply_now(token, JoinResponse(error.code, request.member.member_id))
-    # The last one who spoke the new protocol is a static member that came back with the old one.
-    if former is not None and not former.is_classic and may_downgrade(turn.group, turn.settings):
-        return _downgrade(before, turn, must_rebalance=turn.group.epoch != before.epoch)
-    return _decided(before, turn)
+    # The last consumer protocol member was static, and has rejoined with the classic protocol.
+    if old_member is not None and not old_member.is_classic and may_downgrade(operation.group, operation.settings):
+        return _downgrade(before, operation, must_rebalance=operation.group.epoch != before.epoch)
+    return _to_decision(before, operation)
 
 
-def decide_sync(turn: ConsumerTurn, token: int, request: SyncRequest) -> Decision:
-    """SyncGroup of a classic member, answered with a SyncReply."""
-    before = turn.group
+def decide_sync(operation: ConsumerOperation, token: int, request: SyncRequest) -> Decision:
+    """Handle a classic member's SyncGroup. Responds with a SyncResponse."""
+    before = operation.group
     try:
-        classic_members.sync(turn, token, request)
+        classic_members.sync(operation, token, request)
     except KafkaError as error:
         return reply_now(token, SyncResponse(error.code))
-    return _decided(before, turn)
+    return _to_decision(before, operation)
 
 
-def decide_classic_heartbeat(turn: ConsumerTurn, token: int, identity: MemberIdentity) -> Decision:
-    """Heartbeat of a classic member, answered with an ErrorCode."""
-    before = turn.group
+def decide_classic_heartbeat(operation: ConsumerOperation, token: int, identity: MemberIdentity) -> Decision:
+    """Handle a classic member's Heartbeat. Responds with an ErrorCode."""
+    before = operation.group
     try:
-        classic_members.heartbeat(turn, token, identity)
+        classic_members.heartbeat(operation, token, identity)
     except KafkaError as error:
         return reply_now(token, error.code)
-    return _decided(before, turn)
+    return _to_decision(before, operation)
 
 
-def decide_leave(turn: ConsumerTurn, token: int, identities: Sequence[MemberIdentity]) -> Decision:
-    """LeaveGroup of a classic member or of an admin, answered with a tuple of ErrorCodes."""
-    before = turn.group
-    leave(turn, token, identities)
-    return _decided(before, turn)
+def decide_leave(operation: ConsumerOperation, token: int, identities: Sequence[MemberIdentity]) -> Decision:
+    """Handle LeaveGroup from a classic member or an admin. Responds with one ErrorCode per member."""
+    before = operation.group
+    leave(operation, token, identities)
+    return _to_decision(before, operation)
 
 
-def decide_time_passed(turn: ConsumerTurn) -> Decision:
-    """Fence whoever is late by now; nobody is answered."""
-    before = turn.group
-    turn.group = before.without_members(before.late_members(turn.now_ms), turn.topics, turn.now)
-    return _decided(before, turn)
+def decide_time_passed(operation: ConsumerOperation) -> Decision:
+    """Remove the members whose deadlines have passed."""
+    before = operation.group
+    operation.group = before.without_members(before.expired_members(operation.now_ms), operation.topics, operation.now)
+    return _to_decision(before, operation)
 
 
-def _decided(before: AnyGroup | None, turn: ConsumerTurn) -> Decision:
-    """Return the decision of a turn; a group that only classic members are left in becomes classic again."""
-    after = turn.group
-    known = before if isinstance(before, ConsumerGroup) else None
-    if known is not None and not known.has_only_classic_members:
-        has_left = any(member_id not in after.members for member_id in known.members)
-        if has_left and may_downgrade(after, turn.settings):
-            return _downgrade(known, turn, must_rebalance=True)
-    ended = before.tombstones() if before is not None and known is None else ()
-    records = (*ended, *difference(known, after))
-    return Decision(records, tuple(turn.answers), ((after.group_id, after),), traces=tuple(turn.traces))
+def _to_decision(before: AnyGroup | None, operation: ConsumerOperation) -> Decision:
+    """Return the operation's decision, downgrading the group if only classic members are left."""
+    after = operation.group
+    previous = before if isinstance(before, ConsumerGroup) else None
+    if previous is not None and not previous.has_only_classic_members:
+        has_left = any(member_id not in after.members for member_id in previous.members)
+        if has_left and may_downgrade(after, operation.settings):
+            return _downgrade(previous, operation, must_rebalance=True)
+    ended = before.tombstones() if before is not None and previous is None else ()
+    records = (*ended, *difference(previous, after))
+    return Decision(records, tuple(operation.answers), ((after.group_id, after),), traces=tuple(operation.traces))
 
 
-def _downgrade(before: ConsumerGroup, turn: ConsumerTurn, *, must_rebalance: bool) -> Decision:
-    """Let the members that are left go on in a classic group.
+def _downgrade(before: ConsumerGroup, operation: ConsumerOperation, *, must_rebalance: bool) -> Decision:
+    """Convert the group to a classic group with the remaining members.
 
-    Its generation is the epoch before the change: members that were in it hear that they have to join again, and keep
-    their partitions until then.
+    The generation is the group epoch before the change, so that members get REBALANCE_IN_PROGRESS and keep their
+    partitions until they rejoin.
     """
-    left = replace(turn.group, epoch=before.epoch)
-    classic = ClassicOperation(downgraded(left, turn.topics.image, turn.now), turn.topics, turn.settings, turn.now)
-    classic.is_written = True
+    remaining = replace(operation.group, epoch=before.epoch)
+    classic = ClassicOperation(
+        downgraded(remaining, operation.topics.image, operation.now),
+        operation.topics,
+        operation.settings,
+        operation.now,
+    )
+    classic.must_persist = True
     written = classic.decision().records
     if must_rebalance:
         rebalance(classic)
-    answers = (*turn.answers, *classic.answers)
+    answers = (*operation.answers, *classic.answers)
     after = ((before.group_id, classic.group),)
-    return Decision((*before.tombstones(), *written), answers, after, traces=tuple(turn.traces))
+    return Decision((*before.tombstones(), *written), answers, after, traces=tuple(operation.traces))

@@ -10,94 +10,94 @@ from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicId
-from fencepost.server.groups.assignors import SHARE_ASSIGNOR, Sizes, Subscriber, assign_shared
-from fencepost.server.groups.modern import Keys, ModernGroup, ModernMember
+from fencepost.server.groups.assignors import SHARE_ASSIGNOR, PartitionCounts, Subscriber, assign_shared
+from fencepost.server.groups.modern import GroupRecordTypes, ModernGroup, ModernMember
 from fencepost.server.groups.partitions import Partitions
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.requests import MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
 
 
 class ShareGroupState(Enum):
-    """What a group is doing; the value is its name in ShareGroupDescribe and ListGroups."""
+    """The state of a share group. The value is its name in ShareGroupDescribe and ListGroups."""
 
     EMPTY = "Empty"
-    """No members."""
+    """The group has no members."""
 
     STABLE = "Stable"
-    """It has members: nobody waits for anybody."""
+    """The group has members. Share groups have no rebalancing states."""
 
     DEAD = "Dead"
-    """Deleted. Nobody ever sees such a group: it is no longer there."""
+    """Deleted. Clients never see this state, because the group is removed."""
 
 
 class SharedTopic(Struct, frozen=True):
-    """A topic that the group has read: how far is kept for these of its partitions, in order."""
+    """A topic with the sorted partitions for which the group has share state."""
 
     name: str
     partitions: tuple[int, ...]
 
-    def and_those_of(self, other: SharedTopic | None) -> SharedTopic:
-        """Return it with the partitions of another note of the same topic."""
+    def merged_with(self, other: SharedTopic | None) -> SharedTopic:
+        """Return this topic with the partitions of `other` added."""
         known = () if other is None else other.partitions
         return SharedTopic(self.name, tuple(sorted({*self.partitions, *known})))
 
 
 class ShareGroup(ModernGroup[ModernMember], frozen=True):
-    """One share group. `shared` are the topics that it has ever read, while they exist."""
+    """A share group. `shared` has every existing topic that the group has ever subscribed to."""
 
     group_type = "share"
-    keys = Keys(
-        Subject.SHARE_GROUP,
-        Subject.SHARE_MEMBER,
-        Subject.SHARE_TARGET_EPOCH,
-        Subject.SHARE_TARGET,
-        Subject.SHARE_CURRENT,
+    keys = GroupRecordTypes(
+        RecordType.SHARE_GROUP,
+        RecordType.SHARE_MEMBER,
+        RecordType.SHARE_TARGET_EPOCH,
+        RecordType.SHARE_TARGET,
+        RecordType.SHARE_CURRENT,
     )
 
     shared: Mapping[TopicId, SharedTopic] = field(default_factory=dict)
 
     @property
     def state(self) -> ShareGroupState:
-        """What the group is doing."""
+        """Stable if the group has members, and Empty otherwise."""
         return ShareGroupState.STABLE if self.members else ShareGroupState.EMPTY
 
     def assignor(self, settings: GroupSettings) -> str:
-        """Return the name of the only assignor that there is."""
+        """Return the name of the only share group assignor."""
         return SHARE_ASSIGNOR
 
-    def assigned(
-        self, subscribers: Sequence[Subscriber], sizes: Sizes, settings: GroupSettings
+    def compute_targets(
+        self, subscribers: Sequence[Subscriber], partition_counts: PartitionCounts, settings: GroupSettings
     ) -> dict[str, Partitions]:
-        """Return what every member reads."""
-        return assign_shared(subscribers, sizes)
+        """Compute the target assignment of every member."""
+        return assign_shared(subscribers, partition_counts)
 
     def own_keys(self) -> Iterator[bytes]:
-        """Return the key of the topics that it has read."""
-        yield write_key(Subject.SHARE_TOPICS, self.group_id)
+        """Yield the key of the record that lists the initialized topics."""
+        yield write_key(RecordType.SHARE_TOPICS, self.group_id)
 
-    def renewed(self, settings: GroupSettings, now_ms: int) -> ShareGroup:
-        """Return it as a new coordinator takes it over."""
+    def on_loaded(self, settings: GroupSettings, now_ms: int) -> ShareGroup:
+        """Return the group with every session restarted, for a new coordinator."""
         expires_ms = now_ms + settings.share_session_timeout_ms
         members = {key: replace(member, expires_ms=expires_ms) for key, member in self.members.items()}
         return replace(self, members=members, topics_seen=-1)
 
-    # --- committed offsets, which it has none of --------------------------------------------------
+    # --- committed offsets, which share groups do not have ----------------------------------------
 
     def validate_offset_commit(
         self, identity: MemberIdentity, *, supports_member_epoch: bool, in_transaction: bool
     ) -> ErrorCode:
-        """Refuse every commit."""
+        """Reject every offset commit."""
         return ErrorCode.GROUP_ID_NOT_FOUND
 
-    def offset_deletion_refusal(self) -> ErrorCode:
-        """Refuse to delete any."""
+    def validate_offset_delete(self) -> ErrorCode:
+        """Reject every offset deletion."""
         return ErrorCode.GROUP_ID_NOT_FOUND
 
     def topics_in_use(self) -> None:
-        """Let none expire."""
+        """Return None, so that nothing expires."""
 
     @property
-    def ends_with_its_offsets(self) -> bool:
-        """Whether it is forgotten with its last offset: an admin deletes it."""
+    def expires_with_offsets(self) -> bool:
+        """Always False: only an admin deletes a share group."""
         return False

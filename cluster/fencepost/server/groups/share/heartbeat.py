@@ -11,7 +11,7 @@ from fencepost.base.decisions import Decision, reply_now
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicId
 from fencepost.server.groups.group import AnyGroup
-from fencepost.server.groups.modern import JOINS, LEAVES, ModernMember
+from fencepost.server.groups.modern import JOIN_EPOCH, LEAVE_EPOCH, ModernMember
 from fencepost.server.groups.operation import GroupOperation
 from fencepost.server.groups.partitions import NO_PARTITIONS
 from fencepost.server.groups.requests import HeartbeatResponse
@@ -20,7 +20,7 @@ from fencepost.server.groups.share.record_codec import difference
 
 
 class ShareHeartbeat(Struct, frozen=True):
-    """What a member says; topics that are None did not change since the last one."""
+    """A ShareGroupHeartbeat request. `topics` is None if it is unchanged since the previous heartbeat."""
 
     member_id: str
     member_epoch: int
@@ -31,41 +31,41 @@ class ShareHeartbeat(Struct, frozen=True):
 
 
 def decide_heartbeat(
-    group: AnyGroup | None, turn: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat
+    group: AnyGroup | None, operation: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat
 ) -> Decision:
-    """ShareGroupHeartbeat, answered with a HeartbeatReply. A group of another kind stays what it is."""
+    """Handle ShareGroupHeartbeat. A group of another type is never converted."""
     try:
-        _check(request)
-        if group is None and request.member_epoch != JOINS:
-            kind = "Group" if request.member_epoch < JOINS else "Share group"
-            raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"{kind} {turn.group.group_id} not found.")
+        _validate(request)
+        if group is None and request.member_epoch != JOIN_EPOCH:
+            kind = "Group" if request.member_epoch < JOIN_EPOCH else "Share group"
+            raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"{kind} {operation.group.group_id} not found.")
         if group is not None and not isinstance(group, ShareGroup):
-            raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {turn.group.group_id} is not a share group.")
-        _heartbeat(turn, token, request)
+            raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {operation.group.group_id} is not a share group.")
+        _heartbeat(operation, token, request)
     except KafkaError as error:
         return reply_now(token, HeartbeatResponse(error.code, error.message or None, request.member_id))
-    return _decided(group, turn)
+    return _to_decision(group, operation)
 
 
-def decide_time_passed(turn: GroupOperation[ShareGroup]) -> Decision:
-    """Fence whoever is late by now; nobody is answered."""
-    before = turn.group
-    turn.group = before.without_members(before.late_members(turn.now_ms), turn.topics, turn.now)
-    return _decided(before, turn)
+def decide_time_passed(operation: GroupOperation[ShareGroup]) -> Decision:
+    """Remove the members whose sessions have expired."""
+    before = operation.group
+    operation.group = before.without_members(before.expired_members(operation.now_ms), operation.topics, operation.now)
+    return _to_decision(before, operation)
 
 
-def _decided(before: ShareGroup | None, turn: GroupOperation[ShareGroup]) -> Decision:
-    """Return the decision of a turn."""
-    after = turn.group
-    return Decision(difference(before, after), tuple(turn.answers), ((after.group_id, after),))
+def _to_decision(before: ShareGroup | None, operation: GroupOperation[ShareGroup]) -> Decision:
+    """Return the operation's records, responses and new group."""
+    after = operation.group
+    return Decision(difference(before, after), tuple(operation.answers), ((after.group_id, after),))
 
 
-def _heartbeat(turn: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat) -> None:
-    """Decide on a heartbeat. Raises KafkaError when it is refused."""
-    before = _member(turn, request)
-    if request.member_epoch == LEAVES:
-        turn.group = turn.group.without_members([request.member_id], turn.topics, turn.now)
-        turn.answer(token, HeartbeatResponse(member_id=request.member_id, member_epoch=LEAVES))
+def _heartbeat(operation: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat) -> None:
+    """Handle a validated heartbeat. Raises KafkaError if it is rejected."""
+    before = _get_or_create_member(operation, request)
+    if request.member_epoch == LEAVE_EPOCH:
+        operation.group = operation.group.without_members([request.member_id], operation.topics, operation.now)
+        operation.respond(token, HeartbeatResponse(member_id=request.member_id, member_epoch=LEAVE_EPOCH))
         return
     member = replace(
         before,
@@ -73,62 +73,64 @@ def _heartbeat(turn: GroupOperation[ShareGroup], token: int, request: ShareHeart
         topics=before.topics if request.topics is None else tuple(sorted({*request.topics})),
         client_id=request.client_id,
         client_host=request.client_host,
-        expires_ms=turn.now_ms + turn.settings.share_session_timeout_ms,
+        expires_ms=operation.now_ms + operation.settings.share_session_timeout_ms,
     )
-    is_new = member.member_id not in turn.group.members
+    is_new = member.member_id not in operation.group.members
     has_changed = is_new or member.topics != before.topics
-    group = turn.group.with_member(member).with_topics(turn.topics, turn.now, has_changed=has_changed)
-    turn.group = group.with_targets(turn.topics, turn.settings)
-    after = _take_target(turn, member)
-    _remember_topics(turn)
-    tells = request.member_epoch == JOINS or request.topics is not None or after.assigned != before.assigned
-    reply = HeartbeatResponse(
+    group = operation.group.with_member(member).with_topics(operation.topics, operation.now, has_changed=has_changed)
+    operation.group = group.with_targets(operation.topics, operation.settings)
+    after = _apply_target(operation, member)
+    _update_shared_topics(operation)
+    sends_assignment = (
+        request.member_epoch == JOIN_EPOCH or request.topics is not None or after.assigned != before.assigned
+    )
+    response = HeartbeatResponse(
         member_id=after.member_id,
         member_epoch=after.epoch,
-        heartbeat_interval_ms=turn.settings.share_heartbeat_interval_ms,
-        assignment=after.assigned if tells else None,
+        heartbeat_interval_ms=operation.settings.share_heartbeat_interval_ms,
+        assignment=after.assigned if sends_assignment else None,
     )
-    turn.answer(token, reply)
+    operation.respond(token, response)
 
 
-def _check(request: ShareHeartbeat) -> None:
-    """Raise KafkaError when a request makes no sense whatever the group is."""
+def _validate(request: ShareHeartbeat) -> None:
+    """Validate a request independently of the group's state. Raises KafkaError."""
     if not request.member_id.strip():
         raise KafkaError(ErrorCode.INVALID_REQUEST, "MemberId can't be empty.")
     if request.rack_id == "":
         raise KafkaError(ErrorCode.INVALID_REQUEST, "RackId can't be empty.")
-    if request.member_epoch == JOINS and not request.topics:
+    if request.member_epoch == JOIN_EPOCH and not request.topics:
         raise KafkaError(ErrorCode.INVALID_REQUEST, "SubscribedTopicNames must be set in first request.")
-    if request.member_epoch < LEAVES:
+    if request.member_epoch < LEAVE_EPOCH:
         raise KafkaError(ErrorCode.INVALID_REQUEST, "MemberEpoch is invalid.")
 
 
-def _member(turn: GroupOperation[ShareGroup], request: ShareHeartbeat) -> ModernMember:
-    """Return the member as it was; a new one when somebody joins. Raises KafkaError."""
-    member, epoch = turn.group.members.get(request.member_id), request.member_epoch
+def _get_or_create_member(operation: GroupOperation[ShareGroup], request: ShareHeartbeat) -> ModernMember:
+    """Return the existing member, or a new one if it is joining. Raises KafkaError."""
+    member, epoch = operation.group.members.get(request.member_id), request.member_epoch
     if member is None:
-        if epoch != JOINS:
-            raise turn.group.unknown(request.member_id)
-        if len(turn.group.members) >= turn.settings.share_members_max:
-            raise turn.group.full(turn.settings.share_members_max)
+        if epoch != JOIN_EPOCH:
+            raise operation.group.unknown_member_error(request.member_id)
+        if len(operation.group.members) >= operation.settings.share_members_max:
+            raise operation.group.group_full_error(operation.settings.share_members_max)
         return ModernMember(request.member_id)
-    if epoch not in (LEAVES, JOINS, member.epoch, member.previous_epoch):
-        raise turn.group.fenced(member, epoch)
+    if epoch not in (LEAVE_EPOCH, JOIN_EPOCH, member.epoch, member.previous_epoch):
+        raise operation.group.fenced_epoch_error(member, epoch)
     return member
 
 
-def _take_target(turn: GroupOperation[ShareGroup], member: ModernMember) -> ModernMember:
-    """What a member shall read it may read at once: records, not partitions, are given to one member at a time."""
-    target = turn.group.targets.get(member.member_id, NO_PARTITIONS)
-    if member.epoch != turn.group.target_epoch:
-        member = replace(member.in_epoch(turn.group.target_epoch), assigned=target)
-    turn.group = turn.group.with_member(member)
+def _apply_target(operation: GroupOperation[ShareGroup], member: ModernMember) -> ModernMember:
+    """Apply the target assignment immediately. Members lock records, not partitions, so nothing needs revoking."""
+    target = operation.group.targets.get(member.member_id, NO_PARTITIONS)
+    if member.epoch != operation.group.target_epoch:
+        member = replace(member.in_epoch(operation.group.target_epoch), assigned=target)
+    operation.group = operation.group.with_member(member)
     return member
 
 
-def _remember_topics(turn: GroupOperation[ShareGroup]) -> None:
-    """Note for which topics there is something to be kept; those that are gone are forgotten."""
-    group, image = turn.group, turn.topics.image
+def _update_shared_topics(operation: GroupOperation[ShareGroup]) -> None:
+    """Record the subscribed topics as having share state, and drop deleted topics."""
+    group, image = operation.group, operation.topics.image
     shared: dict[TopicId, SharedTopic] = {
         topic_id: topic for topic_id, topic in group.shared.items() if topic_id in image.topic_names
     }
@@ -137,4 +139,4 @@ def _remember_topics(turn: GroupOperation[ShareGroup]) -> None:
         if found is not None:
             shared[found.topic_id] = SharedTopic(name, tuple(range(len(found.partitions))))
     if shared != group.shared:
-        turn.group = replace(group, shared=shared)
+        operation.group = replace(group, shared=shared)

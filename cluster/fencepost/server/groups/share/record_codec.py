@@ -12,41 +12,41 @@ from fencepost.protocol.wire import INT32, INT64, length, string
 from fencepost.server.groups.modern import ModernMember
 from fencepost.server.groups.modern_records import (
     NO_TAGS,
-    Layout,
+    RecordLayout,
     changes,
     open_value,
     read_group,
     read_partitions,
     read_texts,
-    value_head,
+    value_version,
     write_partitions,
     write_texts,
 )
-from fencepost.server.groups.record_codec import Subject, write_key
+from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.share.group import SharedTopic, ShareGroup
 
 _LEGACY_GROUP_BYTES = 17
 """Earlier releases wrote a consumer group's value, which has the same version but is two bytes longer."""
 
 _ALWAYS_STABLE = b"\0"
-"""The state of a member, which never has to revoke anything."""
+"""The member state Stable. Share group members never revoke partitions."""
 
 
 def difference(before: ShareGroup | None, after: ShareGroup) -> list[LogRecord]:
-    """Return the records that turn a group into another; None stands for no group."""
+    """Return the records that change `before` into `after`. `before` is None for a new group."""
     records = changes(LAYOUT, before, after)
     if after.shared != ({} if before is None else before.shared):
-        records.append((write_key(Subject.SHARE_TOPICS, after.group_id), write_shared_topics(after.shared)))
+        records.append((write_key(RecordType.SHARE_TOPICS, after.group_id), write_shared_topics(after.shared)))
     return records
 
 
 def write_share_group(epoch: int, metadata_hash: int) -> bytes:
-    """Return the value of a share group. Unlike a consumer group's, its hash is not a tagged field."""
-    return value_head() + INT32.pack(epoch) + INT64.pack(metadata_hash) + NO_TAGS
+    """Encode a share group's metadata. Unlike in a consumer group, the hash is not a tagged field."""
+    return value_version() + INT32.pack(epoch) + INT64.pack(metadata_hash) + NO_TAGS
 
 
 def read_share_group(data: bytes) -> tuple[int, int]:
-    """Return a share group's epoch and the hash of its subscribed topics."""
+    """Decode a share group's epoch and metadata hash."""
     if len(data) == _LEGACY_GROUP_BYTES:
         return read_group(data)
     cursor = open_value(data)
@@ -54,13 +54,13 @@ def read_share_group(data: bytes) -> tuple[int, int]:
 
 
 def write_member(member: ModernMember) -> bytes:
-    """Return the value of what a member of a share group says of itself."""
+    """Encode a member's metadata."""
     texts = (string(text, True) for text in (member.rack_id, member.client_id, member.client_host))
-    return b"".join((value_head(), *texts, write_texts(member.topics), NO_TAGS))
+    return b"".join((value_version(), *texts, write_texts(member.topics), NO_TAGS))
 
 
 def read_member(data: bytes, member: ModernMember) -> ModernMember:
-    """Return a member with what a value says of it."""
+    """Decode member metadata into `member`."""
     cursor = open_value(data)
     return replace(
         member,
@@ -72,13 +72,13 @@ def read_member(data: bytes, member: ModernMember) -> ModernMember:
 
 
 def write_current(member: ModernMember) -> bytes:
-    """Return the value of what a member of a share group reads."""
+    """Encode a member's current assignment."""
     head = INT32.pack(member.epoch) + INT32.pack(member.previous_epoch) + _ALWAYS_STABLE
-    return value_head() + head + write_partitions(member.assigned) + NO_TAGS
+    return value_version() + head + write_partitions(member.assigned) + NO_TAGS
 
 
 def read_current(data: bytes, member: ModernMember) -> ModernMember:
-    """Return a member with what a value says that it reads."""
+    """Decode a current assignment into `member`."""
     cursor = open_value(data)
     epoch, previous_epoch = cursor.number(INT32), cursor.number(INT32)
     cursor.take(1)
@@ -86,16 +86,16 @@ def read_current(data: bytes, member: ModernMember) -> ModernMember:
 
 
 def write_shared_topics(topics: Mapping[TopicId, SharedTopic]) -> bytes:
-    """Return the value of the topics that a share group has read (`ShareGroupStatePartitionMetadataValue`)."""
-    parts = [value_head(), length(0, True), length(len(topics), True)]  # none is being initialized
+    """Encode the group's initialized topics (`ShareGroupStatePartitionMetadataValue`)."""
+    parts = [value_version(), length(0, True), length(len(topics), True)]  # no initializing topics
     for topic_id, topic in topics.items():
         numbers = map(INT32.pack, topic.partitions)
         parts += (topic_id.bytes, string(topic.name, True), length(len(topic.partitions), True), *numbers, NO_TAGS)
-    return b"".join((*parts, length(0, True), NO_TAGS))  # none is being deleted
+    return b"".join((*parts, length(0, True), NO_TAGS))  # no deleting topics
 
 
 def read_shared_topics(data: bytes) -> dict[TopicId, SharedTopic]:
-    """Read the topics that a share group has read."""
+    """Decode the group's initialized topics."""
     cursor = open_value(data)
     found: dict[TopicId, SharedTopic] = {}
     # The first two arrays are the initializing and the initialized topics. Earlier releases used the first one.
@@ -104,13 +104,13 @@ def read_shared_topics(data: bytes) -> dict[TopicId, SharedTopic]:
             topic_id, name = cursor.topic_id(), cursor.text(True)
             numbers = tuple(cursor.number(INT32) for _ in cursor.elements(True))
             cursor.tags()
-            found[topic_id] = SharedTopic(name, numbers).and_those_of(found.get(topic_id))
+            found[topic_id] = SharedTopic(name, numbers).merged_with(found.get(topic_id))
     return found
 
 
-LAYOUT = Layout(
+LAYOUT = RecordLayout(
     ShareGroup.keys,
-    Subject.SHARE_TOPICS,
+    RecordType.SHARE_TOPICS,
     lambda group_id, own: ShareGroup(group_id, shared=own.get("", {})),
     ModernMember,
     write_member,
@@ -121,4 +121,4 @@ LAYOUT = Layout(
     write_share_group,
     read_share_group,
 )
-"""How share groups are written."""
+"""The record layout of share groups."""
