@@ -20,8 +20,8 @@
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_the_last_value, keeps: '\[1\]', instead: one seed}
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transactions_end, keeps: leader-kill, instead: one fault}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_transaction_coordinator, instead: tests/mutants has similar bugs}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transaction_results, keeps: leader-kill, instead: one fault}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_response_before_commit, instead: tests/mutants has similar bugs}
 - {tests: tests/protocol/records/test_record_pieces.py::test_what_is_cut_short, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_a_copy_of_an_exercise, instead: tests/ui/test_exported_course.py}
@@ -47,7 +47,7 @@
 - {tests: tests/server/storage/test_damaged_files.py, keeps: 'killed-missing|stopped-empty', instead: two kinds of damage}
 - {tests: tests/server/storage/test_compaction_crashes.py, named: [crash_at_any_step], instead: the other tests of that file}
 - {tests: tests/server/storage/test_compaction_of_transactions.py, named: [random_compactions], instead: the other tests of that file}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [the_next_transaction_may, a_transaction_ends_once], instead: tests/server/broker/test_transaction_apis.py}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [next_transaction_can_start, markers_are_written_once], instead: tests/server/broker/test_transaction_apis.py}
 - {tests: tests/server/share/test_shares_in_simulation.py, keeps: '1-kill', instead: one fault and one seed}
 - {tests: tests/server/broker/test_group_apis.py, named: [may_have_been_replaced], keeps: '\[10\]', instead: the newest version}
 - {tests: tests/server/broker/test_cluster_apis.py, named: [producer_ids_are_unique], keeps: '\[5\]', instead: the newest version}
@@ -76,7 +76,7 @@
 - {tests: tests/ui/test_page_server.py, named: [a_what_if_has, a_saved_scenario_expects, mistakes_are_told], instead: the other tests of that file}
 - {tests: tests/scenario/run/test_run_command.py::test_a_kept_run_is_replayed, instead: tests/analysis/report/test_run_folder.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_die, instead: tests/runtime/sim/test_compaction_in_simulation.py}
-- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_a_coordinator_that_was_replaced, instead: the other test of that file}
+- {tests: tests/server/transactions/test_epochs_in_simulation.py::test_stale_coordinator, instead: the other test of that file}
 - {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_only], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_a_copy_is_a_scenario, instead: tests/cli/test_command_line.py}
 - {tests: tests/runtime/sim/test_simulated_time.py::test_a_livelock, instead: the other tests of that file}

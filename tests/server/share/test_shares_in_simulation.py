@@ -1,7 +1,6 @@
-"""Members of a share group in the simulated runtime, while leaders and share coordinators are killed and cut off.
+"""Share group members in the simulator, while leaders and share coordinators are killed or isolated.
 
-What must hold: a record whose acknowledgement was answered is never delivered again, and when all is healed every
-record has been processed.
+A record whose acknowledgement succeeded must never be redelivered, and after healing every record must be processed.
 """
 
 from __future__ import annotations
@@ -43,8 +42,8 @@ SPEC = replace(
 )
 
 
-class Member:
-    """One member of the group: it takes a few records, works, and accepts them."""
+class WireShareMember:
+    """A member that fetches a few records, processes them and accepts them."""
 
     def __init__(self, target: SimTarget, name: str, done: dict[int, str]) -> None:
         self.target = target
@@ -52,7 +51,7 @@ class Member:
         self.done = done
         self.epoch = 0
         self.topic_id: Any = None
-        self.wrong: list[str] = []
+        self.violations: list[str] = []
 
     async def run(self) -> None:
         while True:
@@ -64,19 +63,21 @@ class Member:
             await asyncio.sleep(0.1)
 
     async def work_at(self, address: str) -> None:
-        """Read from one broker as long as it leads."""
+        """Consume from one broker for as long as it is the leader."""
         host, _, port = address.rpartition(":")
         reader, writer = await asyncio.open_connection(host, int(port))
         try:
             if self.topic_id is None:
                 topics = [{"name": "orders", "topic_id": None}]
-                found = await ask(reader, writer, METADATA, 12, {"topics": topics, "allow_auto_topic_creation": False})
+                found = await exchange(
+                    reader, writer, METADATA, 12, {"topics": topics, "allow_auto_topic_creation": False}
+                )
                 self.topic_id = found.topics[0].topic_id
             while True:
-                given = await self.fetch(reader, writer)
-                if given is None:
+                acquired = await self.fetch(reader, writer)
+                if acquired is None:
                     return
-                for first, last in given:
+                for first, last in acquired:
                     await asyncio.sleep(0.02)
                     if not await self.accept(reader, writer, first, last):
                         return
@@ -91,35 +92,38 @@ class Member:
             "batch_size": 3, "topics": [{"topic_id": self.topic_id, "partitions": [part]}],
             "forgotten_topics_data": (),
         }  # fmt: skip
-        reply = await ask(reader, writer, FETCH, 1, fields)
-        if reply.error_code.value != 0:
+        response = await exchange(reader, writer, FETCH, 1, fields)
+        if response.error_code.value != 0:
             return None
         self.epoch += 1
-        parts = [each for topic in reply.responses for each in topic.partitions]
+        parts = [each for topic in response.responses for each in topic.partitions]
         if any(each.error_code.value != 0 for each in parts):
             return None
-        given = [(each.first_offset, each.last_offset) for part in parts for each in part.acquired_records]
-        for first, last in given:
-            again = [offset for offset in range(first, last + 1) if offset in self.done]
-            self.wrong += [f"{offset} was accepted by {self.done[offset]}, and {self.name} has it" for offset in again]
-        return given
+        acquired = [(each.first_offset, each.last_offset) for part in parts for each in part.acquired_records]
+        for first, last in acquired:
+            redelivered = [offset for offset in range(first, last + 1) if offset in self.done]
+            self.violations += [
+                f"{offset} was accepted by {self.done[offset]}, but redelivered to {self.name}"
+                for offset in redelivered
+            ]
+        return acquired
 
     async def accept(self, reader: Any, writer: Any, first: int, last: int) -> bool:
-        said = {"first_offset": first, "last_offset": last, "acknowledge_types": (ACCEPT,)}
-        part = {"partition_index": 0, "acknowledgement_batches": [said]}
+        acknowledgement = {"first_offset": first, "last_offset": last, "acknowledge_types": (ACCEPT,)}
+        part = {"partition_index": 0, "acknowledgement_batches": [acknowledgement]}
         topics = [{"topic_id": self.topic_id, "partitions": [part]}]
         fields = {"group_id": "g", "member_id": self.name, "share_session_epoch": self.epoch, "topics": topics}
-        reply = await ask(reader, writer, ACKNOWLEDGE, 1, fields)
-        if reply.error_code.value != 0:
+        response = await exchange(reader, writer, ACKNOWLEDGE, 1, fields)
+        if response.error_code.value != 0:
             return False
         self.epoch += 1
-        if reply.responses[0].partitions[0].error_code.value != 0:
+        if response.responses[0].partitions[0].error_code.value != 0:
             return False
         self.done |= dict.fromkeys(range(first, last + 1), self.name)
         return True
 
 
-async def ask(reader: Any, writer: Any, api_key: int, version: int, request: dict[str, Any]) -> Any:
+async def exchange(reader: Any, writer: Any, api_key: int, version: int, request: dict[str, Any]) -> Any:
     frame = encode_request(api_key, version, 1, "share", request)
     writer.write(struct.pack(">i", len(frame)) + frame)
     (size_bytes,) = struct.unpack(">i", await reader.readexactly(4))
@@ -135,19 +139,19 @@ async def produce(target: SimTarget) -> None:
         await asyncio.sleep(0.3)
 
 
-async def until(claim: Callable[[], bool], timeout_s: float = 90.0) -> None:
+async def until(condition: Callable[[], bool], timeout_s: float = 90.0) -> None:
     loop = asyncio.get_running_loop()
     deadline_s = loop.time() + timeout_s
-    while not claim():
-        assert loop.time() < deadline_s, "it did not come true"
+    while not condition():
+        assert loop.time() < deadline_s, "timed out waiting for the condition"
         await asyncio.sleep(0.05)
 
 
-async def break_and_mend(target: SimTarget, victim: str, fault: str) -> None:
+async def fail_and_recover(target: SimTarget, victim: str, fault: str) -> None:
     if fault == "isolate":
         others = [name for name in target.node_names if name != victim]
         rules = [LinkRule(*pair, cut=True) for other in others for pair in ((victim, other), (other, victim))]
-        await target.set_link_rule("isolate", rules)  # its clients still reach it
+        await target.set_link_rule("isolate", rules)  # clients can still reach it
     else:
         await target.kill(victim)
     await asyncio.sleep(5)
@@ -158,8 +162,8 @@ async def break_and_mend(target: SimTarget, victim: str, fault: str) -> None:
     await asyncio.sleep(5)
 
 
-def lived_through(fault: str, seed: int) -> list[str]:
-    """Lose the leader of the partition twice; return what was delivered although it was done."""
+def run_with_faults(fault: str, seed: int) -> list[str]:
+    """Fail the partition leader twice, and return the redeliveries of accepted records."""
 
     async def main(simulation: Simulation) -> list[str]:
         target = SimTarget(simulation, SPEC)
@@ -173,17 +177,17 @@ def lived_through(fault: str, seed: int) -> list[str]:
         target.subscribe(on_event)
         await target.start()
         done: dict[int, str] = {}
-        members = [Member(target, name, done) for name in ("m1", "m2", "m3")]
+        members = [WireShareMember(target, name, done) for name in ("m1", "m2", "m3")]
         target.spawn_client("p1", lambda: produce(target))
         for member in members:
             target.spawn_client(member.name, member.run)
         await until(lambda: len(done) >= 10)
         for _ in range(2):
-            await break_and_mend(target, leaders[-1], fault)
-        assert len(leaders) >= 2, "nobody had to take over"
+            await fail_and_recover(target, leaders[-1], fault)
+        assert len(leaders) >= 2, "there was no failover"
         await until(lambda: sorted(done) == list(range(len(done))) and len(done) >= RECORDS)
         await target.close()
-        return [wrong for member in members for wrong in member.wrong]
+        return [violation for member in members for violation in member.violations]
 
     result = run_simulation(main, seed, virtual_time_limit_s=300)
     assert result.errors == ()
@@ -192,15 +196,15 @@ def lived_through(fault: str, seed: int) -> list[str]:
 
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
 @pytest.mark.parametrize("seed", [1, 2])
-def test_what_was_accepted_never_comes_again_and_everything_is_processed(fault: str, seed: int) -> None:
-    assert lived_through(fault, seed) == []
+def test_accepted_records_are_not_redelivered_after_failover(fault: str, seed: int) -> None:
+    assert run_with_faults(fault, seed) == []
 
 
-def test_a_leader_that_answers_before_the_state_is_kept_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The planted bug: an acknowledgement is answered, and kept by nobody. The next leader delivers again."""
+def test_unpersisted_acknowledgements_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The injected bug: an acknowledgement succeeds without being persisted, so the next leader redelivers it."""
 
-    async def forget(self: HostedSharePartition) -> ErrorCode:
+    async def skip_save(self: HostedSharePartition) -> ErrorCode:
         return ErrorCode.NONE
 
-    monkeypatch.setattr(HostedSharePartition, "_save", forget)
-    assert lived_through("kill", 1)
+    monkeypatch.setattr(HostedSharePartition, "_save", skip_save)
+    assert run_with_faults("kill", 1)

@@ -23,7 +23,7 @@ PARTITIONS = 2
 GROUP_KEY, TRANSACTION_KEY = 0, 1
 TIMEOUT_S = 3.0
 
-AGAIN = (
+RETRIABLE = (
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -35,47 +35,49 @@ AGAIN = (
     ErrorCode.CONCURRENT_TRANSACTIONS,
     ErrorCode.LEADER_NOT_AVAILABLE,
 )
-"""What a producer survives by finding out who serves it now, and asking again."""
+"""Errors after which the producer finds the leader or coordinator again and retries."""
 
 
-class Surprised(Exception):
-    """A producer was told what it cannot survive."""
+class FatalError(Exception):
+    """The producer received a non-retriable error."""
 
 
 class EpochProducer:
-    """One producer. `committed` and `aborted` are the numbers of transactions that were answered so.
+    """A producer. `committed` and `aborted` are the numbers of the transactions whose EndTxn succeeded.
 
-    A loyal one goes to the coordinator that it found once until that refuses, as Java's producer does, and asks other
-    brokers first who leads a partition.
+    With `caches_coordinator`, it keeps using a coordinator until a request fails, as the Java producer does, and
+    prefers other brokers for Metadata requests.
     """
 
-    def __init__(self, target: SimTarget, name: str, pause_s: float = 0.1, *, is_loyal: bool = False) -> None:
+    def __init__(self, target: SimTarget, name: str, pause_s: float = 0.1, *, caches_coordinator: bool = False) -> None:
         self.name = name
         self.pause_s = pause_s
         self.committed: list[int] = []
         self.aborted: list[int] = []
-        self.surprises: list[str] = []
-        """What no producer should ever be told, and epochs that did not rise."""
+        self.errors: list[str] = []
+        """Fatal errors, and epochs that were not bumped."""
         self.is_over = False
         self.has_ended = False
         self._target = target
         self._identity = (-1, -1)
-        self._is_loyal = is_loyal
+        self._caches_coordinator = caches_coordinator
         self._coordinators: dict[int, tuple[str, int]] = {}
 
     async def run(self) -> None:
-        """Write transactions, every third of which is aborted, until it is told to end, or what it cannot survive."""
+        """Write transactions, aborting every third one, until `is_over` is set or a fatal error occurs."""
         try:
             await self._write()
-        except Surprised as surprise:
-            self.surprises.append(str(surprise))
+        except FatalError as error:
+            self.errors.append(str(error))
         self.has_ended = True
 
     async def _write(self) -> None:
         fields = {"transactional_id": self.name, "transaction_timeout": timedelta(seconds=60)}
-        begun = {**fields, "producer_id": -1, "producer_epoch": -1}
-        reply = await self._ask(INIT_PRODUCER_ID, lambda: self._coordinator(TRANSACTION_KEY), begun, _only_error)
-        self._identity = (reply.producer_id, reply.producer_epoch)
+        request = {**fields, "producer_id": -1, "producer_epoch": -1}
+        response = await self._request(
+            INIT_PRODUCER_ID, lambda: self._coordinator(TRANSACTION_KEY), request, _only_error
+        )
+        self._identity = (response.producer_id, response.producer_epoch)
         number = 0
         while not self.is_over:
             for partition in range(PARTITIONS):
@@ -98,7 +100,7 @@ class EpochProducer:
             "timeout": timedelta(seconds=2),
             "topic_data": ({"name": "orders", "partition_data": parts},),
         }
-        await self._ask(PRODUCE, lambda: self._leader(partition), fields, _produce_error)
+        await self._request(PRODUCE, lambda: self._leader(partition), fields, _produce_error)
 
     async def _commit_offset(self, number: int) -> None:
         part = {
@@ -108,45 +110,45 @@ class EpochProducer:
             "committed_metadata": "",
         }
         fields = {
-            **self._named(),
+            **self._producer_fields(),
             "group_id": self.name,
             "generation_id": -1,
             "member_id": "",
             "group_instance_id": None,
             "topics": ({"name": "orders", "partitions": (part,)},),
         }
-        await self._ask(TXN_OFFSET_COMMIT, lambda: self._coordinator(GROUP_KEY), fields, _commit_error)
+        await self._request(TXN_OFFSET_COMMIT, lambda: self._coordinator(GROUP_KEY), fields, _commit_error)
 
     async def _end(self, number: int) -> None:
         is_commit = number % 3 != 2
-        fields = {**self._named(), "committed": is_commit}
-        reply = await self._ask(END_TXN, lambda: self._coordinator(TRANSACTION_KEY), fields, _only_error)
+        fields = {**self._producer_fields(), "committed": is_commit}
+        response = await self._request(END_TXN, lambda: self._coordinator(TRANSACTION_KEY), fields, _only_error)
         (self.committed if is_commit else self.aborted).append(number)
-        before, self._identity = self._identity, (reply.producer_id, reply.producer_epoch)
+        before, self._identity = self._identity, (response.producer_id, response.producer_epoch)
         if self._identity != (before[0], before[1] + 1):
-            self.surprises.append(f"after {before} came {self._identity}")
+            self.errors.append(f"{before} was followed by {self._identity}")
 
-    def _named(self) -> Fields:
+    def _producer_fields(self) -> Fields:
         producer_id, epoch = self._identity
         return {"transactional_id": self.name, "producer_id": producer_id, "producer_epoch": epoch}
 
-    # --- asking -----------------------------------------------------------------------------------
+    # --- requests ---------------------------------------------------------------------------------
 
-    async def _ask(
+    async def _request(
         self, api_key: int, find: Callable[[], Any], fields: Mapping[str, Any], error_of: Callable[[Any], Any]
     ) -> Any:
-        """Ask whoever serves it until there is an answer that is final."""
+        """Send a request, retrying until it succeeds or fails with a fatal error."""
         while True:
             with suppress(OSError, TimeoutError, asyncio.IncompleteReadError):
                 async with asyncio.timeout(TIMEOUT_S):
                     address = await find()
-                    reply = await _ask_once(address, api_key, fields) if address else None
-                if reply is not None:
-                    error = ErrorCode(error_of(reply))
+                    response = await _exchange(address, api_key, fields) if address else None
+                if response is not None:
+                    error = ErrorCode(error_of(response))
                     if error is ErrorCode.NONE:
-                        return reply
-                    if error not in AGAIN:
-                        raise Surprised(f"{self.name} was told {error.name} by API {api_key}")
+                        return response
+                    if error not in RETRIABLE:
+                        raise FatalError(f"{self.name} got {error.name} from API {api_key}")
             self._coordinators.clear()
             await asyncio.sleep(0.05)
 
@@ -154,32 +156,32 @@ class EpochProducer:
         if key_type in self._coordinators:
             return self._coordinators[key_type]
         fields = {"key_type": key_type, "coordinator_keys": (self.name,)}
-        reply = await self._ask_anybody(FIND_COORDINATOR, fields)
-        found = reply.coordinators[0]
+        response = await self._request_any_broker(FIND_COORDINATOR, fields)
+        found = response.coordinators[0]
         if ErrorCode(found.error_code) is not ErrorCode.NONE:
             return None
-        if self._is_loyal:
+        if self._caches_coordinator:
             self._coordinators[key_type] = (found.host, found.port)
         return (found.host, found.port)
 
     async def _leader(self, partition: int) -> tuple[str, int] | None:
-        asked = {"topics": ({"name": "orders", "topic_id": None},), "allow_auto_topic_creation": False}
-        reply = await self._ask_anybody(METADATA, asked)
-        nodes = {broker.node_id: (broker.host, broker.port) for broker in reply.brokers}
-        leaders = {part.partition_index: part.leader_id for part in reply.topics[0].partitions}
+        request = {"topics": ({"name": "orders", "topic_id": None},), "allow_auto_topic_creation": False}
+        response = await self._request_any_broker(METADATA, request)
+        nodes = {broker.node_id: (broker.host, broker.port) for broker in response.brokers}
+        leaders = {part.partition_index: part.leader_id for part in response.topics[0].partitions}
         return nodes.get(leaders.get(partition, -1))
 
-    async def _ask_anybody(self, api_key: int, fields: Fields) -> Any:
-        """Ask the brokers in turn, each for a second."""
+    async def _request_any_broker(self, api_key: int, fields: Fields) -> Any:
+        """Try each broker in turn, with a timeout of one second."""
         found = [address.rpartition(":") for address in self._target.bootstrap.split(",")]
         for host, _, port in sorted(found, key=lambda each: (each[0], int(each[2])) in self._coordinators.values()):
             with suppress(OSError, TimeoutError, asyncio.IncompleteReadError):
                 async with asyncio.timeout(1):
-                    return await _ask_once((host, int(port)), api_key, fields)
+                    return await _exchange((host, int(port)), api_key, fields)
         raise TimeoutError
 
 
-async def _ask_once(address: tuple[str, int], api_key: int, fields: Mapping[str, Any]) -> Any:
+async def _exchange(address: tuple[str, int], api_key: int, fields: Mapping[str, Any]) -> Any:
     reader, writer = await asyncio.open_connection(*address)
     try:
         version = VERSIONS[api_key]
@@ -191,18 +193,18 @@ async def _ask_once(address: tuple[str, int], api_key: int, fields: Mapping[str,
         writer.close()
 
 
-def _only_error(reply: Any) -> Any:
-    return reply.error_code
+def _only_error(response: Any) -> Any:
+    return response.error_code
 
 
-def _produce_error(reply: Any) -> Any:
-    return reply.responses[0].partition_responses[0].error_code
+def _produce_error(response: Any) -> Any:
+    return response.responses[0].partition_responses[0].error_code
 
 
-def _commit_error(reply: Any) -> Any:
-    return reply.topics[0].partitions[0].error_code
+def _commit_error(response: Any) -> Any:
+    return response.topics[0].partitions[0].error_code
 
 
 def expected(producers: Sequence[EpochProducer]) -> list[str]:
-    """Return what each partition must hold for whoever reads committed records."""
+    """Return the values that a read_committed consumer must find in each partition."""
     return sorted(f"{producer.name}-{number}" for producer in producers for number in producer.committed)

@@ -1,6 +1,6 @@
-"""What a transactional id may be asked, state by state, and which epoch a producer is given.
+"""The result of each request in each transaction state, and the assignment of producer epochs.
 
-The answers are those of Kafka 4.2 (`TransactionCoordinator`, `TransactionMetadata`), for producers of both kinds.
+The expected results are those of Kafka 4.2 (`TransactionCoordinator`, `TransactionMetadata`), for both client versions.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ STATES = TransactionState
 LAST_EPOCH = 2**15 - 2
 
 
-ANSWERS = """
+EXPECTED = """
 request   epoch    Empty      Ongoing     PrepareCommit  PrepareAbort  CompleteCommit  CompleteAbort
 add       older    fenced     fenced      concurrent     concurrent    fenced          fenced
 add       current  ok         ok          concurrent     concurrent    ok              ok
@@ -45,7 +45,7 @@ add       newer    fenced     fenced      concurrent     concurrent    fenced   
 verify    older    fenced     fenced      fenced         fenced        fenced          fenced
 verify    current  abortable  ok          concurrent     concurrent    abortable       abortable
 verify    newer    fenced     fenced      fenced         fenced        fenced          fenced
-init      older    fenced     concurrent  concurrent     concurrent    remembered      remembered
+init      older    fenced     concurrent  concurrent     concurrent    last-epoch      last-epoch
 init      current  ok         concurrent  concurrent     concurrent    ok              ok
 init      newer    fenced     concurrent  concurrent     concurrent    fenced          fenced
 init      none     ok         concurrent  concurrent     concurrent    ok              ok
@@ -62,11 +62,11 @@ abort-2   older    fenced     fenced      concurrent     concurrent    state    
 abort-2   current  ok         ok          concurrent     concurrent    ok              ok
 abort-2   newer    fenced     fenced      concurrent     concurrent    fenced          fenced
 """
-"""The answer by request, epoch and state. "remembered": only when the transaction raised the epoch, else fenced."""
+"""The result by request, epoch and state. "last-epoch" succeeds only if EndTxn bumped the epoch, or else is fenced."""
 
 ERRORS = {
     "ok": ErrorCode.NONE,
-    "remembered": ErrorCode.NONE,
+    "last-epoch": ErrorCode.NONE,
     "fenced": ErrorCode.PRODUCER_FENCED,
     "concurrent": ErrorCode.CONCURRENT_TRANSACTIONS,
     "abortable": ErrorCode.TRANSACTION_ABORTABLE,
@@ -75,7 +75,7 @@ ERRORS = {
 
 
 class Coordinator:
-    """A shard whose decisions are written at once, and the clock."""
+    """A shard whose decisions are committed immediately, and a manual clock."""
 
     def __init__(self) -> None:
         self.shard = TransactionShard(TransactionSettings(id_expiration_ms=10_000), SilentTracer())
@@ -86,26 +86,26 @@ class Coordinator:
     def now(self) -> Moment:
         return Moment(self.now_ms, self.now_ms)
 
-    def take(self, decision: Decision) -> TransactionResponse:
+    def apply(self, decision: Decision) -> TransactionResponse:
         self.log += decision.records
         self.shard.accept(decision)
-        reply: TransactionResponse = decision.answers[0].reply
-        return reply
+        response: TransactionResponse = decision.answers[0].reply
+        return response
 
     def init(
         self, producer: tuple[int, int] = (-1, -1), spare: int = 7, timeout_ms: int = 60_000
     ) -> TransactionResponse:
         request = InitRequest("t", timeout_ms, *producer, spare)
-        return self.take(self.shard.init_producer_id(1, request, self.now))
+        return self.apply(self.shard.init_producer_id(1, request, self.now))
 
     def add(self, producer: tuple[int, int], version: int = 0) -> TransactionResponse:
-        return self.take(self.shard.add_partitions(1, AddRequest("t", *producer, [PARTITION], version), self.now))
+        return self.apply(self.shard.add_partitions(1, AddRequest("t", *producer, [PARTITION], version), self.now))
 
     def end(self, producer: tuple[int, int], is_commit: bool, version: int = 0, spare: int = -1) -> TransactionResponse:
-        return self.take(self.shard.end(1, EndRequest("t", *producer, is_commit, version, spare), self.now))
+        return self.apply(self.shard.end(1, EndRequest("t", *producer, is_commit, version, spare), self.now))
 
     def complete(self) -> None:
-        self.take(self.shard.complete(1, self.state, self.now))
+        self.apply(self.shard.complete(1, self.state, self.now))
 
     @property
     def state(self) -> Transaction:
@@ -118,8 +118,8 @@ class Coordinator:
         self.shard.accept(Decision(after=(("t", changed),)))
 
 
-def begun(version: int = 0) -> Coordinator:
-    """A producer with id 7 and epoch 0 that has begun a transaction."""
+def with_ongoing_transaction(version: int = 0) -> Coordinator:
+    """Return a coordinator where producer 7 has an ongoing transaction in epoch 0."""
     coordinator = Coordinator()
     assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 0)
     assert coordinator.add((7, 0), version).error is ErrorCode.NONE
@@ -127,7 +127,7 @@ def begun(version: int = 0) -> Coordinator:
 
 
 def in_state(state: str, version: int) -> Coordinator:
-    """A producer whose transactional id has come to a state by what it asked; its epoch is not the first."""
+    """Return a coordinator that has been driven into a state by requests. The epoch is greater than 0."""
     coordinator = Coordinator()
     coordinator.init()
     producer = (7, coordinator.init().epoch)
@@ -141,53 +141,53 @@ def in_state(state: str, version: int) -> Coordinator:
     return coordinator
 
 
-def answer(coordinator: Coordinator, request: str, producer: tuple[int, int]) -> ErrorCode:
+def send_request(coordinator: Coordinator, request: str, producer: tuple[int, int]) -> ErrorCode:
     kind, _, version = request.partition("-")
     if kind == "add":
         return coordinator.add(producer, 2).error
     if kind == "init":
         return coordinator.init(producer).error
     if kind == "verify":
-        asked = AddRequest("t", *producer, [PARTITION])
-        found: ErrorCode = coordinator.shard.verify_partitions(1, asked).answers[0].reply[PARTITION]
+        verification = AddRequest("t", *producer, [PARTITION])
+        found: ErrorCode = coordinator.shard.verify_partitions(1, verification).answers[0].reply[PARTITION]
         return found
     return coordinator.end(producer, kind == "commit", int(version)).error
 
 
 @pytest.mark.parametrize("version", [0, 2])
-def test_every_state_answers_every_request_as_kafka_does(version: int) -> None:
-    header, *rows = [line.split() for line in ANSWERS.strip().splitlines()]
-    wrong = []
-    for request, epoch, *answers in rows:
-        for state, expected in zip(header[2:], answers, strict=True):
+def test_result_of_each_request_in_each_state_matches_kafka(version: int) -> None:
+    header, *rows = [line.split() for line in EXPECTED.strip().splitlines()]
+    mismatches = []
+    for request, epoch, *results in rows:
+        for state, expected in zip(header[2:], results, strict=True):
             coordinator = in_state(state, version)
-            known = coordinator.state.epoch
-            asked = {"older": known - 1, "current": known, "newer": known + 1, "none": -1}[epoch]
-            error = answer(coordinator, request, (7 if asked >= 0 else -1, asked))
-            right = ERRORS[expected]
-            if expected == "remembered" and version == 0:
-                right = ErrorCode.PRODUCER_FENCED
-            if error is not right:
-                wrong.append(f"{request} {epoch} when {state}: {error.name}, not {right.name}")
-    assert wrong == []
+            current = coordinator.state.epoch
+            request_epoch = {"older": current - 1, "current": current, "newer": current + 1, "none": -1}[epoch]
+            error = send_request(coordinator, request, (7 if request_epoch >= 0 else -1, request_epoch))
+            expected_error = ERRORS[expected]
+            if expected == "last-epoch" and version == 0:
+                expected_error = ErrorCode.PRODUCER_FENCED
+            if error is not expected_error:
+                mismatches.append(f"{request} {epoch} when {state}: {error.name}, not {expected_error.name}")
+    assert mismatches == []
 
 
 @pytest.mark.parametrize("request_", ["add", "verify", "init", "commit-0", "abort-0", "commit-2", "abort-2"])
-def test_another_producer_id_is_refused_unless_the_last_transaction_is_still_ending(request_: str) -> None:
-    refused = ErrorCode.PRODUCER_FENCED if request_ == "init" else ErrorCode.INVALID_PRODUCER_ID_MAPPING
+def test_wrong_producer_id_is_rejected_in_every_state(request_: str) -> None:
+    rejected = ErrorCode.PRODUCER_FENCED if request_ == "init" else ErrorCode.INVALID_PRODUCER_ID_MAPPING
     checks_id_first = request_ in ("verify", "commit-0", "abort-0")
     for state in ("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"):
-        is_hidden = state.startswith("Prepare") and not checks_id_first
-        right = ErrorCode.CONCURRENT_TRANSACTIONS if is_hidden else refused
-        assert answer(in_state(state, 2), request_, (8, 1)) is right, state
+        is_concurrent = state.startswith("Prepare") and not checks_id_first
+        expected_error = ErrorCode.CONCURRENT_TRANSACTIONS if is_concurrent else rejected
+        assert send_request(in_state(state, 2), request_, (8, 1)) is expected_error, state
 
 
 @pytest.mark.parametrize("request_", ["add", "verify", "commit-0", "abort-0", "commit-2", "abort-2"])
-def test_an_id_that_no_producer_has_initialised_has_no_producer(request_: str) -> None:
-    assert answer(Coordinator(), request_, (7, 0)) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
+def test_unknown_transactional_id_gets_invalid_producer_id_mapping(request_: str) -> None:
+    assert send_request(Coordinator(), request_, (7, 0)) is ErrorCode.INVALID_PRODUCER_ID_MAPPING
 
 
-def test_the_table_knows_every_state_and_nothing_leaves_the_dead() -> None:
+def test_transition_table_covers_every_state_and_dead_is_terminal() -> None:
     assert set(TRANSITIONS) == set(TransactionState)
     assert not TRANSITIONS[STATES.DEAD]
     with pytest.raises(AssertionError):
@@ -196,13 +196,13 @@ def test_the_table_knows_every_state_and_nothing_leaves_the_dead() -> None:
 
 @pytest.mark.parametrize("is_commit", [True, False])
 @pytest.mark.parametrize("version", [0, 2])
-def test_a_transaction_ends_as_its_producer_says(version: int, is_commit: bool) -> None:
-    coordinator = begun(version)
-    reply = coordinator.end((7, 0), is_commit, version)
+def test_end_txn_moves_through_prepare_to_complete(version: int, is_commit: bool) -> None:
+    coordinator = with_ongoing_transaction(version)
+    response = coordinator.end((7, 0), is_commit, version)
     epoch = 1 if version == 2 else 0
-    told = (7, 1) if version == 2 else (-1, -1)
-    assert (reply.error, reply.producer_id, reply.epoch) == (ErrorCode.NONE, *told)
-    assert reply.ending is not None and reply.ending.partitions == (PARTITION,)
+    identity = (7, 1) if version == 2 else (-1, -1)
+    assert (response.error, response.producer_id, response.epoch) == (ErrorCode.NONE, *identity)
+    assert response.ending is not None and response.ending.partitions == (PARTITION,)
     assert coordinator.state.state is (STATES.PREPARE_COMMIT if is_commit else STATES.PREPARE_ABORT)
     assert coordinator.add((7, epoch)).error is ErrorCode.CONCURRENT_TRANSACTIONS
     assert coordinator.init().error is ErrorCode.CONCURRENT_TRANSACTIONS
@@ -212,29 +212,29 @@ def test_a_transaction_ends_as_its_producer_says(version: int, is_commit: bool) 
 
 
 @pytest.mark.parametrize("version", [0, 2])
-def test_an_end_that_is_repeated_gets_the_same_answer(version: int) -> None:
-    coordinator = begun(version)
+def test_end_txn_retry_gets_same_response(version: int) -> None:
+    coordinator = with_ongoing_transaction(version)
     first = coordinator.end((7, 0), True, version)
     again = coordinator.end((7, 0), True, version)
-    assert again == TransactionResponse(ErrorCode.CONCURRENT_TRANSACTIONS), "and no second set of markers"
+    assert again == TransactionResponse(ErrorCode.CONCURRENT_TRANSACTIONS), "the markers are not written twice"
     coordinator.complete()
     assert coordinator.end((7, 0), True, version) == TransactionResponse(ErrorCode.NONE, first.producer_id, first.epoch)
     assert coordinator.end((7, 0), False, version).error is ErrorCode.INVALID_TXN_STATE
 
 
-def test_a_producer_that_comes_back_aborts_what_it_left_open_and_gets_its_own_epoch() -> None:
-    coordinator = begun()
+def test_init_producer_id_aborts_ongoing_transaction_and_fences_old_epoch() -> None:
+    coordinator = with_ongoing_transaction()
     first = coordinator.init()
     assert first.error is ErrorCode.CONCURRENT_TRANSACTIONS and first.ending is not None
     assert (coordinator.state.state, coordinator.state.epoch) == (STATES.PREPARE_ABORT, 1)
     coordinator.complete()
     assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 2)
-    assert coordinator.add((7, 0)).error is ErrorCode.PRODUCER_FENCED, "the zombie"
+    assert coordinator.add((7, 0)).error is ErrorCode.PRODUCER_FENCED, "the old instance is fenced"
     assert coordinator.end((7, 0), True).error is ErrorCode.PRODUCER_FENCED
 
 
 def timed_out(client_version: int, transaction_version: int, epoch: int = 0) -> Coordinator:
-    """A transaction that was aborted because it took too long, in a cluster with that transaction.version."""
+    """Return a coordinator that has aborted a timed-out transaction under the given transaction.version."""
     coordinator = Coordinator()
     coordinator.init()
     coordinator.put(epoch=epoch)
@@ -243,36 +243,36 @@ def timed_out(client_version: int, transaction_version: int, epoch: int = 0) -> 
     assert coordinator.shard.timed_out(coordinator.now_ms) == []
     coordinator.now_ms += 1
     assert coordinator.shard.timed_out(coordinator.now_ms) == ["t"]
-    reply = coordinator.take(coordinator.shard.fence(1, "t", transaction_version, coordinator.now))
-    assert reply.ending is not None and reply.ending.epoch == epoch + 1
+    response = coordinator.apply(coordinator.shard.fence(1, "t", transaction_version, coordinator.now))
+    assert response.ending is not None and response.ending.epoch == epoch + 1
     coordinator.complete()
     return coordinator
 
 
-def test_a_producer_whose_transaction_took_too_long_may_abort_it_and_go_on() -> None:
+def test_v2_producer_recovers_from_timeout_by_aborting() -> None:
     coordinator = timed_out(2, 2)
     assert coordinator.end((7, 0), True, 2).error is ErrorCode.INVALID_TXN_STATE
     assert coordinator.end((7, 0), False, 2) == TransactionResponse(ErrorCode.NONE, 7, 1)
     assert coordinator.add((7, 1), 2).error is ErrorCode.NONE
 
 
-def test_an_older_producer_whose_transaction_took_too_long_asks_for_its_next_epoch() -> None:
+def test_old_producer_recovers_from_timeout_with_init_producer_id() -> None:
     coordinator = timed_out(0, 2)
     assert coordinator.end((7, 0), False).error is ErrorCode.PRODUCER_FENCED
     assert coordinator.init((7, 0)) == TransactionResponse(ErrorCode.NONE, 7, 1)
 
 
-def test_with_an_older_transaction_version_a_transaction_that_took_too_long_shuts_its_producer_out() -> None:
+def test_timeout_fences_producer_with_transaction_version_1() -> None:
     coordinator = timed_out(0, 1)
     assert coordinator.init((7, 0)).error is ErrorCode.PRODUCER_FENCED
     assert coordinator.init() == TransactionResponse(ErrorCode.NONE, 7, 2)
 
 
-def test_a_transaction_that_took_too_long_under_the_last_epoch_leaves_its_producer_another_id() -> None:
+def test_timeout_in_last_epoch_rotates_producer_id() -> None:
     coordinator = timed_out(2, 2, LAST_EPOCH)
     assert coordinator.end((7, LAST_EPOCH + 1), False, 2, spare=9).error is ErrorCode.PRODUCER_FENCED
     assert coordinator.end((7, LAST_EPOCH), False, 2).error is ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-    for _ in range(2):  # the second time because its answer was lost
+    for _ in range(2):  # the second request is a retry
         assert coordinator.end((7, LAST_EPOCH), False, 2, spare=9) == TransactionResponse(ErrorCode.NONE, 9, 0)
     assert coordinator.add((9, 0), 2).error is ErrorCode.NONE
 
@@ -285,13 +285,15 @@ def test_a_transaction_that_took_too_long_under_the_last_epoch_leaves_its_produc
         ((7, 5), TransactionResponse(ErrorCode.PRODUCER_FENCED)),
     ],
 )
-def test_only_the_producer_itself_may_raise_its_epoch(producer: tuple[int, int], expected: TransactionResponse) -> None:
+def test_epoch_bump_requires_current_producer_id_and_epoch(
+    producer: tuple[int, int], expected: TransactionResponse
+) -> None:
     coordinator = Coordinator()
     coordinator.init()
     assert coordinator.init(producer) == expected
 
 
-def test_a_raised_epoch_whose_answer_was_lost_is_told_again() -> None:
+def test_epoch_bump_retry_returns_same_epoch() -> None:
     coordinator = Coordinator()
     coordinator.init()
     assert coordinator.init((7, 0)) == TransactionResponse(ErrorCode.NONE, 7, 1)
@@ -300,7 +302,7 @@ def test_a_raised_epoch_whose_answer_was_lost_is_told_again() -> None:
     assert coordinator.init((7, 0)).error is ErrorCode.PRODUCER_FENCED
 
 
-def test_when_epochs_are_used_up_the_producer_gets_another_id() -> None:
+def test_init_producer_id_rotates_producer_id_when_epochs_are_exhausted() -> None:
     coordinator = Coordinator()
     coordinator.init()
     coordinator.put(epoch=LAST_EPOCH)
@@ -310,62 +312,62 @@ def test_when_epochs_are_used_up_the_producer_gets_another_id() -> None:
     assert coordinator.init((7, LAST_EPOCH), spare=10) == TransactionResponse(ErrorCode.PRODUCER_FENCED)
 
 
-def test_an_end_with_the_last_epoch_brings_another_id_and_can_be_repeated() -> None:
+def test_end_txn_in_last_epoch_rotates_producer_id_and_can_be_retried() -> None:
     coordinator = Coordinator()
     coordinator.init()
     coordinator.put(epoch=LAST_EPOCH)
     coordinator.add((7, LAST_EPOCH), 2)
-    reply = coordinator.end((7, LAST_EPOCH), True, 2, spare=9)
-    assert (reply.error, reply.producer_id, reply.epoch) == (ErrorCode.NONE, 9, 0)
-    assert reply.ending is not None and (reply.ending.producer_id, reply.ending.epoch) == (7, LAST_EPOCH + 1)
+    response = coordinator.end((7, LAST_EPOCH), True, 2, spare=9)
+    assert (response.error, response.producer_id, response.epoch) == (ErrorCode.NONE, 9, 0)
+    assert response.ending is not None and (response.ending.producer_id, response.ending.epoch) == (7, LAST_EPOCH + 1)
     coordinator.complete()
     assert coordinator.end((7, LAST_EPOCH), True, 2) == TransactionResponse(ErrorCode.NONE, 9, 0)
     assert coordinator.add((9, 0), 2).error is ErrorCode.NONE
 
 
-def test_an_abort_without_a_partition_raises_the_epoch_of_new_producers_only() -> None:
+def test_abort_without_partitions_is_allowed_only_in_version_2() -> None:
     coordinator = Coordinator()
     coordinator.init()
     assert coordinator.end((7, 0), False, 0).error is ErrorCode.INVALID_TXN_STATE
     assert coordinator.end((7, 0), True, 2).error is ErrorCode.INVALID_TXN_STATE
-    reply = coordinator.end((7, 0), False, 2)
-    assert (reply.error, reply.epoch) == (ErrorCode.NONE, 1)
+    response = coordinator.end((7, 0), False, 2)
+    assert (response.error, response.epoch) == (ErrorCode.NONE, 1)
 
 
-def test_a_refusal_waits_until_what_is_known_is_committed_once_more() -> None:
-    """A coordinator that was replaced without knowing cannot commit it, and so refuses nobody."""
-    shard, now = begun().shard, Moment(0, 0)
-    refused = shard.end(1, EndRequest("t", 7, 3, True, 2), now)
-    assert refused.waits_for_commit and not refused.after
-    ((key, value),) = refused.records
+def test_fatal_error_waits_for_commit_of_rewritten_metadata() -> None:
+    """A coordinator that has been replaced cannot commit the record, so it never sends the error."""
+    shard, now = with_ongoing_transaction().shard, Moment(0, 0)
+    rejected = shard.end(1, EndRequest("t", 7, 3, True, 2), now)
+    assert rejected.waits_for_commit and not rejected.after
+    ((key, value),) = rejected.records
     assert key == write_key("t") and value == write_transaction(shard.get("t"))
     unknown = shard.end(2, EndRequest("u", 7, 0, True, 2), now)
     assert unknown.records == ((write_key("u"), None),)
-    asked_again = shard.init_producer_id(3, InitRequest("t", 60_000), now)
-    assert asked_again.after and asked_again.answers[0].reply.error is ErrorCode.CONCURRENT_TRANSACTIONS
+    retriable = shard.init_producer_id(3, InitRequest("t", 60_000), now)
+    assert retriable.after and retriable.answers[0].reply.error is ErrorCode.CONCURRENT_TRANSACTIONS
 
 
-def test_what_is_asked_about_partitions_changes_nothing() -> None:
-    coordinator = begun()
+def test_verification_does_not_change_state() -> None:
+    coordinator = with_ongoing_transaction()
     other = TopicPartition("orders", 1)
 
-    def ask(producer: tuple[int, int]) -> dict[TopicPartition, ErrorCode]:
+    def verify(producer: tuple[int, int]) -> dict[TopicPartition, ErrorCode]:
         decision = coordinator.shard.verify_partitions(1, AddRequest("t", *producer, [PARTITION, other]))
         assert not decision.after
         found: dict[TopicPartition, ErrorCode] = decision.answers[0].reply
         return found
 
-    assert ask((7, 0)) == {PARTITION: ErrorCode.NONE, other: ErrorCode.TRANSACTION_ABORTABLE}
-    assert set(ask((7, 1)).values()) == {ErrorCode.PRODUCER_FENCED}
-    assert set(ask((8, 0)).values()) == {ErrorCode.INVALID_PRODUCER_ID_MAPPING}
+    assert verify((7, 0)) == {PARTITION: ErrorCode.NONE, other: ErrorCode.TRANSACTION_ABORTABLE}
+    assert set(verify((7, 1)).values()) == {ErrorCode.PRODUCER_FENCED}
+    assert set(verify((8, 0)).values()) == {ErrorCode.INVALID_PRODUCER_ID_MAPPING}
     coordinator.end((7, 0), True)
-    assert set(ask((7, 0)).values()) == {ErrorCode.CONCURRENT_TRANSACTIONS}
+    assert set(verify((7, 0)).values()) == {ErrorCode.CONCURRENT_TRANSACTIONS}
     coordinator.complete()
-    assert set(ask((7, 0)).values()) == {ErrorCode.TRANSACTION_ABORTABLE}
+    assert set(verify((7, 0)).values()) == {ErrorCode.TRANSACTION_ABORTABLE}
 
 
-def test_an_id_that_is_not_used_is_forgotten_but_not_in_the_middle_of_something() -> None:
-    coordinator = begun()
+def test_idle_transactional_id_expires_unless_transaction_is_ongoing() -> None:
+    coordinator = with_ongoing_transaction()
     coordinator.now_ms += 10_001
     assert not coordinator.shard.expire(coordinator.now_ms).records
     coordinator.end((7, 0), True)
@@ -377,8 +379,8 @@ def test_an_id_that_is_not_used_is_forgotten_but_not_in_the_middle_of_something(
     assert coordinator.shard.get("t") is None
 
 
-def test_the_log_alone_makes_the_same_state() -> None:
-    coordinator = begun(2)
+def test_replay_rebuilds_state_and_pending_markers() -> None:
+    coordinator = with_ongoing_transaction(2)
     coordinator.end((7, 0), True, 2)
     successor = TransactionShard(TransactionSettings(), SilentTracer())
     for key, value in coordinator.log:
@@ -407,5 +409,5 @@ def test_the_log_alone_makes_the_same_state() -> None:
         st.sampled_from([0, 2]),
     )
 )
-def test_a_transaction_survives_the_log(transaction: Transaction) -> None:
+def test_transaction_metadata_round_trips(transaction: Transaction) -> None:
     assert read_transaction("t", write_transaction(transaction)) == transaction

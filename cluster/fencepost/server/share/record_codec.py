@@ -11,7 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from fencepost.protocol.wire import INT16, INT32, INT64, Cursor, MalformedMessage, length, string, tagged
-from fencepost.server.share.record_states import ENDED, RecordState
+from fencepost.server.share.record_states import TERMINAL_STATES, RecordState
 from fencepost.server.share.state import SharePartitionKey, ShareState, StateBatch
 
 SNAPSHOT, UPDATE = 0, 1
@@ -24,19 +24,19 @@ _NO_TAGS = tagged(())
 
 
 class StateKey(msgspec.Struct, frozen=True):
-    """What a record is about; `is_update` says that it changes what the last snapshot said."""
+    """A decoded key. `is_update` marks a ShareUpdate record, which modifies the last snapshot."""
 
     partition: SharePartitionKey
     is_update: bool = False
 
 
 def write_key(key: SharePartitionKey) -> bytes:
-    """Return the key of a snapshot."""
+    """Encode a snapshot key."""
     return INT16.pack(SNAPSHOT) + string(key.group_id, False) + key.topic_id.bytes + INT32.pack(key.partition)
 
 
 def read_key(data: bytes) -> StateKey | None:
-    """Return what a key stands for; None for a version that is not known. Raises MalformedMessage."""
+    """Decode a key. Returns None for an unknown version. Raises MalformedMessage."""
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version not in (SNAPSHOT, UPDATE):
@@ -46,7 +46,7 @@ def read_key(data: bytes) -> StateKey | None:
 
 
 def write_snapshot(state: ShareState) -> bytes:
-    """Return the value of a snapshot."""
+    """Encode a snapshot value."""
     parts = [
         INT16.pack(_VALUE_VERSION),
         INT32.pack(state.snapshot_epoch % 2**31),
@@ -59,12 +59,12 @@ def write_snapshot(state: ShareState) -> bytes:
     ]
     for first, last, kind, count in state.batches:
         parts += (INT64.pack(first), INT64.pack(last), bytes((kind,)), INT16.pack(count), _NO_TAGS)
-    complete = sum(last - first + 1 for first, last, kind, _ in state.batches if kind in ENDED)
+    complete = sum(last - first + 1 for first, last, kind, _ in state.batches if kind in TERMINAL_STATES)
     return b"".join((*parts, tagged([(_DELIVERY_COMPLETE_TAG, INT32.pack(complete))])))
 
 
 def read_snapshot(data: bytes) -> ShareState:
-    """Read the value of a snapshot. Raises MalformedMessage."""
+    """Decode a snapshot value. Raises MalformedMessage."""
     cursor = _open(data)
     # Earlier releases wrote the same version with a 16-bit epoch and no timestamps. Apart from the batches, such a
     # value has 22 or 23 bytes. Kafka's layout has 40 or 41, and 6 more with its tagged field.
@@ -81,7 +81,7 @@ def read_snapshot(data: bytes) -> ShareState:
 
 
 def read_update(data: bytes, state: ShareState) -> ShareState:
-    """Return a state with the change that a value says. Raises MalformedMessage."""
+    """Apply a ShareUpdate value to a state. Raises MalformedMessage."""
     cursor = _open(data)
     snapshot_epoch, leader_epoch = cursor.number(INT32), cursor.number(INT32)
     start_offset = cursor.number(INT64)

@@ -7,30 +7,30 @@ from enum import Enum, IntEnum
 
 
 class RecordState(IntEnum):
-    """What has become of a record; the numbers are those of the share coordinator's records."""
+    """The delivery state of a record. The values are those stored in `__share_group_state`."""
 
     AVAILABLE = 0
-    """Somebody may have it."""
+    """Any member can acquire it."""
 
     ACQUIRED = 1
-    """One member has it, until its acquisition lock ends. Never written: whoever reads the state finds it available."""
+    """Locked by one member until it is acknowledged or the lock expires. Persisted as AVAILABLE."""
 
     ACKNOWLEDGED = 2
-    """It was processed."""
+    """A member has accepted it."""
 
     ARCHIVED = 4
-    """Nobody will have it: it was rejected, or delivered too often."""
+    """It will not be delivered again, because it was rejected or reached the delivery count limit."""
 
 
 class RecordEvent(Enum):
-    """What happens to a record."""
+    """An event that changes a record's state."""
 
     ACQUIRE = "acquire"
     ACCEPT = "accept"
     RELEASE = "release"
     REJECT = "reject"
-    GIVE_UP = "give up"
-    """It was released, or its lock ended, after as many deliveries as there may be."""
+    ARCHIVE = "archive"
+    """The record was released, or its lock expired, at the delivery count limit."""
 
 
 TRANSITIONS: Mapping[RecordState, Mapping[RecordEvent, RecordState]] = {
@@ -39,18 +39,18 @@ TRANSITIONS: Mapping[RecordState, Mapping[RecordEvent, RecordState]] = {
         RecordEvent.ACCEPT: RecordState.ACKNOWLEDGED,
         RecordEvent.RELEASE: RecordState.AVAILABLE,
         RecordEvent.REJECT: RecordState.ARCHIVED,
-        RecordEvent.GIVE_UP: RecordState.ARCHIVED,
+        RecordEvent.ARCHIVE: RecordState.ARCHIVED,
     },
     RecordState.ACKNOWLEDGED: {},
     RecordState.ARCHIVED: {},
 }
-"""The next state by present state and event; a pair that is missing is a bug of the caller."""
+"""The next state for each state and event. A missing pair is an invalid transition."""
 
-ENDED = (RecordState.ACKNOWLEDGED, RecordState.ARCHIVED)
+TERMINAL_STATES = (RecordState.ACKNOWLEDGED, RecordState.ARCHIVED)
 
 
 def next_record_state(state: RecordState, event: RecordEvent) -> RecordState:
     """Return the state after `event`. Raises AssertionError for a transition that is not in the table."""
     after = TRANSITIONS[state].get(event)
-    assert after is not None, f"a record that is {state.name} cannot take {event.value}"
+    assert after is not None, f"invalid record transition: {event.value} in state {state.name}"
     return after

@@ -17,11 +17,11 @@ from fencepost.server.share.record_codec import read_key, read_snapshot, read_up
 from fencepost.server.share.state import SharePartitionKey, ShareState
 
 UNKNOWN = ShareState()
-"""The state of a partition that a group has never read."""
+"""The state of a partition that the group has never read."""
 
 
 class ShareShard(Shard):
-    """States by share partition. Requests are answered with a state or an ErrorCode."""
+    """The state of each share partition. A response is either a state or an ErrorCode."""
 
     def __init__(self, wall_ms: Callable[[], int] = int) -> None:
         self._wall_ms = wall_ms
@@ -30,74 +30,73 @@ class ShareShard(Shard):
     # --- state ------------------------------------------------------------------------------------
 
     def replay(self, key: bytes | None, value: bytes | None) -> None:
-        """Take one record of the log in. Raises MalformedMessage when it is not what its version says."""
-        subject = None if key is None else read_key(key)
-        if subject is None:
+        """Apply a record from the log. Raises MalformedMessage."""
+        decoded = None if key is None else read_key(key)
+        if decoded is None:
             return
         if value is None:
-            if not subject.is_update:
-                self._states.pop(subject.partition, None)
-        elif subject.is_update:
-            state = self._states.get(subject.partition, UNKNOWN)
-            self._states[subject.partition] = read_update(value, state)
+            if not decoded.is_update:
+                self._states.pop(decoded.partition, None)
+        elif decoded.is_update:
+            state = self._states.get(decoded.partition, UNKNOWN)
+            self._states[decoded.partition] = read_update(value, state)
         else:
-            self._states[subject.partition] = read_snapshot(value)
+            self._states[decoded.partition] = read_snapshot(value)
 
     def accept(self, decision: Decision) -> None:
-        """Take in a decision whose records are in the log now."""
+        """Apply a decision whose records have been appended."""
         for key, state in decision.after:
             if state is None:
                 self._states.pop(key, None)
             else:
                 self._states[key] = state
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- requests ---------------------------------------------------------------------------------
 
     def read(self, token: int, key: SharePartitionKey, leader_epoch: int, start_offset: int = NO_OFFSET) -> Decision:
-        """Tell the state to whoever leads the partition; earlier leaders cannot write it from then on.
+        """Respond with the state, and fence leaders with an older epoch than `leader_epoch`.
 
-        A group that has not read anything yet begins at `start_offset`, if the leader says one. With leader epoch -1
-        somebody merely looks. FENCED_LEADER_EPOCH for an earlier leader.
+        An uninitialized partition starts at `start_offset`, if the leader gives one. Leader epoch -1 only reads. A
+        stale leader gets FENCED_LEADER_EPOCH.
         """
         state = self._states.get(key, UNKNOWN)
         if 0 <= leader_epoch < state.leader_epoch:
             return reply_now(token, ErrorCode.FENCED_LEADER_EPOCH)
         if state.start_offset < 0 <= start_offset and leader_epoch >= 0:
-            return self._become(token, key, replace(state, leader_epoch=leader_epoch, start_offset=start_offset))
+            return self._write_state(token, key, replace(state, leader_epoch=leader_epoch, start_offset=start_offset))
         if leader_epoch <= state.leader_epoch or state.start_offset < 0:
             return reply_when_committed(token, state)
-        return self._become(token, key, replace(state, leader_epoch=leader_epoch))
+        return self._write_state(token, key, replace(state, leader_epoch=leader_epoch))
 
     def write(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
-        """Keep what a leader has come to.
+        """Persist a leader's state.
 
-        FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH for whoever is of the past, as a leader is that does not know of the
-        deletion of the group.
+        A stale leader gets FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH, the latter also if the state has been deleted.
         """
-        known = self._states.get(key)
-        if known is None:
+        current = self._states.get(key)
+        if current is None:
             return reply_now(token, ErrorCode.FENCED_STATE_EPOCH)
-        if state.leader_epoch < known.leader_epoch:
+        if state.leader_epoch < current.leader_epoch:
             return reply_now(token, ErrorCode.FENCED_LEADER_EPOCH)
-        if state.state_epoch < known.state_epoch:
+        if state.state_epoch < current.state_epoch:
             return reply_now(token, ErrorCode.FENCED_STATE_EPOCH)
-        return self._become(token, key, state)
+        return self._write_state(token, key, state)
 
     def begin(self, token: int, key: SharePartitionKey, start_offset: int) -> Decision:
-        """Let a group begin at an offset, whatever it did before: the state's epoch rises (an admin moves it)."""
-        known = self._states.get(key, UNKNOWN)
-        begun = ShareState(known.state_epoch + 1, known.leader_epoch, start_offset, (), known.snapshot_epoch)
-        return self._become(token, key, begun)
+        """Reset the start offset for an admin. This discards the state batches and bumps the state epoch."""
+        current = self._states.get(key, UNKNOWN)
+        initial = ShareState(current.state_epoch + 1, current.leader_epoch, start_offset, (), current.snapshot_epoch)
+        return self._write_state(token, key, initial)
 
     def delete(self, token: int, key: SharePartitionKey) -> Decision:
-        """Forget a share partition; answered with NONE, also when there was nothing."""
+        """Delete a share partition's state. Responds with NONE even if there was none."""
         if key not in self._states:
             return reply_when_committed(token, ErrorCode.NONE)
         return Decision(((write_key(key), None),), (Answer(token, ErrorCode.NONE),), ((key, None),))
 
-    def _become(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
-        kept = replace(
+    def _write_state(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
+        updated = replace(
             state, snapshot_epoch=self._states.get(key, UNKNOWN).snapshot_epoch + 1, written_ms=self._wall_ms()
         )
-        record = (write_key(key), write_snapshot(kept))
-        return Decision((record,), (Answer(token, kept),), ((key, kept),))
+        record = (write_key(key), write_snapshot(updated))
+        return Decision((record,), (Answer(token, updated),), ((key, updated),))

@@ -1,7 +1,15 @@
-"""The delivery state of one partition for one share group (Kafka: `SharePartition`).
+"""The delivery state of one partition for one share group (KIP-932; Kafka: `SharePartition`).
 
-It tracks acquisition locks, acknowledgements and delivery counts for each offset from the start offset on, at most
-`locks_max` of them. Times are milliseconds of the monotonic clock.
+Members acquire individual records under a time-limited lock, and then accept, release or reject them. A released or
+timed-out record becomes available again, until it reaches the delivery count limit. The start offset advances over
+completed records only:
+
+    offset   10         11             12          13
+    state    acquired   acknowledged   available   archived
+
+Here the start offset is 10, and the next fetch reads from 12. Accepting 10 moves the start offset to 12.
+
+At most `locks_max` offsets are tracked, from the start offset on. Times are monotonic milliseconds.
 """
 
 from __future__ import annotations
@@ -14,17 +22,17 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode
-from fencepost.server.share.record_states import ENDED, RecordEvent, RecordState, next_record_state
+from fencepost.server.share.record_states import TERMINAL_STATES, RecordEvent, RecordState, next_record_state
 from fencepost.server.share.state import ShareState, StateBatch
 
 GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
-"""Kafka's `AcknowledgeType`; a gap is an offset at which the member found no record."""
+"""Kafka's `AcknowledgeType`. GAP acknowledges an offset that has no record."""
 
 _EVENTS = {GAP: RecordEvent.REJECT, ACCEPT: RecordEvent.ACCEPT, REJECT: RecordEvent.REJECT}
 
 
 class ShareLimits(Struct, frozen=True):
-    """What a group goes by; the names are Kafka's (`group.share.*`)."""
+    """A share group's delivery configs (`group.share.*`)."""
 
     lock_duration_ms: int = 30_000
     delivery_count_max: int = 5
@@ -37,7 +45,7 @@ class ShareLimits(Struct, frozen=True):
 
 
 class Delivery(Struct, frozen=True):
-    """One offset. `member` and `lock_until_ms` mean something while it is acquired."""
+    """The in-flight state of one offset. `member` and `lock_until_ms` apply only while it is acquired."""
 
     state: RecordState = RecordState.AVAILABLE
     count: int = 0
@@ -48,7 +56,7 @@ class Delivery(Struct, frozen=True):
 
 
 class Acquired(NamedTuple):
-    """Consecutive offsets, both ends included, that a member was given, for the `delivery_count`-th time."""
+    """An inclusive range of offsets that a member acquired, with their delivery count."""
 
     first_offset: int
     last_offset: int
@@ -56,7 +64,7 @@ class Acquired(NamedTuple):
 
 
 class Acknowledgement(NamedTuple):
-    """What a member says of consecutive offsets: one type for all, or one for each."""
+    """A member's acknowledgement of an inclusive offset range, with one type for all offsets or one for each."""
 
     first_offset: int
     last_offset: int
@@ -64,12 +72,12 @@ class Acknowledgement(NamedTuple):
 
 
 class SharePartition:
-    """One partition as one group shares it. Whoever changes it has its `state` kept before anybody is told."""
+    """One partition of a share group. After a change, the caller must persist `state` before it responds."""
 
     def __init__(self, state: ShareState, limits: ShareLimits) -> None:
-        assert state.start_offset >= 0, "where a group starts is decided before anything is delivered"
+        assert state.start_offset >= 0, "the start offset must be initialized"
         self.limits = limits
-        self._kept = state
+        self._initial_state = state
         self._start = state.start_offset
         self._deliveries: dict[int, Delivery] = {}
         for batch in state.batches:
@@ -78,37 +86,37 @@ class SharePartition:
         self._end = max(self._deliveries, default=self._start - 1) + 1
         for offset in range(self._start, self._end):
             self._deliveries.setdefault(offset, Delivery())
-        self._advance()
+        self._advance_start_offset()
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     @property
     def start_offset(self) -> int:
-        """Everything below is done."""
+        """The share-partition start offset. Every record below it is complete."""
         return self._start
 
     @property
     def next_fetch_offset(self) -> int:
-        """Where to read: the first offset that somebody may have."""
-        free = (offset for offset in range(self._start, self._end) if self._is_free(offset))
-        return next(free, self._end)
+        """The first offset that is available or not yet tracked."""
+        available = (offset for offset in range(self._start, self._end) if self._is_available(offset))
+        return next(available, self._end)
 
     @property
     def is_full(self) -> bool:
-        """Whether nothing can be given before something is done or released."""
+        """Whether no record can be acquired until others are completed or released."""
         return self.next_fetch_offset == self._end and self._end - self._start >= self.limits.locks_max
 
     @property
     def state(self) -> ShareState:
-        """What is to be kept. What is acquired counts as available: its lock ends with this leader."""
-        return replace(self._kept, start_offset=self._start, batches=tuple(self._batches()))
+        """The state to persist. Acquired records are stored as available, because locks do not survive a failover."""
+        return replace(self._initial_state, start_offset=self._start, batches=tuple(self._batches()))
 
     def _batches(self) -> Iterator[StateBatch]:
         batch: StateBatch | None = None
         for offset in range(self._start, self._end):
             delivery = self._deliveries[offset]
-            is_held = delivery.state is RecordState.ACQUIRED
-            state = RecordState.AVAILABLE if is_held else delivery.state
+            is_acquired = delivery.state is RecordState.ACQUIRED
+            state = RecordState.AVAILABLE if is_acquired else delivery.state
             if batch is not None and (batch.state, batch.delivery_count) == (state, delivery.count):
                 batch = batch._replace(last_offset=offset)
                 continue
@@ -119,24 +127,24 @@ class SharePartition:
             yield batch
 
     def next_deadline_ms(self) -> int | None:
-        """Return when the next acquisition lock ends."""
+        """Return the earliest expiry of an acquisition lock."""
         return min((each.lock_until_ms for each in self._acquired().values()), default=None)
 
-    # --- delivering -------------------------------------------------------------------------------
+    # --- delivery ---------------------------------------------------------------------------------
 
     def archive_gaps(self, first: int, ranges: Sequence[tuple[int, int]], end: int) -> None:
-        """Between `first`, which was read at, and `end` the log has these ranges of records: nobody gets the rest.
+        """Archive the offsets in [`first`, `end`) that are not in `ranges`, the record batches that a fetch returned.
 
-        What was free may have been taken by compaction, and what follows may be markers of transactions.
+        Compaction may have removed available records, and new offsets may be transaction markers.
         """
         position = first
         for low, high in (*ranges, (end, end)):
             for offset in range(max(position, self._start), min(low, self._end)):
-                if self._is_free(offset):
+                if self._is_available(offset):
                     self._deliveries[offset] = replace(self._deliveries[offset], state=RecordState.ARCHIVED)
             position = high + 1
-        self._advance()
-        self._pass_over(next((low for low, high in ranges if high >= self._end), end))
+        self._advance_start_offset()
+        self._skip_to(next((low for low, high in ranges if high >= self._end), end))
 
     def acquire(
         self,
@@ -154,32 +162,32 @@ class SharePartition:
         """
         ranges = list(ranges)
         tracked = (each for low, high in ranges for each in range(max(low, self._start), min(high + 1, self._end)))
-        available = list(filter(self._is_free, tracked))
+        available = list(filter(self._is_available, tracked))
         if all(self._deliveries[offset].count < self.limits.throttled_from for offset in available):
             available += self._track(ranges, records_max - len(available), 0 if is_strict else batch_size)
-        given: list[Acquired] = []
+        acquired: list[Acquired] = []
         left = records_max
         for _, members in groupby(available, lambda offset: self._deliveries[offset].batch):
             offsets: Sequence[int] = list(members)
             throttled = self._throttled(offsets)
-            if left <= 0 or (throttled and given):
+            if left <= 0 or (throttled and acquired):
                 break
             offsets = (throttled or offsets)[: left if is_strict else None]
-            given += self._lock(offsets, member, now_ms)
+            acquired += self._lock(offsets, member, now_ms)
             left = 0 if throttled else left - len(offsets)
-        return given
+        return acquired
 
-    def _track(self, ranges: Sequence[tuple[int, int]], wanted: int, batch_size: int) -> list[int]:
+    def _track(self, ranges: Sequence[tuple[int, int]], remaining: int, batch_size: int) -> list[int]:
         """Start tracking new records, in in-flight batches of at least `batch_size`, and return their offsets."""
         batches: list[list[int]] = [[]]
         for first, last in ranges:
-            if wanted <= 0:
+            if remaining <= 0:
                 break
             if 0 < batch_size <= len(batches[-1]):
                 batches.append([])
-            offsets = list(takewhile(self._make_room, range(max(first, self._end), last + 1)))
+            offsets = list(takewhile(self._try_track, range(max(first, self._end), last + 1)))
             batches[-1] += offsets
-            wanted -= len(offsets)
+            remaining -= len(offsets)
         for offsets in filter(None, batches):
             self._deliveries |= dict.fromkeys(offsets, Delivery(batch=range(offsets[0], offsets[-1] + 1)))
         return [offset for offsets in batches for offset in offsets]
@@ -214,9 +222,9 @@ class SharePartition:
                 locked.append(Acquired(offset, offset, count))
         return locked
 
-    def _make_room(self, offset: int) -> bool:
-        """Track an offset, and those before it, which the log does not have; false when there is no room."""
-        self._pass_over(offset)
+    def _try_track(self, offset: int) -> bool:
+        """Start tracking an offset, archiving any gap before it. Returns False if that would exceed `locks_max`."""
+        self._skip_to(offset)
         if offset >= self._start + self.limits.locks_max:
             return False
         if offset >= self._end:
@@ -224,8 +232,8 @@ class SharePartition:
             self._end = offset + 1
         return True
 
-    def _pass_over(self, end: int) -> None:
-        """Count what is not tracked below `end` as done, as far as there is room for it."""
+    def _skip_to(self, end: int) -> None:
+        """Archive the untracked offsets below `end`, as far as `locks_max` allows."""
         if self._start == self._end:
             self._start = self._end = max(self._end, end)
             return
@@ -235,13 +243,12 @@ class SharePartition:
         self._end = max(self._end, end)
 
     def acknowledge(self, member: str, acknowledgements: Sequence[Acknowledgement], now_ms: int) -> ErrorCode:
-        """Take in what a member says of what it was given: all of it, or with an error nothing.
+        """Apply a member's acknowledgements atomically. Offsets below the start offset are ignored.
 
-        INVALID_RECORD_STATE for offsets that are not the member's, or no longer; INVALID_REQUEST for what makes no
-        sense: ranges out of order, or offsets that no member was given yet. What is below the start by now is passed
-        over.
+        Returns INVALID_RECORD_STATE if the member does not hold an offset's lock, and INVALID_REQUEST for ranges that
+        are malformed, out of order or beyond the tracked offsets.
         """
-        said: dict[int, int] = {}
+        types_by_offset: dict[int, int] = {}
         end = -1
         for first, last, types in acknowledgements:
             if (
@@ -256,11 +263,11 @@ class SharePartition:
                 nothing_is_tracked = self._start == self._end
                 return ErrorCode.INVALID_RECORD_STATE if nothing_is_tracked else ErrorCode.INVALID_REQUEST
             for offset in range(max(first, self._start), last + 1):
-                said[offset] = types[0] if len(types) == 1 else types[offset - first]
-        held = self._acquired()
-        if any(offset not in held or held[offset].member != member for offset in said):
+                types_by_offset[offset] = types[0] if len(types) == 1 else types[offset - first]
+        acquired = self._acquired()
+        if any(offset not in acquired or acquired[offset].member != member for offset in types_by_offset):
             return ErrorCode.INVALID_RECORD_STATE
-        for offset, kind in said.items():
+        for offset, kind in types_by_offset.items():
             delivery = self._deliveries[offset]
             if kind == RENEW:
                 until_ms = now_ms + self.limits.lock_duration_ms
@@ -269,59 +276,59 @@ class SharePartition:
                 self._release(offset)
             else:
                 self._deliveries[offset] = replace(delivery, state=next_record_state(delivery.state, _EVENTS[kind]))
-        self._advance()
+        self._advance_start_offset()
         return ErrorCode.NONE
 
     def release_acquired_records(self, member: str) -> bool:
-        """A member is gone: others may have what it was given. Returns whether there was something."""
-        return self._release_those(offset for offset, each in self._acquired().items() if each.member == member)
+        """Release all of a member's records. Returns whether it had any."""
+        return self._release_all(offset for offset, each in self._acquired().items() if each.member == member)
 
     def time_passed(self, now_ms: int) -> bool:
-        """Release what was not acknowledged in time; returns whether there was something."""
-        late = (offset for offset, each in self._acquired().items() if each.lock_until_ms <= now_ms)
-        return self._release_those(late)
+        """Release the records whose locks have expired. Returns whether there were any."""
+        expired = (offset for offset, each in self._acquired().items() if each.lock_until_ms <= now_ms)
+        return self._release_all(expired)
 
     def on_log_start_offset(self, offset: int) -> None:
-        """Retention has deleted what lies below an offset: nobody will have it."""
+        """Drop the records that were deleted below the log start offset."""
         if offset > self._start:
-            for gone in range(self._start, min(offset, self._end)):
-                del self._deliveries[gone]
+            for deleted in range(self._start, min(offset, self._end)):
+                del self._deliveries[deleted]
             self._start = offset
             self._end = max(self._end, offset)
-            self._advance()
+            self._advance_start_offset()
 
     def on_log_end_offset(self, offset: int) -> None:
-        """Records were lost with the log of an earlier leader: what takes their place is new to everybody."""
+        """Drop the state of offsets lost in a leader change, so that the records that replace them are delivered."""
         if offset < self._end:
             for lost in range(max(offset, self._start), self._end):
                 del self._deliveries[lost]
             self._start, self._end = min(self._start, offset), offset
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- helpers ----------------------------------------------------------------------------------
 
     def _acquired(self) -> dict[int, Delivery]:
         return {offset: each for offset, each in self._deliveries.items() if each.state is RecordState.ACQUIRED}
 
-    def _is_free(self, offset: int) -> bool:
+    def _is_available(self, offset: int) -> bool:
         return self._deliveries[offset].state is RecordState.AVAILABLE
 
-    def _release_those(self, offsets: Iterable[int]) -> bool:
+    def _release_all(self, offsets: Iterable[int]) -> bool:
         found = list(offsets)
         for offset in found:
             self._release(offset)
-        self._advance()
+        self._advance_start_offset()
         return bool(found)
 
     def _release(self, offset: int) -> None:
         delivery = self._deliveries[offset]
-        is_enough = delivery.count >= self.limits.delivery_count_max
-        event = RecordEvent.GIVE_UP if is_enough else RecordEvent.RELEASE
+        is_at_limit = delivery.count >= self.limits.delivery_count_max
+        event = RecordEvent.ARCHIVE if is_at_limit else RecordEvent.RELEASE
         self._deliveries[offset] = Delivery(
             next_record_state(delivery.state, event), delivery.count, batch=delivery.batch
         )
 
-    def _advance(self) -> None:
-        """Forget what is done at the start."""
-        while self._start < self._end and self._deliveries[self._start].state in ENDED:
+    def _advance_start_offset(self) -> None:
+        """Advance the start offset past completed records."""
+        while self._start < self._end and self._deliveries[self._start].state in TERMINAL_STATES:
             del self._deliveries[self._start]
             self._start += 1

@@ -11,7 +11,7 @@ from fencepost.server.share.record_states import RecordState
 
 
 class SharePartitionKey(NamedTuple):
-    """One partition as one group shares it."""
+    """Identifies a partition within a share group."""
 
     group_id: str
     topic_id: TopicId
@@ -19,12 +19,12 @@ class SharePartitionKey(NamedTuple):
 
     @property
     def text(self) -> str:
-        """The key whose hash says who coordinates it, as Kafka writes it: the topic's id in URL-safe base 64."""
+        """The coordinator key in Kafka's format, with the topic ID in URL-safe base64."""
         return f"{self.group_id}:{id_text(self.topic_id)}:{self.partition}"
 
 
 class StateBatch(NamedTuple):
-    """Consecutive offsets, both ends included, of which the same is true."""
+    """An inclusive range of offsets with the same state and delivery count."""
 
     first_offset: int
     last_offset: int
@@ -33,11 +33,11 @@ class StateBatch(NamedTuple):
 
 
 class ShareState(Struct, frozen=True):
-    """What is kept of one partition.
+    """The persisted state of a share partition.
 
-    `start_offset` is -1 before the group has read anything; below it everything is done. Offsets in no batch have not
-    been delivered. A write under an older `state_epoch` (an admin has moved the start) or `leader_epoch` (somebody else
-    leads the partition) is refused.
+    Every record below `start_offset` is complete. It is -1 until the group first reads the partition. Offsets outside
+    the batches have not been delivered. A write is rejected if it has an older `state_epoch` (an admin reset the start
+    offset) or `leader_epoch` (the partition has a new leader).
     """
 
     state_epoch: int = 0

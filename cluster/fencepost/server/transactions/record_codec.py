@@ -15,7 +15,7 @@ _VALUE_VERSION = 1
 _NO_TAGS = b"\x00"
 _PREVIOUS_PRODUCER_ID, _NEXT_PRODUCER_ID, _CLIENT_VERSION = 0, 1, 2
 _HEAD = Struct(">qhib")
-"""Producer id, epoch, timeout, state."""
+"""Producer ID, epoch, timeout, state."""
 
 _TIMES = Struct(">qq")
 
@@ -33,18 +33,18 @@ _STATES: Mapping[int, TransactionState] = {number: state for state, number in _S
 
 
 def write_key(transactional_id: str) -> bytes:
-    """Return the key of a transactional id."""
+    """Encode the key of a transactional ID."""
     return INT16.pack(_KEY_VERSION) + string(transactional_id, False)
 
 
 def read_key(data: bytes) -> str | None:
-    """Return the transactional id that a key stands for; None for another version. Raises MalformedMessage."""
+    """Decode a transactional ID. Returns None for an unknown key version. Raises MalformedMessage."""
     cursor = Cursor(data)
     return cursor.text(False) if cursor.number(INT16) == _KEY_VERSION else None
 
 
 def write_transaction(transaction: Transaction) -> bytes:
-    """Return the value of a transactional id: what its next coordinator has to know."""
+    """Encode the transaction metadata that the next coordinator needs."""
     head = (transaction.producer_id, transaction.epoch, transaction.timeout_ms, _STATE_NUMBERS[transaction.state])
     tags: list[tuple[int, bytes]] = []
     for tag, number in (
@@ -72,7 +72,7 @@ def _partitions(partitions: Sequence[TopicPartition]) -> bytes:
 
 
 def read_transaction(transactional_id: str, data: bytes) -> Transaction:
-    """Read the value of a transactional id. Raises MalformedMessage."""
+    """Decode transaction metadata. Raises MalformedMessage."""
     cursor = Cursor(data)
     version = cursor.number(INT16)
     if version not in (0, _VALUE_VERSION):
@@ -82,14 +82,14 @@ def read_transaction(transactional_id: str, data: bytes) -> Transaction:
     if number not in _STATES:
         raise MalformedMessage(f"unknown transaction state {number}")
     partitions: list[TopicPartition] = []
-    for _ in range(max(cursor.count(flexible), 0)):  # version 0 has null where nothing was added
+    for _ in range(max(cursor.count(flexible), 0)):  # null in version 0 if there are no partitions
         name = cursor.text(flexible)
         partitions += [TopicPartition(name, cursor.number(INT32)) for _ in cursor.elements(flexible)]
         if flexible:
             cursor.tags()
     update_ms, start_ms = cursor.numbers(_TIMES)
     tags = dict(cursor.tags()) if flexible else {}
-    previous, following = (
+    previous, next_producer_id = (
         Cursor(tags[tag]).number(INT64) if tag in tags else NO_PRODUCER_ID
         for tag in (_PREVIOUS_PRODUCER_ID, _NEXT_PRODUCER_ID)
     )
@@ -98,7 +98,7 @@ def read_transaction(transactional_id: str, data: bytes) -> Transaction:
         producer_id,
         epoch,
         previous_producer_id=previous,
-        next_producer_id=following,
+        next_producer_id=next_producer_id,
         timeout_ms=timeout_ms,
         state=_STATES[number],
         partitions=tuple(sorted(partitions)),

@@ -12,15 +12,15 @@ from fencepost.server.transactions.transaction import NO_PRODUCER_ID, Transactio
 
 
 class TransactionSettings(Struct, frozen=True):
-    """The configs that transactions go by. Times in milliseconds."""
+    """The transaction coordinator's configs."""
 
     id_expiration_ms: int = 604_800_000
 
 
 class InitRequest(Struct, frozen=True):
-    """InitProducerId. `producer_id` and `epoch` are those of a producer that wants its epoch raised (KIP-360), or -1.
+    """An InitProducerId request. `producer_id` and `epoch` are set to bump an existing epoch (KIP-360), or else -1.
 
-    `spare_producer_id` is an unused id, for the case that one is needed. `transaction_version` is the cluster's.
+    `spare_producer_id` is an unused ID, in case one is needed. `transaction_version` is the cluster's.
     """
 
     transactional_id: str
@@ -32,7 +32,7 @@ class InitRequest(Struct, frozen=True):
 
 
 class AddRequest(Struct, frozen=True):
-    """AddPartitionsToTxn or AddOffsetsToTxn. `client_version` as in `EndRequest`."""
+    """An AddPartitionsToTxn or AddOffsetsToTxn request. See `EndRequest` for `client_version`."""
 
     transactional_id: str
     producer_id: int
@@ -42,7 +42,7 @@ class AddRequest(Struct, frozen=True):
 
 
 class EndRequest(Struct, frozen=True):
-    """EndTxn. `client_version` is 2 for a producer that changes its epoch with every transaction (KIP-890), else 0."""
+    """An EndTxn request. `client_version` is 2 if every transaction bumps the epoch (KIP-890), and otherwise 0."""
 
     transactional_id: str
     producer_id: int
@@ -53,7 +53,7 @@ class EndRequest(Struct, frozen=True):
 
 
 class TransactionResponse(Struct, frozen=True):
-    """The answer to InitProducerId and EndTxn. `ending`: its markers are to be written now."""
+    """The result of a coordinator request. `ending` is a transaction whose markers must now be written."""
 
     error: ErrorCode
     producer_id: int = NO_PRODUCER_ID

@@ -20,7 +20,7 @@ from fencepost.server.transactions.requests import (
     TransactionSettings,
 )
 from fencepost.server.transactions.rules import (
-    Outcome,
+    RuleResult,
     add_partitions,
     complete,
     end,
@@ -32,15 +32,15 @@ from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import Transaction
 
 RETRIABLE = (ErrorCode.NONE, ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-"""Answers after which a producer goes on. Any other ends its transaction, or the producer itself."""
+"""Results that let the producer continue. Any other error is fatal to the transaction or the producer."""
 
 
 class TransactionShard(Shard):
-    """Transactional ids and their transactions.
+    """The transaction metadata of each transactional ID.
 
-    A coordinator may have been replaced and not know it yet. Its successor has added partitions to transactions, so the
-    old coordinator would refuse correct producers. That is why a refusal that ends a transaction is sent only after a
-    record is committed: the old coordinator cannot commit one.
+    A coordinator may not know yet that it has been replaced. Its state then lacks partitions that the new coordinator
+    added, so it would reject valid requests. A fatal error is therefore sent only after a record is committed, which a
+    replaced coordinator cannot do.
     """
 
     def __init__(self, settings: TransactionSettings, tracer: Tracer) -> None:
@@ -51,7 +51,7 @@ class TransactionShard(Shard):
     # --- state ------------------------------------------------------------------------------------
 
     def replay(self, key: bytes | None, value: bytes | None) -> None:
-        """Take one record of the log in. Raises MalformedMessage when it is not what its version says."""
+        """Apply a record from the log. Raises MalformedMessage."""
         transactional_id = None if key is None else read_key(key)
         if transactional_id is None:
             return
@@ -61,7 +61,7 @@ class TransactionShard(Shard):
             self._transactions[transactional_id] = read_transaction(transactional_id, value)
 
     def accept(self, decision: Decision) -> None:
-        """Take in a decision whose records are in the log now."""
+        """Apply a decision whose records have been appended."""
         for transactional_id, after in decision.after:
             before = self._transactions.pop(transactional_id, None)
             if after is not None:
@@ -70,102 +70,106 @@ class TransactionShard(Shard):
                 self._trace(transactional_id, before, after)
 
     def _trace(self, transactional_id: str, before: Transaction | None, after: Transaction | None) -> None:
-        known = after or before
+        current = after or before
         state = TransactionState.DEAD if after is None else after.state
-        if known is not None and (before is None or (before.state, before.epoch) != (state, known.epoch)):
-            event = TransactionStateChanged(transactional_id, state.value, known.producer_id, known.epoch)
+        if current is not None and (before is None or (before.state, before.epoch) != (state, current.epoch)):
+            event = TransactionStateChanged(transactional_id, state.value, current.producer_id, current.epoch)
             self._tracer.emit(event)
 
     def traced(self) -> Iterator[TraceEvent]:
-        """Yield the last event of each transaction, for a listener who comes late."""
-        for transactional_id, known in self._transactions.items():
-            yield TransactionStateChanged(transactional_id, known.state.value, known.producer_id, known.epoch)
+        """Yield the current state of each transaction, for a trace listener that attaches late."""
+        for transactional_id, current in self._transactions.items():
+            yield TransactionStateChanged(transactional_id, current.state.value, current.producer_id, current.epoch)
 
     # --- requests ---------------------------------------------------------------------------------
 
     def needs_producer_id(self, transactional_id: str) -> bool:
-        """Whether a request about it may need an id that nobody has."""
-        known = self._transactions.get(transactional_id)
-        return known is None or known.is_epoch_exhausted
+        """Whether a request for this transactional ID may need a new producer ID."""
+        current = self._transactions.get(transactional_id)
+        return current is None or current.is_epoch_exhausted
 
     def init_producer_id(self, token: int, request: InitRequest, now: Moment) -> Decision:
-        """InitProducerId: answered with a Reply; CONCURRENT_TRANSACTIONS with something ending is to be asked again."""
-        known = self._transactions.get(request.transactional_id)
-        return self._decide(token, request.transactional_id, init_producer_id(known, request, now.wall_ms))
+        """Handle InitProducerId. On CONCURRENT_TRANSACTIONS the producer retries, after any `ending` is completed."""
+        current = self._transactions.get(request.transactional_id)
+        return self._decide(token, request.transactional_id, init_producer_id(current, request, now.wall_ms))
 
     def end(self, token: int, request: EndRequest, now: Moment) -> Decision:
-        """EndTxn: answered with a Reply once it is committed how the transaction ends."""
-        known = self._transactions.get(request.transactional_id)
-        return self._decide(token, request.transactional_id, end(known, request, now.wall_ms))
+        """Handle EndTxn. Responds once the Prepare state is committed."""
+        current = self._transactions.get(request.transactional_id)
+        return self._decide(token, request.transactional_id, end(current, request, now.wall_ms))
 
     def add_partitions(self, token: int, request: AddRequest, now: Moment) -> Decision:
-        """AddPartitionsToTxn, AddOffsetsToTxn: answered with a Reply."""
-        known = self._transactions.get(request.transactional_id)
-        return self._decide(token, request.transactional_id, add_partitions(known, request, now.wall_ms))
+        """Handle AddPartitionsToTxn or AddOffsetsToTxn. Responds with a TransactionResponse."""
+        current = self._transactions.get(request.transactional_id)
+        return self._decide(token, request.transactional_id, add_partitions(current, request, now.wall_ms))
 
     def verify_partitions(self, token: int, request: AddRequest) -> Decision:
-        """AddPartitionsToTxn that only asks: answered with an ErrorCode for each partition."""
-        known = self._transactions.get(request.transactional_id)
-        errors = verify_partitions(known, request)
+        """Handle a verify-only AddPartitionsToTxn. Responds with an ErrorCode per partition."""
+        current = self._transactions.get(request.transactional_id)
+        errors = verify_partitions(current, request)
         answer = Answer(token, errors)
         is_retriable = all(error in RETRIABLE for error in errors.values())
-        return Decision(answers=(answer,)) if is_retriable else _refusal(request.transactional_id, known, answer)
+        return (
+            Decision(answers=(answer,))
+            if is_retriable
+            else _reject_after_commit(request.transactional_id, current, answer)
+        )
 
     def complete(self, token: int, ended: Transaction, now: Moment) -> Decision:
-        """All markers are written: answered with a Reply. Nothing happens when somebody was faster."""
-        known = self._transactions.get(ended.transactional_id)
-        if known is None or not known.is_ending or known.epoch != ended.epoch:
+        """Complete a transaction after its markers are written. Does nothing if it is already complete."""
+        current = self._transactions.get(ended.transactional_id)
+        if current is None or not current.is_ending or current.epoch != ended.epoch:
             return reply_now(token, TransactionResponse(ErrorCode.NONE))
-        return self._decide(token, ended.transactional_id, Outcome(ErrorCode.NONE, complete(known, now.wall_ms)))
+        return self._decide(token, ended.transactional_id, RuleResult(ErrorCode.NONE, complete(current, now.wall_ms)))
 
     def ending(self, token: int) -> Decision:
-        """Answered with the transactions whose markers are due, once it is committed that they are."""
+        """Respond with the transactions that need markers, once their Prepare states are committed."""
         found = tuple(each for _, each in sorted(self._transactions.items()) if each.is_ending)
         return reply_when_committed(token, found)
 
-    # --- time -------------------------------------------------------------------------------------
+    # --- timeouts ---------------------------------------------------------------------------------
 
     def timed_out(self, wall_ms: int) -> list[str]:
-        """Return the ids whose transaction takes longer than its producer said it would."""
+        """Return the transactional IDs whose transactions have exceeded their timeouts."""
         return sorted(name for name, each in self._transactions.items() if each.has_timed_out(wall_ms))
 
     def fence(self, token: int, transactional_id: str, transaction_version: int, now: Moment) -> Decision:
-        """Shut the producer of an ongoing transaction out and abort it: answered with a Reply."""
-        known = self._transactions.get(transactional_id)
-        if known is None or known.state is not TransactionState.ONGOING:
+        """Fence the producer of an ongoing transaction and abort it. Responds with a TransactionResponse."""
+        current = self._transactions.get(transactional_id)
+        if current is None or current.state is not TransactionState.ONGOING:
             return reply_now(token, TransactionResponse(ErrorCode.INVALID_TXN_STATE))
-        fenced = fence(known, transaction_version, now.wall_ms)
-        return self._decide(token, transactional_id, Outcome(ErrorCode.NONE, fenced))
+        fenced = fence(current, transaction_version, now.wall_ms)
+        return self._decide(token, transactional_id, RuleResult(ErrorCode.NONE, fenced))
 
     def expire(self, wall_ms: int) -> Decision:
-        """Forget the ids of which nothing was heard for `transactional.id.expiration.ms`; nobody is answered."""
-        gone = sorted(
+        """Delete the transactional IDs that have been idle for `transactional.id.expiration.ms`."""
+        expired = sorted(
             name
             for name, each in self._transactions.items()
             if each.has_expired(wall_ms, self.settings.id_expiration_ms)
         )
-        records = tuple((write_key(name), None) for name in gone)
-        return Decision(records, after=tuple((name, None) for name in gone), is_atomic=False)
+        records = tuple((write_key(name), None) for name in expired)
+        return Decision(records, after=tuple((name, None) for name in expired), is_atomic=False)
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------
 
     def get(self, transactional_id: str) -> Transaction | None:
-        """Return what is known of a transactional id."""
+        """Return the metadata of a transactional ID, or None if it is unknown."""
         return self._transactions.get(transactional_id)
 
     def listed(self) -> list[Transaction]:
-        """ListTransactions: all of them, by id."""
+        """Handle ListTransactions. Returns every transaction, sorted by transactional ID."""
         return [each for _, each in sorted(self._transactions.items())]
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- helpers ----------------------------------------------------------------------------------
 
-    def _decide(self, token: int, transactional_id: str, outcome: Outcome) -> Decision:
-        known, after = self._transactions.get(transactional_id), outcome.transaction
+    def _decide(self, token: int, transactional_id: str, result: RuleResult) -> Decision:
+        current, after = self._transactions.get(transactional_id), result.transaction
         ending = after if after is not None and after.is_ending else None
-        answer = Answer(token, TransactionResponse(outcome.error, outcome.producer_id, outcome.epoch, ending))
-        if after is None and outcome.error not in RETRIABLE:
-            return _refusal(transactional_id, known, answer)
-        if after is None or after is known:
+        answer = Answer(token, TransactionResponse(result.error, result.producer_id, result.epoch, ending))
+        if after is None and result.error not in RETRIABLE:
+            return _reject_after_commit(transactional_id, current, answer)
+        if after is None or after is current:
             return Decision(answers=(answer,))
         return Decision((_record(transactional_id, after),), (answer,), ((transactional_id, after),))
 
@@ -174,6 +178,6 @@ def _record(transactional_id: str, transaction: Transaction | None) -> LogRecord
     return write_key(transactional_id), None if transaction is None else write_transaction(transaction)
 
 
-def _refusal(transactional_id: str, known: Transaction | None, answer: Answer) -> Decision:
-    """Refuse after the transaction, as it is known, has been committed once more."""
-    return Decision((_record(transactional_id, known),), (answer,))
+def _reject_after_commit(transactional_id: str, current: Transaction | None, answer: Answer) -> Decision:
+    """Rewrite the current metadata, so that the error is sent only if this coordinator can still commit."""
+    return Decision((_record(transactional_id, current),), (answer,))

@@ -7,68 +7,68 @@ from enum import Enum
 
 
 class TransactionState(Enum):
-    """What the transaction of a transactional id is doing; the value is its name in ListTransactions."""
+    """The state of a transactional ID. The value is its name in ListTransactions."""
 
     EMPTY = "Empty"
-    """No transaction since the producer was initialised."""
+    """No transaction has started since InitProducerId."""
 
     ONGOING = "Ongoing"
-    """Partitions were added."""
+    """At least one partition has been added."""
 
     PREPARE_COMMIT = "PrepareCommit"
-    """It will be committed, whatever happens: markers are being written."""
+    """The decision to commit is final, and the markers are being written."""
 
     PREPARE_ABORT = "PrepareAbort"
-    """It will be aborted, whatever happens: markers are being written."""
+    """The decision to abort is final, and the markers are being written."""
 
     COMPLETE_COMMIT = "CompleteCommit"
-    """Every partition has its marker."""
+    """Every partition has its commit marker."""
 
     COMPLETE_ABORT = "CompleteAbort"
-    """Every partition has its marker."""
+    """Every partition has its abort marker."""
 
     DEAD = "Dead"
-    """It expired. Nobody ever sees such a transactional id: it is no longer there."""
+    """Expired. Clients never see this state, because the transactional ID is removed."""
 
     PREPARE_EPOCH_FENCE = "PrepareEpochFence"
-    """Its producer's epoch was raised, and it is about to be aborted; never written, as both happen in one decision."""
+    """The epoch was bumped ahead of an abort. Never persisted, because one decision does both."""
 
 
 class TransactionEvent(Enum):
-    """What changes a transaction's state."""
+    """An event that changes a transaction's state."""
 
     INITIALISED = "initialised"
-    """A producer came, or came back (InitProducerId)."""
+    """The producer sent InitProducerId."""
 
     ADDED = "added"
-    """A partition, or a group's offsets, are part of it."""
+    """A partition or a group's offsets were added."""
 
     COMMIT = "commit"
-    """Its producer wants it to count."""
+    """The producer requested a commit."""
 
     ABORT = "abort"
-    """Its producer gives it up, or it was fenced."""
+    """The producer requested an abort, or was fenced."""
 
     FENCE = "fence"
-    """It takes too long, or its producer's successor has come."""
+    """The transaction timed out, or a new instance of the producer started."""
 
     COMPLETED = "completed"
-    """All markers are written."""
+    """All markers have been written."""
 
     EXPIRED = "expired"
-    """Nothing was heard of it for `transactional.id.expiration.ms`."""
+    """The transactional ID was idle for `transactional.id.expiration.ms`."""
 
 
-_AT_REST = {
+_FROM_IDLE = {
     TransactionEvent.INITIALISED: TransactionState.EMPTY,
     TransactionEvent.ADDED: TransactionState.ONGOING,
-    # Also without a partition, so that the epoch is raised (KIP-890).
+    # An abort without partitions still bumps the epoch (KIP-890).
     TransactionEvent.ABORT: TransactionState.PREPARE_ABORT,
     TransactionEvent.EXPIRED: TransactionState.DEAD,
 }
 
 TRANSITIONS: Mapping[TransactionState, Mapping[TransactionEvent, TransactionState]] = {
-    TransactionState.EMPTY: _AT_REST,
+    TransactionState.EMPTY: _FROM_IDLE,
     TransactionState.ONGOING: {
         TransactionEvent.ADDED: TransactionState.ONGOING,
         TransactionEvent.COMMIT: TransactionState.PREPARE_COMMIT,
@@ -78,15 +78,15 @@ TRANSITIONS: Mapping[TransactionState, Mapping[TransactionEvent, TransactionStat
     TransactionState.PREPARE_EPOCH_FENCE: {TransactionEvent.ABORT: TransactionState.PREPARE_ABORT},
     TransactionState.PREPARE_COMMIT: {TransactionEvent.COMPLETED: TransactionState.COMPLETE_COMMIT},
     TransactionState.PREPARE_ABORT: {TransactionEvent.COMPLETED: TransactionState.COMPLETE_ABORT},
-    TransactionState.COMPLETE_COMMIT: _AT_REST,
-    TransactionState.COMPLETE_ABORT: _AT_REST,
+    TransactionState.COMPLETE_COMMIT: _FROM_IDLE,
+    TransactionState.COMPLETE_ABORT: _FROM_IDLE,
     TransactionState.DEAD: {},
 }
-"""The next state by present state and event; a pair that is missing is a bug of the caller."""
+"""The next state for each state and event. A missing pair is an invalid transition."""
 
 
 def next_state(state: TransactionState, event: TransactionEvent) -> TransactionState:
     """Return the state after `event`. Raises AssertionError for a transition that is not in the table."""
     after = TRANSITIONS[state].get(event)
-    assert after is not None, f"a transaction that is {state.value} cannot take {event.value}"
+    assert after is not None, f"invalid transaction transition: {event.value} in state {state.value}"
     return after

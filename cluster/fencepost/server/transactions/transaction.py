@@ -13,22 +13,21 @@ from fencepost.server.transactions.states import TransactionEvent, TransactionSt
 NO_PRODUCER_ID = -1
 NO_TIMESTAMP = -1
 EPOCH_MAX = 2**15 - 1
-"""Fences only: no producer is ever given the last epoch, so that there is always one more to fence it with."""
+"""Never assigned to a producer, so that there is always one more epoch to fence it with."""
 
-ENDING = (TransactionState.PREPARE_COMMIT, TransactionState.PREPARE_ABORT)
-"""How it ends is decided, and not yet carried out everywhere."""
+PREPARE_STATES = (TransactionState.PREPARE_COMMIT, TransactionState.PREPARE_ABORT)
+"""The states in which the outcome is decided but the markers are not all written."""
 
-AT_REST = (TransactionState.EMPTY, TransactionState.COMPLETE_COMMIT, TransactionState.COMPLETE_ABORT)
-"""Nothing is under way."""
+IDLE_STATES = (TransactionState.EMPTY, TransactionState.COMPLETE_COMMIT, TransactionState.COMPLETE_ABORT)
+"""The states without a transaction in progress."""
 
 
 class Transaction(Struct, frozen=True):
-    """A transactional id, its producer, and its transaction. Times are milliseconds since 1970.
+    """The metadata of a transactional ID. Times are wall-clock milliseconds, and `partitions` is sorted.
 
-    `partitions` are kept in order. `next_producer_id` takes the place of `producer_id` when the transaction has ended,
-    because epochs are used up; `previous_producer_id` is the one that was replaced just now. `last_epoch` is the epoch
-    before the present one, for producers whose answer was lost.
-    `client_version` is 2 when the producer changes its epoch with every transaction (KIP-890), else 0.
+    When epochs are exhausted, `next_producer_id` replaces `producer_id` once the transaction completes, and
+    `previous_producer_id` is then the replaced ID. `last_epoch` is the previous epoch, kept for retries after a lost
+    response. `client_version` is 2 if every transaction bumps the epoch (KIP-890), and otherwise 0.
     """
 
     transactional_id: str
@@ -46,8 +45,8 @@ class Transaction(Struct, frozen=True):
 
     @property
     def is_ending(self) -> bool:
-        """Whether how it ends is decided, and not yet carried out everywhere."""
-        return self.state in ENDING
+        """Whether the transaction is in PrepareCommit or PrepareAbort."""
+        return self.state in PREPARE_STATES
 
     @property
     def is_epoch_exhausted(self) -> bool:
@@ -56,19 +55,19 @@ class Transaction(Struct, frozen=True):
 
     @property
     def is_commit(self) -> bool:
-        """Whether it was, or will be, committed."""
+        """Whether the transaction has committed or is committing."""
         return self.state in (TransactionState.PREPARE_COMMIT, TransactionState.COMPLETE_COMMIT)
 
     def has_timed_out(self, wall_ms: int) -> bool:
-        """Whether it has been going on for longer than its producer said it would."""
+        """Whether the transaction is ongoing and has exceeded its timeout."""
         return self.state is TransactionState.ONGOING and self.start_ms + self.timeout_ms < wall_ms
 
     def has_expired(self, wall_ms: int, expiration_ms: int) -> bool:
-        """Whether nothing was heard of it for so long that it may be forgotten."""
-        return self.state in AT_REST and self.update_ms + expiration_ms <= wall_ms
+        """Whether the transactional ID has no transaction in progress and has been idle for `expiration_ms`."""
+        return self.state in IDLE_STATES and self.update_ms + expiration_ms <= wall_ms
 
-    def become(self, event: TransactionEvent, wall_ms: int) -> Transaction:
-        """Return it in its next state; an event that the state does not know is a bug."""
+    def transition(self, event: TransactionEvent, wall_ms: int) -> Transaction:
+        """Return the metadata after a state transition. An invalid transition fails an assertion."""
         return replace(
             self,
             state=next_state(self.state, event),
@@ -78,5 +77,5 @@ class Transaction(Struct, frozen=True):
         )
 
     def with_partitions(self, added: Iterable[TopicPartition]) -> Transaction:
-        """Return it with more partitions."""
+        """Return the metadata with partitions added."""
         return replace(self, partitions=tuple(sorted({*self.partitions, *added})))
