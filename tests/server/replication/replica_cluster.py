@@ -56,25 +56,25 @@ class Stream:
         self.max_bytes = max_bytes
         self._cluster = cluster
         self._follower = follower
-        self.feed = FetcherState(follower, backoff_max_ms=100)
+        self.fetcher = FetcherState(follower, backoff_max_ms=100)
         self.session = FollowerSession(cluster.replicas[leader], 1 << 20, self._woken)
         for partition in cluster.replicas[follower]:
             if cluster.replicas[follower].leader_of(partition) == leader:
-                self.feed.follow(partition)
+                self.fetcher.follow(partition)
 
     def _woken(self) -> None:
         self.wakes += 1
 
     def send_request(self) -> FetchRequest:
         epoch = self._cluster.image.brokers[self._follower].broker_epoch
-        request = self.feed.request(epoch, 500, self.max_bytes, self._cluster.now_ms)
+        request = self.fetcher.request(epoch, 500, self.max_bytes, self._cluster.now_ms)
         received = FetchRequest.FromString(request.SerializeToString())
         self.session.accept(received, self._cluster.now_ms)
         return received
 
     def send_response(self) -> FetchResponse:
         response = FetchResponse.FromString(self.session.respond().SerializeToString())
-        self.feed.receive(response, self._cluster.now_ms, self._cluster.wall_ms)
+        self.fetcher.receive(response, self._cluster.now_ms, self._cluster.wall_ms)
         return response
 
     def fetch(self) -> FetchResponse:

@@ -25,7 +25,7 @@ class Link:
 
     def __init__(self, cluster: ReplicaCluster, follower: int, leader: int) -> None:
         self.cluster, self.follower, self.leader = cluster, NodeId(follower), NodeId(leader)
-        self.feed = FetcherState(self.follower, BACKOFF_MS)
+        self.fetcher = FetcherState(self.follower, BACKOFF_MS)
         self.session = FollowerSession(cluster.replicas[self.leader], 1 << 20, lambda: None)
         self.followed_epoch: int | None = None
         self.requests: list[bytes] = []
@@ -36,16 +36,16 @@ class Link:
         """Follow or unfollow the leader according to the follower's metadata."""
         partition = self.cluster[self.follower]
         if self.cluster.replicas[self.follower].leader_of(partition) != self.leader:
-            self.feed.unfollow(partition)
+            self.fetcher.unfollow(partition)
             self.followed_epoch = None
         elif self.followed_epoch != partition.leader_epoch:
-            self.feed.follow(partition)
+            self.fetcher.follow(partition)
             self.followed_epoch = partition.leader_epoch
 
     def send_request(self) -> bool:
-        if self.in_flight > 1 or (self.in_flight == 1 and not self.feed.has_pending_changes):
+        if self.in_flight > 1 or (self.in_flight == 1 and not self.fetcher.has_pending_changes):
             return False
-        request = self.feed.request(self.follower, 500, 1 << 20, self.cluster.now_ms)
+        request = self.fetcher.request(self.follower, 500, 1 << 20, self.cluster.now_ms)
         self.requests.append(request.SerializeToString())
         self.in_flight += 1
         return True
@@ -68,7 +68,7 @@ class Link:
         if not self.responses:
             return False
         response = FetchResponse.FromString(self.responses.pop(0))
-        self.feed.receive(response, self.cluster.now_ms, self.cluster.wall_ms)
+        self.fetcher.receive(response, self.cluster.now_ms, self.cluster.wall_ms)
         self.in_flight -= 1
         return True
 

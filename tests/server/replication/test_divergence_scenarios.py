@@ -114,7 +114,7 @@ def test_zombie_leader_cannot_commit_and_truncates_on_becoming_follower() -> Non
     cluster[1].when_committed(zombie_append.required_offset, results.append)
     # The zombie rejects a follower that has a newer leader epoch.
     stream = cluster.stream(3, 1)
-    stream.feed.follow(cluster[3])
+    stream.fetcher.follow(cluster[3])
     assert stream.fetch().partitions[0].error_code == ErrorCode.UNKNOWN_LEADER_EPOCH
     assert cluster.events(1, ReplicaFenced)[-1] == ReplicaFenced("orders", 0, "UNKNOWN_LEADER_EPOCH", 1, 0)
     assert cluster[1].high_watermark == 1
@@ -132,7 +132,7 @@ def test_zombie_follower_gets_fenced_leader_epoch() -> None:
     cluster.elect(2, isr=[2, 3])
     cluster.publish(2)  # broker 3 is still in epoch 0, but happens to fetch from the new leader
     stream = cluster.stream(3, 2)
-    stream.feed.follow(cluster[3])
+    stream.fetcher.follow(cluster[3])
     assert stream.fetch().partitions[0].error_code == ErrorCode.FENCED_LEADER_EPOCH
     assert cluster.events(2, ReplicaFenced) == [ReplicaFenced("orders", 0, "FENCED_LEADER_EPOCH", 0, 1)]
 

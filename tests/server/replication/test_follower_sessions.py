@@ -43,9 +43,9 @@ def test_records_sent_twice_in_overlapping_fetches_are_appended_once() -> None:
     stream.send_request()
     second = stream.session.respond()
     assert [bool(row.records) for row in (*first.partitions, *second.partitions)] == [True, True]
-    stream.feed.receive(first, cluster.now_ms, cluster.wall_ms)
+    stream.fetcher.receive(first, cluster.now_ms, cluster.wall_ms)
     stream.send_request()
-    stream.feed.receive(second, cluster.now_ms, cluster.wall_ms)
+    stream.fetcher.receive(second, cluster.now_ms, cluster.wall_ms)
     assert cluster.values(2) == ["a"]
     cluster.produce(1, "b")
     stream.send_response()
@@ -88,7 +88,7 @@ def test_log_start_change_during_in_flight_response_is_sent_next() -> None:
     stream.send_request()
     committed = stream.session.respond()
     assert cluster[1].delete_records(-1) == (ErrorCode.NONE, 1)
-    stream.feed.receive(committed, cluster.now_ms, cluster.wall_ms)
+    stream.fetcher.receive(committed, cluster.now_ms, cluster.wall_ms)
     stream.fetch(), stream.send_request()
     assert (cluster[2].log.log_start_offset, cluster[1].low_watermark) == (1, 1)
 
@@ -103,8 +103,8 @@ def test_log_start_offset_is_resent_after_stale_response() -> None:
     response = stream.session.respond()
     cluster.elect(1)
     cluster.publish(1, 2)
-    stream.feed.follow(cluster[2])
-    stream.feed.receive(response, cluster.now_ms, cluster.wall_ms)
+    stream.fetcher.follow(cluster[2])
+    stream.fetcher.receive(response, cluster.now_ms, cluster.wall_ms)
     assert cluster[2].log.log_start_offset == 0, "the response is from an earlier epoch"
     stream.fetch()
     assert cluster[2].log.log_start_offset == 1
@@ -134,7 +134,7 @@ def test_forgotten_partition_does_not_wake_session() -> None:
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     stream.fetch()
-    stream.feed.unfollow(cluster[2])
+    stream.fetcher.unfollow(cluster[2])
     assert len(stream.send_request().forgotten) == 1
     wakes = stream.wakes
     cluster.produce(1, "a")
@@ -146,9 +146,9 @@ def test_partition_unfollowed_twice_between_requests_is_still_forgotten() -> Non
     cluster = ReplicaCluster(2)
     stream = cluster.stream(2, 1)
     stream.fetch()
-    stream.feed.unfollow(cluster[2])
-    stream.feed.follow(cluster[2])
-    stream.feed.unfollow(cluster[2])
+    stream.fetcher.unfollow(cluster[2])
+    stream.fetcher.follow(cluster[2])
+    stream.fetcher.unfollow(cluster[2])
     assert len(stream.send_request().forgotten) == 1
 
 
@@ -160,7 +160,7 @@ def test_response_for_stale_position_is_ignored() -> None:
     stream.send_request()
     response = stream.session.respond()
     for _ in range(2):
-        stream.feed.receive(FetchResponse.FromString(response.SerializeToString()), 0, cluster.wall_ms)
+        stream.fetcher.receive(FetchResponse.FromString(response.SerializeToString()), 0, cluster.wall_ms)
     assert cluster.values(2) == ["a"]
 
 
@@ -269,7 +269,7 @@ def test_checkpoint_uses_kafka_format_and_corrupt_file_reads_as_empty() -> None:
     assert read_high_watermarks(disk) == {}
 
 
-def test_the_checkpoint_keeps_partitions_that_were_not_opened_yet() -> None:
+def test_checkpoint_keeps_unopened_partitions() -> None:
     """A broker that stops before it receives metadata must keep its checkpointed high watermarks."""
     cluster = ReplicaCluster(1)
     cluster.produce(1, "a")

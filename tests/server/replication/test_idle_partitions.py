@@ -14,7 +14,7 @@ def test_follower_resends_all_positions_after_broker_epoch_change() -> None:
     """The leader keeps a broker epoch per partition, and never admits a follower with an old one to the ISR."""
     stream = ReplicaCluster(2).stream(2, 1)
     epoch = stream.send_request().broker_epoch
-    requests = [stream.feed.request(each, 500, 1 << 20, 0) for each in (epoch, epoch + 1, epoch + 1)]
+    requests = [stream.fetcher.request(each, 500, 1 << 20, 0) for each in (epoch, epoch + 1, epoch + 1)]
     assert [len(request.partitions) for request in requests] == [0, 1, 0]
 
 

@@ -205,7 +205,7 @@ def run_lost_expansion_response(cluster: ReplicaCluster) -> list[str]:
     return lost
 
 
-def test_the_high_watermark_waits_for_the_maximal_isr() -> None:
+def test_high_watermark_waits_for_maximal_isr() -> None:
     """KIP-497 and KIP-966: pending additions count, because they may be elected."""
     cluster = ReplicaCluster(3)
     assert run_lost_expansion_response(cluster) == []
@@ -351,9 +351,9 @@ def test_follower_does_not_acknowledge_unflushed_records(killed: bool) -> None:
         stream = cluster.stream(2, 1)
     assert [row.fetch_offset for row in stream.send_request().partitions] == []
     assert (cluster[2].log_end_offset, cluster[1].high_watermark) == (1, 0)
-    assert stream.feed.unsynced() == [cluster[2]]
+    assert stream.fetcher.unsynced() == [cluster[2]]
     flush(cluster, 2)
-    assert stream.feed.unsynced() == []
+    assert stream.fetcher.unsynced() == []
     assert [row.fetch_offset for row in stream.send_request().partitions] == [1]
     assert cluster[1].high_watermark == 1
 

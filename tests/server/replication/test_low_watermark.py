@@ -83,7 +83,7 @@ def test_stopped_replica_blocks_low_watermark_until_fenced() -> None:
 
 
 @pytest.mark.parametrize("start", [1, 3, 4, 6, 7])
-def test_a_follower_fills_an_empty_log_that_starts_inside_a_batch(start: int) -> None:
+def test_empty_follower_replicates_from_log_start_inside_a_batch(start: int) -> None:
     """The leader sends only whole batches, so the follower starts at the base offset of the first."""
     cluster = ReplicaCluster(3)
     cluster.produce(1, "a", "b", "c", "d")

@@ -39,7 +39,7 @@ TRANSITIONS: Mapping[PartitionRole, Mapping[RoleEvent, PartitionRole]] = {
         RoleEvent.FOLLOW: PartitionRole.FOLLOWER,
         RoleEvent.FAIL: PartitionRole.OFFLINE,
     },
-    # As in Kafka, a replica whose disk failed comes back only with a restart of its broker.
+    # As in Kafka, a replica whose disk failed stays offline until its broker restarts.
     PartitionRole.OFFLINE: {},
 }
 """The next role for each current role and event. A missing pair is an illegal transition."""
