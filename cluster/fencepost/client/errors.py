@@ -141,3 +141,19 @@ class Authentication(ClientError):
 
 class IllegalState(ClientError):
     """The application made a call that the client's state does not allow."""
+
+
+class Kafka(ClientError):
+    """The producer cannot continue, usually because of the earlier error that is this one's argument."""
+
+
+class BufferExhausted(Timeout):
+    """The producer's buffer had no room for a record within `max.block.ms`."""
+
+
+class TransactionAborted(ClientError):
+    """A record was dropped unsent, because its transaction was aborted."""
+
+
+class CommitFailed(ClientError):
+    """Offsets were not committed, because the consumer is no longer a member of the group's current generation."""

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from contextvars import ContextVar
 
 NEVER = 1 << 62
 """A time that is never reached."""
+
+TIMER_GATE: ContextVar[Callable[[Callable[[], None]], None]] = ContextVar("timer_gate")
+"""If set, alarms run through this function. It lets the lab pause or kill a client that shares its event loop."""
 
 
 def now_ms() -> int:
@@ -21,7 +25,9 @@ class Alarm:
     """
 
     def __init__(self, callback: Callable[[], None]) -> None:
+        gate = TIMER_GATE.get(None)
         self._callback = callback
+        self._fire = self._call if gate is None else lambda: gate(self._call)
         self._loop = asyncio.get_running_loop()
         self._at_ms = NEVER
         self._handle: asyncio.Handle | None = None
@@ -46,9 +52,10 @@ class Alarm:
         if self._handle is not None:
             self._handle.cancel()
 
-    def _fire(self) -> None:
-        self._at_ms, self._handle = NEVER, None
-        self._callback()
+    def _call(self) -> None:
+        if self._at_ms >= 0:
+            self._at_ms, self._handle = NEVER, None
+            self._callback()
 
 
 class Signal:

@@ -14,8 +14,11 @@ from contextlib import suppress
 from contextvars import ContextVar, copy_context
 from typing import Any
 
+from fencepost.client.timing import TIMER_GATE
+
 _CLIENT: ContextVar[ClientTask] = ContextVar("fencepost_client")
 _END_S = 5.0
+_READ_FIRST_S = 0.005
 
 
 class ClientTask:
@@ -25,6 +28,7 @@ class ClientTask:
         self.name = name
         self._tasks: dict[asyncio.Task[Any], None] = {}
         self._transports: list[asyncio.Transport] = []
+        self._held_timers: list[Callable[[], None]] = []
         self._runnable = asyncio.Event()
         self._runnable.set()
         self._ended = asyncio.Event()
@@ -33,6 +37,8 @@ class ClientTask:
         _instrument(loop)
         context = copy_context()
         context.run(_CLIENT.set, self)
+        context.run(TIMER_GATE.set, self._run_timer)
+        self._context = context
         self._main: asyncio.Task[None] = loop.create_task(main, name=name, context=context)
         self._main.add_done_callback(self._exited)
 
@@ -65,17 +71,32 @@ class ClientTask:
         """Never run its tasks again, and close its connections."""
         self._runnable.clear()
         self._ended.set()
-        for transport in self._transports:
-            if not transport.is_closing():
-                transport.abort()
+        for transport in self._open_transports():
+            transport.abort()
 
     def pause(self) -> None:
-        """Freeze its tasks."""
+        """Freeze its tasks, timers and connections."""
         self._runnable.clear()
+        for transport in self._open_transports():
+            transport.pause_reading()
 
     def resume(self) -> None:
-        """Let its tasks continue."""
+        """Let it continue. It reads what has arrived before its timers run, or its requests would time out."""
         self._runnable.set()
+        for transport in self._open_transports():
+            self._context.copy().run(transport.resume_reading)
+        held, self._held_timers = self._held_timers, []
+        for callback in held:
+            self._main.get_loop().call_later(_READ_FIRST_S, self._run_timer, callback, context=self._context.copy())
+
+    def _run_timer(self, callback: Callable[[], None]) -> None:
+        if self._runnable.is_set():
+            callback()
+        else:
+            self._held_timers.append(callback)
+
+    def _open_transports(self) -> list[asyncio.Transport]:
+        return [each for each in self._transports if not each.is_closing()]
 
     async def end(self) -> None:
         """Dispose of all its tasks, because the cluster is going away."""
@@ -106,7 +127,7 @@ class ClientTask:
 
     def adopt_connection(self, transport: asyncio.Transport) -> None:
         """Record a connection, so that a kill closes it."""
-        self._transports = [*(each for each in self._transports if not each.is_closing()), transport]
+        self._transports = [*self._open_transports(), transport]
 
     @types.coroutine
     def _step_through(self, coroutine: Coroutine[Any, Any, Any]) -> Generator[Any, Any, Any]:

@@ -108,13 +108,11 @@ def build_batch(
     assert records, "a batch has at least one record"
     body = bytearray()
     for delta, (key, value, headers) in enumerate(records):
-        record = _write_record(0, delta, key, value, headers)
-        _write_varint(body, len(record))
-        body += record
+        body += encode_record(0, delta, key, value, headers)
     attributes = compression | (TRANSACTIONAL_FLAG if transactional else 0) | (CONTROL_FLAG if control else 0)
     position = (base_offset, 0, leader_epoch, MAGIC, 0, attributes, len(records) - 1)
     times_and_producer = (timestamp_ms, timestamp_ms, producer_id, producer_epoch, base_sequence, len(records))
-    return _pack_batch(BatchHeader(*position, *times_and_producer), compress(compression, body))
+    return pack_batch(BatchHeader(*position, *times_and_producer), compress(compression, body))
 
 
 def rebuild_batch(header: BatchHeader, records: Sequence[Record], delete_horizon_ms: int | None = None) -> bytearray:
@@ -146,9 +144,7 @@ class RebuiltBatch:
         body = bytearray()
         for record in records:
             delta = record.offset - base_offset
-            written = _write_record(record.timestamp - base_timestamp, delta, record.key, record.value, record.headers)
-            _write_varint(body, len(written))
-            body += written
+            body += encode_record(record.timestamp - base_timestamp, delta, record.key, record.value, record.headers)
             self._count += 1
             self._latest_ms = max(self._latest_ms, record.timestamp)
         for start in range(0, len(body), PIECE_BYTES):
@@ -161,10 +157,10 @@ class RebuiltBatch:
         header = self._header
         if not self._count:
             attributes = header.attributes & ~(COMPRESSION_MASK | DELETE_HORIZON_FLAG)
-            return _pack_batch(header._replace(attributes=attributes, base_timestamp=NO_TIMESTAMP, record_count=0), b"")
+            return pack_batch(header._replace(attributes=attributes, base_timestamp=NO_TIMESTAMP, record_count=0), b"")
         latest_ms = header.max_timestamp if header.uses_log_append_time else self._latest_ms
         header = header._replace(max_timestamp=latest_ms, record_count=self._count)
-        return _pack_batch(header, self._packer.finish())
+        return pack_batch(header, self._packer.finish())
 
 
 def recompress_batch(
@@ -177,10 +173,10 @@ def recompress_batch(
         if number:
             yield
         packer.add(plain)
-    return _pack_batch(header._replace(attributes=header.attributes & ~COMPRESSION_MASK | codec), packer.finish())
+    return pack_batch(header._replace(attributes=header.attributes & ~COMPRESSION_MASK | codec), packer.finish())
 
 
-def _pack_batch(header: BatchHeader, packed: bytes) -> bytearray:
+def pack_batch(header: BatchHeader, packed: bytes) -> bytearray:
     """Put a batch together; length and checksum in the header are computed here."""
     size_bytes = HEADER.size + len(packed)
     batch = bytearray(HEADER.size)
@@ -209,9 +205,10 @@ def _read_record(plain: bytes, cursor: int, header: BatchHeader) -> tuple[Record
     return Record(header.base_offset + offset_delta, timestamp, key, value, tuple(headers)), cursor
 
 
-def _write_record(
+def encode_record(
     timestamp_delta: int, offset_delta: int, key: bytes | None, value: bytes | None, headers: RecordHeaders
 ) -> bytearray:
+    """Return one record of a batch, with its length in front."""
     record = bytearray(1)
     _write_varint(record, timestamp_delta)
     _write_varint(record, offset_delta)
@@ -221,7 +218,9 @@ def _write_record(
     for name, content in headers:
         _write_bytes(record, name.encode())
         _write_bytes(record, content)
-    return record
+    length = bytearray()
+    _write_varint(length, len(record))
+    return length + record
 
 
 def _read_bytes(plain: bytes, cursor: int) -> tuple[bytes | None, int]:

@@ -1,0 +1,224 @@
+"""The life of a batch: it collects records, waits in its partition's queue, is sent, and succeeds, fails or returns.
+
+This is Java's `RecordAccumulator` with the decisions of its `Sender`. Idle partitions cost nothing.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterable
+from random import Random
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.client.errors import STALE_METADATA, ClientError, Timeout
+from fencepost.client.metadata import Metadata, Node
+from fencepost.client.producer.batch import Batch, PendingRecord
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.sequences import Sequences
+from fencepost.client.producer.transactions import Transactions
+from fencepost.client.timing import NEVER
+from fencepost.protocol.records import Compression
+
+_RATIO_MARGIN, _RATIO_RISE, _RATIO_FALL = 1.05, 0.05, 0.005
+
+
+class Accumulator:
+    """Holds every batch that has no outcome yet, within `buffer.memory`."""
+
+    def __init__(self, config: ProducerConfig, metadata: Metadata, rng: Random) -> None:
+        self.codec = Compression[config.compression_type.upper()]
+        self.sequences = Sequences(is_transactional=config.transactional_id is not None)
+        self.transactions = Transactions(config, self.sequences) if config.enable_idempotence else None
+        self.incomplete: dict[Batch, None] = {}
+        """Queued batches and those in flight, oldest first."""
+        self.free_bytes = config.buffer_memory
+        self.flushes = 0
+        """The number of callers that wait for batches to complete. While there are any, batches do not linger."""
+        self._config = config
+        self._metadata = metadata
+        self._rng = rng
+        self._queues: dict[TopicPartition, deque[Batch]] = {}
+        self._muted: set[TopicPartition] = set()  # with one request in flight, a new leader must not reorder batches
+        self._ratios: dict[str, float] = {}
+
+    def backlog(self, partition: TopicPartition) -> int:
+        """Return the number of a partition's queued batches."""
+        return len(self._queues.get(partition, ()))
+
+    def has_open_batch(self, partition: TopicPartition) -> bool:
+        """Return whether a partition's last batch has room."""
+        return partition in self._queues and not self._queues[partition][-1].is_full
+
+    def append(self, partition: TopicPartition, record: PendingRecord, capacity_bytes: int, now_ms: int) -> int:
+        """Add a record and return its size, or 0 if it needs a new batch and the buffer is full."""
+        queue = self._queues.get(partition)
+        if queue and (size_bytes := queue[-1].try_append(record)):
+            return size_bytes
+        if capacity_bytes > self.free_bytes:
+            return 0
+        batch = Batch(partition, now_ms, capacity_bytes, self._expected_ratio(partition.topic))
+        self.free_bytes -= capacity_bytes
+        self.incomplete[batch] = None
+        self._queues.setdefault(partition, deque()).append(batch)
+        return batch.try_append(record)
+
+    def due_ms(self, partition: TopicPartition) -> int:
+        """Return the time from which the first of a partition's queued batches justifies a request."""
+        queue = self._queues[partition]
+        batch = queue[0]
+        is_ending = self.transactions is not None and self.transactions.is_ending
+        is_urgent = len(queue) > 1 or batch.is_full or self.flushes or is_ending
+        return max(self._backoff_until_ms(batch), 0 if is_urgent else batch.queued_ms + self._config.linger_ms)
+
+    def ready(self, now_ms: int) -> tuple[dict[Node, list[TopicPartition]], int]:
+        """Return the leaders with a batch that is due, each with all its queued partitions, and when to check again."""
+        queued: dict[Node, list[TopicPartition]] = {}
+        due: dict[Node, list[TopicPartition]] = {}
+        next_ms = NEVER
+        for partition in self._queues:
+            if (leader := self._metadata.leader(partition)) is None:
+                if not self._metadata.is_update_requested:
+                    self._metadata.request_update()
+            elif partition not in self._muted:
+                queued.setdefault(leader, []).append(partition)
+                if (due_ms := self.due_ms(partition)) <= now_ms:
+                    due[leader] = queued[leader]
+                else:
+                    next_ms = min(next_ms, due_ms)
+        return due, next_ms
+
+    def drain(self, partitions: Iterable[TopicPartition], now_ms: int) -> list[Batch]:
+        """Remove the batches for one request: the first of each partition, up to `max.request.size`."""
+        batches: list[Batch] = []
+        size_bytes = 0
+        for partition in partitions:
+            batch = self._queues[partition][0]
+            if self._backoff_until_ms(batch) > now_ms or not self._is_in_order(batch):
+                continue
+            if batches and size_bytes + batch.size_bytes > self._config.max_request_size:
+                break
+            queue = self._queues.pop(partition)
+            queue.popleft()
+            if queue:
+                self._queues[partition] = queue  # now last, so that every partition gets its turn
+            self._prepare(batch)
+            batches.append(batch)
+            size_bytes += batch.size_bytes
+        return batches
+
+    def on_success(self, batch: Batch, base_offset: int) -> None:
+        """Complete a batch. It may have expired meanwhile, in which case the application has seen a failure."""
+        self._muted.discard(batch.partition)
+        if self.transactions is not None:
+            self.sequences.on_success(batch, base_offset)
+        self._release(batch)
+        batch.succeed(base_offset)
+
+    def on_error(self, batch: Batch, error: ClientError, log_start_offset: int, now_ms: int) -> None:
+        """Split, retry or fail a batch after an attempt."""
+        self._muted.discard(batch.partition)
+        if error.code in STALE_METADATA:
+            self._metadata.request_update()
+        if batch not in self.incomplete:
+            return
+        has_retries = batch.retries < self._config.retries
+        has_time = now_ms < batch.created_ms + self._config.delivery_timeout_ms
+        if error.code == ErrorCode.MESSAGE_TOO_LARGE and len(batch.records) > 1:
+            self._split(batch)
+        elif has_retries and has_time and self._is_retriable(batch, error, log_start_offset):
+            batch.queued_ms = now_ms
+            batch.backoff_until_ms = now_ms + self._config.retry_backoff(batch.retries, self._rng)
+            batch.retries += 1
+            self._requeue(batch)
+        elif error.code == ErrorCode.DUPLICATE_SEQUENCE_NUMBER:
+            self.on_success(batch, -1)
+        else:
+            self._fail(batch, error, is_rejected=has_retries)
+
+    def expire(self, now_ms: int) -> int:
+        """Fail the batches that have reached `delivery.timeout.ms`, even in flight. Return the next such time."""
+        while self.incomplete:
+            batch = next(iter(self.incomplete))
+            if (deadline_ms := batch.created_ms + self._config.delivery_timeout_ms) > now_ms:
+                return deadline_ms
+            self._dequeue(batch)
+            error = Timeout(f"no acknowledgement from {batch.partition} in {now_ms - batch.created_ms} ms")
+            self._fail(batch, error, is_rejected=False)
+            if self.transactions is not None and batch.retries:
+                self.sequences.mark_unresolved(batch)
+        return NEVER
+
+    def abort(self, error: ClientError, condition: Callable[[Batch], bool] = lambda _: True) -> None:
+        """Fail batches because their transaction or the producer has ended."""
+        for batch in [each for each in self.incomplete if condition(each)]:
+            self._dequeue(batch)
+            self._release(batch)
+            batch.fail(error)
+
+    def _backoff_until_ms(self, batch: Batch) -> int:
+        if batch.retries and self._metadata.leader_epoch(batch.partition) <= batch.leader_epoch:
+            return batch.backoff_until_ms
+        return 0
+
+    def _is_in_order(self, batch: Batch) -> bool:
+        if self.transactions is None:
+            return True
+        return self.transactions.can_write(batch.partition) and self.sequences.can_send(batch)
+
+    def _is_retriable(self, batch: Batch, error: ClientError, log_start_offset: int) -> bool:
+        if self.transactions is None:
+            return error.is_retriable
+        return self.sequences.should_retry(batch, error.code, log_start_offset)
+
+    def _prepare(self, batch: Batch) -> None:
+        if self.transactions is not None and batch.sequence < 0:
+            self.sequences.assign(batch)
+        if self._config.max_in_flight_requests_per_connection == 1:
+            self._muted.add(batch.partition)
+        batch.leader_epoch = self._metadata.leader_epoch(batch.partition)
+        observed = batch.compress(self.codec, self._config.compression_level)
+        if self.codec and not batch.retries:  # the estimate rises quickly and falls slowly, to avoid splits
+            estimate = self._ratios.get(batch.partition.topic, 1.0)
+            step = _RATIO_RISE if observed > estimate else -_RATIO_FALL
+            self._ratios[batch.partition.topic] = max(estimate + step, observed)
+
+    def _expected_ratio(self, topic: str) -> float:
+        return self._ratios.get(topic, 1.0) * _RATIO_MARGIN if self.codec else 1.0
+
+    def _split(self, batch: Batch) -> None:
+        self._ratios.pop(batch.partition.topic, None)
+        capacity_bytes = batch.size_bytes // 2 if batch.is_split else self._config.batch_size
+        parts = batch.split(capacity_bytes, self._expected_ratio(batch.partition.topic))
+        self.sequences.replace(batch, parts)
+        self._release(batch)
+        self.incomplete = dict.fromkeys(sorted([*self.incomplete, *parts], key=lambda each: each.created_ms))
+        for part in reversed(parts):
+            self._requeue(part)
+
+    def _requeue(self, batch: Batch) -> None:
+        """Put a batch first, or in order of sequence. Without idempotence, a retry can therefore reorder records."""
+        queue = self._queues.setdefault(batch.partition, deque())
+        index = 0
+        while index < len(queue) and 0 <= queue[index].sequence < batch.sequence:
+            index += 1
+        queue.insert(index, batch)
+
+    def _dequeue(self, batch: Batch) -> None:
+        queue = self._queues.get(batch.partition)
+        if queue and batch in queue:
+            queue.remove(batch)
+            if not queue:
+                del self._queues[batch.partition]
+
+    def _fail(self, batch: Batch, error: ClientError, *, is_rejected: bool) -> None:
+        self._release(batch)
+        batch.fail(error)
+        if self.transactions is not None:
+            self.transactions.on_record_error(error)
+            self.sequences.on_failure(batch, error.code, is_rejected=is_rejected)
+
+    def _release(self, batch: Batch) -> None:
+        if batch in self.incomplete:
+            del self.incomplete[batch]
+            self.free_bytes += 0 if batch.is_split else batch.capacity_bytes

@@ -1,0 +1,180 @@
+"""Sends what the accumulator and the transaction have ready. It runs only when something has changed or is due."""
+
+from __future__ import annotations
+
+import asyncio
+from datetime import timedelta
+from functools import partial
+from typing import Any
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import NO_OFFSET, TopicId
+from fencepost.client.connection import NEWEST
+from fencepost.client.errors import BrokerError, ClientError, Disconnect, TransactionAborted, UnsupportedVersion
+from fencepost.client.metadata import Node
+from fencepost.client.network import CoordinatorType, Network
+from fencepost.client.producer.accumulator import Accumulator
+from fencepost.client.producer.batch import Batch
+from fencepost.client.producer.config import ProducerConfig
+from fencepost.client.producer.transactions import Request, State, Transactions
+from fencepost.client.timing import Alarm, Signal, now_ms
+from fencepost.protocol.wire import ApiKey, Fields, Message
+from fencepost.protocol.wire.produce import TOPIC_IDS_FROM
+
+_COORDINATOR_MOVED = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE)
+_LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+
+_Sent = dict[tuple[str | TopicId, int], Batch]
+"""The batches of a request, by the topic name or ID and the partition that the response has."""
+
+
+class Sender:
+    """Set `alarm` to make it run. `progress` fires after each run."""
+
+    def __init__(self, config: ProducerConfig, network: Network, accumulator: Accumulator) -> None:
+        self.alarm = Alarm(self._run)
+        self.progress = Signal()
+        self._config = config
+        self._network = network
+        self._accumulator = accumulator
+        self._transactions = accumulator.transactions
+        self._coordinators: dict[tuple[CoordinatorType, str], Node] = {}
+        self._attempt: asyncio.Task[None] | None = None
+        network.changed.callbacks.append(self.alarm.set_now)
+        self.alarm.set_now()
+
+    def close(self) -> None:
+        """Send nothing more."""
+        self.alarm.close()
+        if self._attempt is not None:
+            self._attempt.cancel()
+
+    def _run(self) -> None:
+        # As in Java, batches are neither sent nor expired while a request to a coordinator is outstanding.
+        if self._attempt is None and self._transactions is not None:
+            self._run_transactions(self._transactions)
+        if self._attempt is None:
+            self._run_batches()
+        self.progress.notify()
+
+    def _run_batches(self) -> None:
+        accumulator, now = self._accumulator, now_ms()
+        count = len(accumulator.incomplete)
+        self.alarm.set(accumulator.expire(now))
+        if len(accumulator.incomplete) < count:
+            self.alarm.set_now()  # the transaction or the epoch must deal with the gap first
+            return
+        has_sent = True
+        while has_sent:
+            has_sent = False
+            leaders, next_ms = accumulator.ready(now)
+            for leader, partitions in leaders.items():
+                if self._network.ready(leader) and (batches := accumulator.drain(partitions, now)):
+                    self._produce(leader, batches)
+                    has_sent = True
+        self.alarm.set(next_ms)
+
+    def _produce(self, leader: Node, batches: list[Batch]) -> None:
+        config, sent = self._config, _Sent()
+        max_version = NEWEST if self._transactions is None else self._transactions.max_version(ApiKey.PRODUCE)
+        request = partial(self._build_request, batches, sent)
+        try:
+            response = self._network.send(
+                leader, ApiKey.PRODUCE, request, max_version=max_version, has_response=config.required_acks != 0
+            )
+        except UnsupportedVersion as error:
+            response = asyncio.get_running_loop().create_future()
+            response.set_exception(error)
+        response.add_done_callback(partial(self._on_produce_response, batches, sent))
+
+    def _build_request(self, batches: list[Batch], sent: _Sent, version: int) -> Fields:
+        config, by_id = self._config, version >= TOPIC_IDS_FROM
+        topics: dict[str | TopicId, list[Fields]] = {}
+        for batch in batches:
+            name, number = batch.partition
+            topic = self._network.metadata.topic_ids.get(name, TopicId(int=0)) if by_id else name
+            records = batch.encode(self._accumulator.codec, is_transactional=config.transactional_id is not None)
+            topics.setdefault(topic, []).append({"index": number, "records": records})
+            sent[topic, number] = batch
+        key = "topic_id" if by_id else "name"
+        return {
+            "transactional_id": config.transactional_id,
+            "acks": config.required_acks,
+            "timeout": timedelta(milliseconds=config.request_timeout_ms),
+            "topic_data": [{key: topic, "partition_data": partitions} for topic, partitions in topics.items()],
+        }
+
+    def _on_produce_response(self, batches: list[Batch], sent: _Sent, result: asyncio.Future[Message]) -> None:
+        self.alarm.set_now()
+        try:
+            response = result.result()
+        except ClientError as error:
+            failure = _as_produce_error(error)
+            for batch in batches:
+                self._accumulator.on_error(batch, failure, NO_OFFSET, now_ms())
+            return
+        if response is None:  # acks=0
+            for batch in batches:
+                self._accumulator.on_success(batch, NO_OFFSET)
+            return
+        for topic in response.responses:
+            for each in topic.partition_responses:
+                if found := sent.get((getattr(topic, "topic_id", None) or getattr(topic, "name", ""), each.index)):
+                    self._on_partition_response(found, each, getattr(response, "node_endpoints", ()))
+
+    def _on_partition_response(self, batch: Batch, response: Message, endpoints: Any) -> None:
+        if not response.error_code:
+            self._accumulator.on_success(batch, response.base_offset)
+            return
+        error = BrokerError(response.error_code, getattr(response, "error_message", None))
+        self._accumulator.on_error(batch, error, getattr(response, "log_start_offset", NO_OFFSET), now_ms())
+        if error.code in _LEADER_MOVED and hasattr(response, "current_leader"):
+            self._network.metadata.apply_leader_hint(batch.partition, response.current_leader, endpoints)
+
+    def _run_transactions(self, transactions: Transactions) -> None:
+        accumulator = self._accumulator
+        if transactions.state == State.ABORTING:
+            accumulator.abort(TransactionAborted("the transaction was aborted"), _is_unsent)
+        request = transactions.next_request(has_incomplete_batches=bool(accumulator.incomplete))
+        if transactions.error is not None:
+            is_fatal = transactions.state == State.FATAL_ERROR
+            accumulator.abort(transactions.error, lambda batch: is_fatal or _is_unsent(batch))
+        if request is not None:
+            self._attempt = asyncio.create_task(self._send_to_coordinator(transactions, request))
+
+    async def _send_to_coordinator(self, transactions: Transactions, request: Request) -> None:
+        """Make one attempt."""
+        network, key = self._network, request.coordinator
+        if request.backoff_ms:
+            await asyncio.sleep(request.backoff_ms / 1000)
+        try:
+            if key is None:
+                node = await network.any_node()
+            elif (node := self._coordinators.get(key)) is None:
+                node = self._coordinators[key] = await network.find_coordinator(*key)
+            if network.is_unavailable(node):
+                raise Disconnect(ConnectionError("waiting to reconnect"))
+            response = await network.request(node, request.api, request.fields, max_version=request.max_version)
+        except ClientError as error:
+            transactions.on_error(request, error)
+            has_moved = True
+        else:
+            code = transactions.on_response(request, response)
+            is_commit_timeout = request.api == ApiKey.TXN_OFFSET_COMMIT and code == ErrorCode.REQUEST_TIMED_OUT
+            has_moved = code in _COORDINATOR_MOVED or is_commit_timeout
+        if has_moved and key is not None:
+            self._coordinators.pop(key, None)
+        self._attempt = None
+        self.alarm.set_now()
+
+
+def _is_unsent(batch: Batch) -> bool:
+    return batch.sequence < 0
+
+
+def _as_produce_error(error: ClientError) -> ClientError:
+    """Return the error that an application sees for a request that got no response."""
+    if not isinstance(error, Disconnect):
+        return error
+    is_timeout = isinstance(error.reason, TimeoutError)
+    return BrokerError(ErrorCode.REQUEST_TIMED_OUT if is_timeout else ErrorCode.NETWORK_EXCEPTION, str(error))
