@@ -172,6 +172,7 @@ class OffsetListed(TraceEvent, frozen=True):
     partition: int
     timestamp: int
     offset: int
+    connection: int = 0
 
 
 class RequestFailed(TraceEvent, frozen=True):

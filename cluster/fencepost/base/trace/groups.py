@@ -26,6 +26,7 @@ class GroupAssigned(TraceEvent, frozen=True):
     member: str
     partitions: tuple[str, ...]
     client: str = ""
+    connection: int = 0
 
 
 class ConsumerAssigned(TraceEvent, frozen=True):
@@ -37,6 +38,7 @@ class ConsumerAssigned(TraceEvent, frozen=True):
     epoch: int
     partitions: tuple[str, ...]
     client: str = ""
+    connection: int = 0
 
 
 class ConsumerReported(TraceEvent, frozen=True):

@@ -126,6 +126,7 @@ class Request(NamedTuple):
     client_id: str | None
     body: memoryview
     client_host: str = ""
+    connection: int = 0
 
 
 Serve = Callable[[BrokerContext, Request, Slot], None]

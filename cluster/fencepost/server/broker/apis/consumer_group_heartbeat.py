@@ -58,9 +58,8 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         return heartbeat_fields(HeartbeatResponse(error.code, error.message or None, message.member_id))
     if context.tracer.enabled and reply.assignment is not None:
         partitions = tuple(map(str, named(reply.assignment, context.image())))
-        context.tracer.emit(
-            ConsumerAssigned(group_id, reply.member_id, reply.member_epoch, partitions, request.client_id or "")
-        )
+        client = request.client_id or "", request.connection
+        context.tracer.emit(ConsumerAssigned(group_id, reply.member_id, reply.member_epoch, partitions, *client))
     return heartbeat_fields(reply)
 
 

@@ -56,7 +56,8 @@ def _handle(trace: RequestTrace | None, context: BrokerContext, version: int, me
         if outcome.error is ErrorCode.OFFSET_NOT_AVAILABLE and version < 5:
             outcome = OffsetOutcome(ErrorCode.LEADER_NOT_AVAILABLE)  # what older clients know how to retry
         if trace is not None and outcome.error is ErrorCode.NONE:
-            trace.events.append(OffsetListed(trace.client, topic, part.partition_index, part.timestamp, outcome.offset))
+            lookup = topic, part.partition_index, part.timestamp, outcome.offset
+            trace.events.append(OffsetListed(trace.client, *lookup, trace.connection.number))
         return {
             "partition_index": part.partition_index,
             "error_code": outcome.error,

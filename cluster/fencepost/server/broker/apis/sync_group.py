@@ -37,7 +37,8 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     if context.tracer.enabled and reply.error is ErrorCode.NONE and reply.protocol_type == CONSUMER_PROTOCOL:
         owner = wanted.member.instance_id or wanted.member.member_id
         partitions = tuple(map(str, assigned_partitions(reply.assignment)))
-        context.tracer.emit(GroupAssigned(group_id, message.generation_id, owner, partitions, request.client_id or ""))
+        client = request.client_id or "", request.connection
+        context.tracer.emit(GroupAssigned(group_id, message.generation_id, owner, partitions, *client))
     return _response(reply)
 
 

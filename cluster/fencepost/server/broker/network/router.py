@@ -76,7 +76,8 @@ def serve_frame(
     body = body_of(frame, header, flexible)
     slot.trace = connection.trace.begin(header.api_key, header.version, body)
     enqueue(slot)
-    request = Request(header.api_key, header.version, header.client_id, body, connection.client_host)
+    origin = connection.client_host, connection.trace.number
+    request = Request(header.api_key, header.version, header.client_id, body, *origin)
     try:
         if verdict is not None and verdict.error:
             if slot.trace is not None:
