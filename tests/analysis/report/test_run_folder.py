@@ -61,8 +61,8 @@ def test_the_junit_file_counts_what_differs_and_what_is_unknown(folder: Path) ->
     )
     result = RunResult("s", None, "sim", 1, verdict_of(checks), checks, *(0,) * 7, 0.0, "", "fencepost run s")
     suite = ElementTree.fromstring(junit_xml([result]).partition("\n")[2])[0]
-    assert (suite.get("tests"), suite.get("failures"), suite.get("skipped")) == ("4", "1", "1")
-    assert [[child.tag for child in case] for case in suite.findall("testcase")] == [[], ["failure"], ["skipped"], []]
+    assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("4", "1", "1")
+    assert [[child.tag for child in case] for case in suite.findall("testcase")] == [[], ["failure"], ["error"], []]
 
 
 def test_one_variant_needs_no_folder_of_its_own(tmp_path: Path) -> None:

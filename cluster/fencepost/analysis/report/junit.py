@@ -1,50 +1,87 @@
-"""Write results as JUnit XML: a test suite per variant, and a test case per check.
-
-An unexpected outcome is a failure. An unknown one is skipped with its reason, and the exit code fails the build.
-"""
+"""Write JUnit XML, for runs and for service tests. An inconclusive case is an error, so that CI does not show green."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Literal
 from xml.etree import ElementTree
 
-from fencepost.analysis.report.result import RunResult
+from fencepost.analysis.report.result import CheckResult, RunResult
 
+CaseStatus = Literal["passed", "failure", "error", "skipped"]
+
+_COUNTS: Mapping[str, CaseStatus] = {"failures": "failure", "errors": "error", "skipped": "skipped"}
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 """Characters that no XML document may hold, not even escaped (XML 1.0, section 2.2)."""
 
 
-def junit_xml(results: Sequence[RunResult]) -> str:
-    """Return one document for the runs of one command."""
-    root = ElementTree.Element("testsuites", name=_text(results[0].scenario) if results else "fencepost")
-    for result in results:
-        suite = ElementTree.SubElement(root, "testsuite", name=_text(_name(result)))
-        failures = skipped = 0
-        for check in result.checks:
-            case = ElementTree.SubElement(
-                suite, "testcase", classname=_text(_name(result)), name=_text(f"{check.id}: {check.statement}")
-            )
-            if check.is_as_expected:
-                continue
-            message = f"{check.outcome}, expected {check.expected}: {check.detail}"
-            is_unknown = check.outcome == "unknown"
-            found = ElementTree.SubElement(case, "skipped" if is_unknown else "failure", message=_text(message))
-            found.text = _text("\n".join((*check.violations, f"replay: {result.replay}")))
-            skipped += is_unknown
-            failures += not is_unknown
-        counts = {"tests": len(result.checks), "failures": failures, "skipped": skipped, "time": result.wall_s}
-        suite.attrib.update({key: str(value) for key, value in counts.items()})
-        properties = ElementTree.Element("properties")
-        for key in ("seed", "target", "verdict", "replay", "trace_hash"):
-            ElementTree.SubElement(properties, "property", name=key, value=_text(str(getattr(result, key))))
-        suite.insert(0, properties)
+@dataclass(frozen=True, slots=True)
+class Case:
+    """One `testcase`. The details of a case that passed become its standard output."""
+
+    name: str
+    status: CaseStatus
+    message: str = ""
+    details: Sequence[str] = ()
+    time_s: float | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Suite:
+    """One `testsuite`."""
+
+    name: str
+    cases: Sequence[Case]
+    time_s: float
+    properties: Mapping[str, object] = field(default_factory=dict)
+
+
+def junit_document(name: str, suites: Sequence[Suite]) -> str:
+    """Return the XML text of some test suites."""
+    root = ElementTree.Element("testsuites", name=_text(name))
+    for suite in suites:
+        counts = {key: sum(case.status == status for case in suite.cases) for key, status in _COUNTS.items()}
+        element = _add(root, "testsuite", name=suite.name, tests=len(suite.cases), **counts, time=suite.time_s)
+        if suite.properties:
+            properties = _add(element, "properties")
+            for key, value in suite.properties.items():
+                _add(properties, "property", name=key, value=value)
+        for case in suite.cases:
+            testcase = _add(element, "testcase", classname=suite.name, name=case.name, time=case.time_s)
+            details = _text("\n".join(case.details))
+            if case.status != "passed":
+                _add(testcase, case.status, message=case.message).text = details
+            elif details:
+                _add(testcase, "system-out").text = details
     ElementTree.indent(root)
     return '<?xml version="1.0" encoding="UTF-8"?>\n' + ElementTree.tostring(root, encoding="unicode") + "\n"
 
 
-def _name(result: RunResult) -> str:
-    return result.scenario if result.variant is None else f"{result.scenario}[{result.variant}]"
+def junit_xml(results: Sequence[RunResult]) -> str:
+    """Return one document for the runs of one command: a test suite per variant, and a test case per check."""
+    return junit_document(results[0].scenario if results else "fencepost", [_suite(result) for result in results])
+
+
+def _suite(result: RunResult) -> Suite:
+    name = result.scenario if result.variant is None else f"{result.scenario}[{result.variant}]"
+    properties = {key: getattr(result, key) for key in ("seed", "target", "verdict", "replay", "trace_hash")}
+    return Suite(name, [_case(check, result.replay) for check in result.checks], result.wall_s, properties)
+
+
+def _case(check: CheckResult, replay: str) -> Case:
+    name = f"{check.id}: {check.statement}"
+    if check.is_as_expected:
+        return Case(name, "passed")
+    message = f"{check.outcome}, expected {check.expected}: {check.detail}"
+    status: CaseStatus = "error" if check.outcome == "unknown" else "failure"
+    return Case(name, status, message, (*check.violations, f"replay: {replay}"))
+
+
+def _add(parent: ElementTree.Element, tag: str, **attributes: object) -> ElementTree.Element:
+    texts = {key: _text(str(value)) for key, value in attributes.items() if value is not None}
+    return ElementTree.SubElement(parent, tag, texts)
 
 
 def _text(text: str) -> str:

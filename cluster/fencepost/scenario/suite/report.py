@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
-from xml.etree import ElementTree
 
 from jinja2 import Environment, PackageLoader, StrictUndefined
 
 from fencepost.analysis.report import EXIT_CODES
+from fencepost.analysis.report.junit import Case, CaseStatus, Suite, junit_document
 from fencepost.base.plain_text import shown
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service.result import ServiceResult, Status, counted
@@ -20,7 +20,7 @@ from fencepost.scenario.service.result import ServiceResult, Status, counted
 LABELS: dict[Status, str] = {"fail": "FAIL", "inconclusive": "????", "warn": "WARN", "pass": "PASS", "skip": "SKIP"}
 """In order of urgency."""
 
-_JUNIT_TAGS = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
+_JUNIT_STATUS: dict[Status, CaseStatus] = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
 _LINE_MAX = 10_000
 _NAMES_MAX = 70  # a list without spaces cannot be wrapped
 
@@ -119,22 +119,19 @@ class SuiteReport:
         }
 
     def to_junit(self) -> str:
-        """Return one test case per schedule. An inconclusive one is an error, so that CI does not show green."""
-        name = shown(self.service)
-        root = ElementTree.Element("testsuites")
-        counts = {"failures": self.named("fail"), "errors": self.named("inconclusive"), "skipped": self.named("skip")}
-        suite = ElementTree.SubElement(root, "testsuite", {key: str(len(names)) for key, names in counts.items()})
-        suite.attrib.update(name=name, tests=str(len(self.outcomes)), time=f"{self.wall_s:.1f}")
-        for each in self.outcomes:
-            case = ElementTree.SubElement(
-                suite, "testcase", classname=name, name=each.name, time=str(each.result.duration_s)
+        """Return one test case per schedule."""
+        cases = [
+            Case(
+                each.name,
+                _JUNIT_STATUS.get(each.result.status, "passed"),
+                shown(each.result.summary),
+                [*each.lines(), shown(self.rerun(each.name), _LINE_MAX)],
+                each.result.duration_s,
             )
-            detail = ElementTree.SubElement(case, _JUNIT_TAGS.get(each.result.status, "system-out"))
-            detail.text = "\n".join([*each.lines(), shown(self.rerun(each.name), _LINE_MAX)])
-            if each.result.status in _JUNIT_TAGS:
-                detail.set("message", shown(each.result.summary))
-        ElementTree.indent(root)
-        return f'<?xml version="1.0" encoding="UTF-8"?>\n{ElementTree.tostring(root, encoding="unicode")}\n'
+            for each in self.outcomes
+        ]
+        name = shown(self.service)
+        return junit_document(name, [Suite(name, cases, round(self.wall_s, 1))])
 
     def to_html(self) -> str:
         """Return a self-contained page that shows failures first."""
