@@ -3,7 +3,8 @@
 A client that asks for a committed offset gets the one that was acknowledged last, or one that a client asked to commit
 after it: a commit without an answer may have been carried out. A fetch that a coordinator of an earlier epoch answers
 without knowing that it was replaced is not judged: Kafka promises nothing there either, and the next commit or
-rebalance ends it. What such a coordinator acknowledges must be kept all the same.
+rebalance ends it. What such a coordinator acknowledges must be kept all the same. An offset that is committed in a
+transaction counts as acknowledged when the transaction is complete.
 """
 
 from __future__ import annotations
@@ -22,10 +23,16 @@ from fencepost.base.trace.groups import (
     OffsetRemoved,
     TxnOffsetResolved,
 )
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 
 _DELETED = "Dead"
+_OFFSETS_TOPIC = "__consumer_offsets"
 
 _Key = tuple[str, TopicPartition]
+
+
+def _is_commit(event: OffsetCommitted | TxnOffsetResolved) -> bool:
+    return isinstance(event, OffsetCommitted) or event.is_commit
 
 
 class _Kept:
@@ -47,7 +54,7 @@ class CommittedOffsetsKept(Invariant):
     """Compare what is fetched with what was acknowledged."""
 
     name = "committed-offsets-kept"
-    subject = each("offset commit", OffsetCommitted, persists=True)
+    subject = each("offset commit", OffsetCommitted, TxnOffsetResolved, where=_is_commit, persists=True)
     kinds = (
         OffsetCommitAsked.kind,
         OffsetCommitted.kind,
@@ -55,11 +62,15 @@ class CommittedOffsetsKept(Invariant):
         GroupStateChanged.kind,
         OffsetRemoved.kind,
         TxnOffsetResolved.kind,
+        TransactionEnded.kind,
+        TransactionStateChanged.kind,
     )
 
     def __init__(self) -> None:
         super().__init__()
         self._kept: dict[_Key, _Kept] = {}
+        self._completing: dict[int, list[TxnOffsetResolved]] = {}  # by producer ID
+        self._marker_epochs: dict[int, int] = {}
 
     def on_event(self, traced: Traced) -> None:
         """Take a request, an acknowledgement or a fetch in."""
@@ -69,16 +80,33 @@ class CommittedOffsetsKept(Invariant):
                 self._kept = {key: kept for key, kept in self._kept.items() if key[0] != event.group}
         elif isinstance(event, OffsetRemoved):
             self._of(event).asked.append(-1)
-        elif isinstance(event, OffsetCommitAsked) or (isinstance(event, TxnOffsetResolved) and event.is_commit):
+        elif isinstance(event, OffsetCommitAsked):
             self._of(event).asked.append(event.offset)
+        elif isinstance(event, TxnOffsetResolved | TransactionEnded | TransactionStateChanged):
+            self._on_transaction(event)
         elif isinstance(event, OffsetCommitted):
             self._of(event).settle(event.offset, event.epoch)
         elif isinstance(event, OffsetFetched):
             self._on_fetched(traced, event, self._of(event))
 
+    def _on_transaction(self, event: TxnOffsetResolved | TransactionEnded | TransactionStateChanged) -> None:
+        producer = event.producer_id
+        if isinstance(event, TxnOffsetResolved):
+            if event.is_commit:
+                self._of(event).asked.append(event.offset)
+                self._completing.setdefault(producer, []).append(event)
+        elif isinstance(event, TransactionEnded):
+            if event.topic == _OFFSETS_TOPIC:
+                epoch = self.model.leader_epoch(TopicPartition(event.topic, event.partition)) or 0
+                self._marker_epochs[producer] = max(epoch, self._marker_epochs.get(producer, NO_EPOCH))
+        elif event.state == "CompleteCommit":
+            epoch = self._marker_epochs.pop(producer, NO_EPOCH)
+            for resolved in self._completing.pop(producer, ()):
+                self._of(resolved).settle(resolved.offset, epoch)
+
     def at_end(self, evidence: Evidence) -> None:
         """A lost offset shows only when a client fetches it, so a loss in the offsets topic leaves a doubt."""
-        logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == "__consumer_offsets")
+        logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
         for log in logs:
             if any(origin.appended_us(offset) >= evidence.since_us for origin, offset in log.dropped_commits()):
                 self.doubt = Doubt(f"{log.key} lost committed records, and no client fetched a lost offset")
