@@ -41,8 +41,9 @@ _PLACES = {
     "simulated": "fencepost.testing.simulated",
 }
 
+if not TYPE_CHECKING:  # or type checkers would accept every misspelled name
 
-def __getattr__(name: str) -> Any:
-    if name not in _PLACES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(_PLACES[name]), name)
+    def __getattr__(name: str) -> Any:
+        if name not in _PLACES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(_PLACES[name]), name)

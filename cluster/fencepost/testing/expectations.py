@@ -4,11 +4,29 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, TypedDict
 
 from fencepost.lab.faults.verbs import scenario_keys
 
 DEFAULT_CHECK = "no-lost-acks"
+
+
+class CheckKeys(TypedDict, total=False):
+    """The keywords of `check`: the keys of an entry of a scenario's `expect:`."""
+
+    always: str
+    never: str
+    sometimes: str
+    eventually: str
+    finally_: str
+    within: str
+    of: str
+    between: Sequence[str]
+    verdict: str
+    optional: bool
+    topic: str
+    client: str
+    group: str
 
 
 class CheckFailed(AssertionError):
@@ -40,7 +58,7 @@ def verdict_error(result: Mapping[str, Any], text: str) -> AssertionError | None
     return error
 
 
-def expectations(statements: Sequence[str], keywords: dict[str, Any]) -> list[dict[str, Any]]:
+def expectations(statements: Sequence[str], keywords: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return the entries of a scenario's `expect:` that a call of `check` stands for. Raises TypeError."""
     if not all(isinstance(statement, str) for statement in statements):
         raise TypeError('check() takes invariants or conditions as strings, such as check("no-lost-acks")')

@@ -3,17 +3,18 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Generic, TypeVar
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, TypedDict, TypeVar
 
 from fencepost.base.fault_catalogue import CATALOGUE, FaultKind
+from fencepost.lab.faults.fault_methods import FaultMethods
 
 R = TypeVar("R")
 
 _STEP_OPTIONS = ("id", "timeout", "optional", "client_ids")
 
 
-class FaultVerbs(ABC, Generic[R]):
+class FaultVerbs(ABC, FaultMethods[R]):
     """Provides `kill(...)`, `power_off(...)`, `elect(...)` and so on. A subclass implements `_inject`.
 
     The first argument is what follows the verb in a scenario step. An operator step also takes its mapping as keywords:
@@ -27,14 +28,16 @@ class FaultVerbs(ABC, Generic[R]):
     def _inject(self, verb: str, argument: Any, options: dict[str, Any]) -> R:
         """Inject a fault. `options` have Python's spelling, such as `as_` and `for_`."""
 
-    if TYPE_CHECKING:
 
-        def __getattr__(self, verb: str) -> Callable[..., R]: ...
-
-
-def scenario_keys(keywords: dict[str, Any]) -> dict[str, Any]:
+def scenario_keys(keywords: Mapping[str, Any]) -> dict[str, Any]:
     """Spell Python keywords as a scenario does: `for_` as `for`, `replication_factor` as `replication-factor`."""
     return {name.rstrip("_").replace("_", "-"): value for name, value in keywords.items()}
+
+
+def summary(kind: FaultKind) -> str:
+    """Return the docstring of a verb's method."""
+    options = f" Options: {', '.join(kind.options)}." if kind.options else ""
+    return f"{kind.text[0].upper()}{kind.text[1:]}.{options}"
 
 
 def _method(kind: FaultKind) -> Callable[..., Any]:
@@ -58,12 +61,19 @@ def _method(kind: FaultKind) -> Callable[..., Any]:
         return self._inject(kind.verb, targets, {name: one for name, one in options.items() if one not in (None, "")})
 
     inject.__name__ = inject.__qualname__ = kind.verb.replace("-", "_")
-    inject.__doc__ = f"{kind.text[0].upper()}{kind.text[1:]}. Options: {', '.join(kind.options) or 'none'}."
+    inject.__doc__ = summary(kind)
     return inject
 
 
 for _kind in CATALOGUE:
     setattr(FaultVerbs, _kind.verb.replace("-", "_"), _method(_kind))
+
+
+class TopicKeys(TypedDict, total=False):
+    """The keywords of `create_topic` that only a create-topic step has."""
+
+    topic: str
+    replicas: Sequence[str | Sequence[str]]
 
 
 def topic_keys(name: str | Mapping[str, Any], partitions: int, **keys: Any) -> dict[str, Any]:
