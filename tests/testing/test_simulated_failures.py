@@ -163,3 +163,14 @@ def test_the_report_starts_with_the_seed_and_the_faults(ending, kind) -> None:
     seed, title, fault, *_ = text.splitlines()
     assert seed.startswith("seed 1 ") and title == "Faults:" and fault.endswith("restart b1")
     assert text.count("__consumer_offsets") == 1
+
+
+def test_failed_wait_and_check_show_the_values() -> None:
+    @simulated(brokers=1, topics={"orders": 1}, seeds=1, profile="fast")
+    async def test(sim: Sim) -> None:
+        with pytest.raises(TimeoutError, match=r"leo\(orders-0\) was 0"):
+            await sim.wait("leo(orders-0) == 5", timeout="1s")
+        with pytest.raises(CheckFailed, match=r"leader\(orders-0\) was b1"):
+            sim.check("leader(orders-0) != b1")
+
+    test()

@@ -7,14 +7,16 @@ import re
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from contextvars import copy_context
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, Unpack
 
-from fencepost.lab.faults.verbs import FaultVerbs, topic_keys
+from fencepost.base.own_clients import LAB
+from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, topic_keys
 from fencepost.lab.selectors import SelectorError
 from fencepost.scenario import Broken, Lab
 from fencepost.scenario.language.values import TOTALS
-from fencepost.testing.expectations import CheckFailed, Inconclusive, expectations
+from fencepost.testing.expectations import CheckFailed, CheckKeys, Inconclusive, expectations
 from fencepost.testing.pending_fault import PendingFault
+from fencepost.testing.processing import processed_event, require_partition
 from fencepost.testing.unawaited import Unawaited, must_await
 
 APPLICATION = "app"
@@ -70,7 +72,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
-        **keys: Any,
+        **keys: Unpack[TopicKeys],
     ) -> None:
         """Create a topic. It also takes the keys of a create-topic step, such as `replicas`."""
         await self.fault(
@@ -83,13 +85,17 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         __tracebackhide__ = True
         self._lab.bindings.update({name: broken.targets for name, broken in names.items()})
         if not await self._in_lab(lambda: self._lab.wait(condition, timeout)):
-            raise TimeoutError(f"After {timeout} it was still not true that {condition}.")
+            raise TimeoutError(f"After {timeout} it was still not true that {condition}{self._values(condition)}.")
+
+    def _values(self, condition: str) -> str:
+        values = self._lab.describe_values(condition)
+        return f": {values}" if values else ""
 
     def is_true(self, condition: str) -> bool:
         """Whether a condition is true now."""
         return self._lab.is_true(condition)
 
-    def check(self, id: str | None = None, *more: str, **statement: Any) -> None:  # noqa: A002
+    def check(self, id: str | None = None, *more: str, **statement: Unpack[CheckKeys]) -> None:  # noqa: A002
         """Require an invariant such as `no-lost-acks` to hold for the whole run, or a condition to be true now.
 
         With keywords it is an entry of a scenario's `expect:`: `check("led", always="all-partitions-led")`.
@@ -111,10 +117,22 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         except SelectorError:  # an invariant, or a mistake that Lab.check reports
             return False
         if not is_true:
-            raise CheckFailed(f"It is not true that {statement}.")
+            raise CheckFailed(f"It is not true that {statement}{self._values(statement)}.")
         if self._lab.is_vacuous(statement):
             raise Inconclusive(f"{statement} proves nothing, because no record has reached a broker.")
         return True
+
+    def processed(
+        self, record: object, partition: int | None = None, offset: int | None = None, *, group: str = ""
+    ) -> None:
+        """Report that the application has finished a record, for checks such as `worked-at-least-once`.
+
+        `record` is a consumed record of aiokafka, confluent-kafka or kafka-python, or a topic's name followed by a
+        partition and an offset. `group` is needed if several groups consume the topic. Raises LabError.
+        """
+        event = processed_event(record, partition, offset, group)
+        require_partition(event, self._lab.partitions)
+        self._lab.target.emit(LAB, event)
 
     def report(self, path: str | Path) -> None:
         """Write the HTML report to this file once the run has ended."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import timedelta
 
@@ -48,6 +48,12 @@ class Operator:
         self._producers: dict[str, StepProducer] = {}
         self._throttles: list[asyncio.Task[None]] = []
         self._is_finishing = False
+        self._lockouts: set[tuple[str | None, ...]] = set()
+
+    @property
+    def locked_out(self) -> Collection[str]:
+        """The users whose password was changed, or that lack a permission which was revoked."""
+        return {str(lockout[0]) for lockout in self._lockouts}
 
     async def perform(self, step: str, operation: models.Operation) -> None:
         """Carry out an operation. Raises Rejected, after recording that in the trace.
@@ -61,6 +67,16 @@ class Operator:
             except Rejected as rejected:
                 self._target.emit(LAB, StepEnded(step, f"{REFUSED}{rejected.reason}"))
                 raise
+            self._track_lockout(operation)
+
+    def _track_lockout(self, operation: models.Operation) -> None:
+        match operation:
+            case models.Password():
+                self._lockouts.add((operation.user,))
+            case models.Revoke():
+                self._lockouts.add((operation.user, operation.operation, operation.topic, operation.group))
+            case models.Grant():
+                self._lockouts.discard((operation.user, operation.operation, operation.topic, operation.group))
 
     async def produce(self, step: str, operation: models.Produce, partition_count: int) -> list[str]:
         """Send records from a client that is named after the step. Return the error of each unacknowledged one."""

@@ -16,7 +16,7 @@ Selectors are resolved at the time of the call. Faults that are still active are
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
 from random import Random
@@ -26,6 +26,7 @@ from pydantic import ValidationError
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import Hits
+from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import RESERVED_NAMES
 from fencepost.base.trace.events import (
     ControllerActivated,
@@ -57,6 +58,7 @@ from fencepost.scenario.language.step_planner import StepPlanner
 from fencepost.scenario.language.steps import FullStep
 from fencepost.scenario.language.validation_errors import what_is_wrong
 from fencepost.scenario.run.observer import TIMED_OUT, Observer
+from fencepost.scenario.run.watches import told_now
 
 _ROLE_CHANGES = (
     ControllerActivated.kind,
@@ -147,6 +149,12 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         scope.now_us = self._target.now_us()
         self._learn_topics()
         return self._planner.expression(condition).is_true(scope)
+
+    def describe_values(self, condition: str) -> str:
+        """Return the current values of a condition's terms, such as `acked(shop) was 37`."""
+        scope = self._observer.scope
+        scope.now_us = self._target.now_us()
+        return told_now(self._planner.expression(condition), scope)
 
     def is_vacuous(self, condition: str) -> bool:
         """Whether a condition is about the outcomes of records, and there have been none."""
@@ -241,6 +249,16 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     def bootstrap(self) -> str:
         """Kafka's `bootstrap.servers` of the cluster."""
         return self._target.bootstrap
+
+    @property
+    def partitions(self) -> Collection[TopicPartition]:
+        """Every partition that the cluster has or had."""
+        return self._observer.view.partitions.keys()
+
+    @property
+    def locked_out(self) -> Collection[str]:
+        """The users whose password a step has changed, or that lack a permission which a step revoked."""
+        return self._operator.locked_out
 
     def add_client(self, name: str, control: ClientControl) -> None:
         """Let steps name a client, and kill, stop, pause and start it."""
