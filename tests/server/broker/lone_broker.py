@@ -341,7 +341,7 @@ class LoneBroker:
             "DeleteAcls": lambda: controller.delete_acls(image, request),
             "UpdateFeatures": lambda: controller.update_features(image, configs, request),
             "UnregisterBroker": lambda: controller.unregister_broker(image, configs, request),
-            "DescribeQuorum": lambda: controller.Decision((), self.quorum),
+            "DescribeQuorum": lambda: controller.ControllerResult((), self.quorum),
             "AllocateProducerIds": lambda: controller.allocate_producer_ids(image, request),
         }
         decision = decide[method]()

@@ -13,7 +13,7 @@ from named_requests import named_body, named_request
 from fencepost.base.security.acls import Acl, Authorizer, Operation, Pattern, Permission, Resource
 from fencepost.base.security.listeners import SASL_PLAINTEXT, Listener
 from fencepost.server.broker import APIS
-from fencepost.server.broker.authorization import serve_permitted
+from fencepost.server.broker.authorization import serve_authorized
 from fencepost.server.broker.request import Request
 
 PRODUCE, FETCH, METADATA, HEARTBEAT = 0, 1, 3, 12
@@ -202,15 +202,15 @@ def test_no_api_serves_whoever_may_do_nothing(api: Any) -> None:
         served: list[int] = []
 
         class Answer:
-            review = None
+            response_filter = None
             body = b""
 
-            def answer(self, body: Any) -> None:
+            def respond(self, body: Any) -> None:
                 self.body = b"".join(body)
 
         for version in range(api.oldest, api.newest + 1):
             request = Request(api.key, version, "me", memoryview(named_body(api.key, version)))
-            serve_permitted(lambda _c, request, _s: served.append(request.version), context, request, Answer())  # type: ignore[arg-type]
+            serve_authorized(lambda _c, request, _s: served.append(request.version), context, request, Answer())  # type: ignore[arg-type]
         expected = api.name in (*FREE, *BY_THEMSELVES, *EMPTY)
         assert served == (list(range(api.oldest, api.newest + 1)) if expected else [])
 

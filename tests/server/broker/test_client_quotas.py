@@ -10,7 +10,7 @@ from lone_broker import LoneBroker, batch, on_broker, turns
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
-from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, Meter, RateWindow
+from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor, RateWindow
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity, read_snapshot, write_snapshot
 
 DESCRIBE, ALTER = 48, 49
@@ -152,16 +152,16 @@ def test_the_most_specific_quota_counts() -> None:
     order = ["uc", "uC", "u", "Uc", "UC", "U", "c", "C"]
     for first in range(len(order)):
         quotas = quotas_of(**{name: float(number + 1) for number, name in enumerate(order) if number >= first})
-        meter = quotas.meter(PRODUCE, NOBODY, "app")
-        assert meter is not None and meter.limit == first + 1
-    assert quotas_of(c=1.0).meter(PRODUCE, NOBODY, "other") is None
-    assert quotas_of(c=1.0).meter(FETCH, NOBODY, "app") is None
+        sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+        assert sensor is not None and sensor.limit == first + 1
+    assert quotas_of(c=1.0).sensor(PRODUCE, NOBODY, "other") is None
+    assert quotas_of(c=1.0).sensor(FETCH, NOBODY, "app") is None
 
 
 def test_clients_share_a_quota_of_their_user_and_not_one_of_client_ids() -> None:
     def is_shared(**limits: float) -> bool:
         quotas = quotas_of(**limits)
-        one, other = quotas.meter(PRODUCE, NOBODY, "one"), quotas.meter(PRODUCE, NOBODY, "other")
+        one, other = quotas.sensor(PRODUCE, NOBODY, "one"), quotas.sensor(PRODUCE, NOBODY, "other")
         assert one is not None and other is not None
         one.charge(10_000, 0)
         return other.charge(0, 0) > 0
@@ -172,9 +172,9 @@ def test_clients_share_a_quota_of_their_user_and_not_one_of_client_ids() -> None
 
 def test_a_user_that_logged_in_has_its_own_quota() -> None:
     named = quotas_of(u=100.0)
-    assert named.meter(PRODUCE, NOBODY, "app") is not None and named.meter(PRODUCE, "User:ann", "app") is None
+    assert named.sensor(PRODUCE, NOBODY, "app") is not None and named.sensor(PRODUCE, "User:ann", "app") is None
     quotas = quotas_of(U=100.0)
-    of_ann, of_bob = quotas.meter(PRODUCE, "User:ann", "app"), quotas.meter(PRODUCE, "User:bob", "app")
+    of_ann, of_bob = quotas.sensor(PRODUCE, "User:ann", "app"), quotas.sensor(PRODUCE, "User:bob", "app")
     assert of_ann is not None and of_bob is not None
     of_ann.charge(10_000, 0)
     assert of_ann.charge(0, 0) > 0 and of_bob.charge(0, 0) == 0
@@ -182,13 +182,13 @@ def test_a_user_that_logged_in_has_its_own_quota() -> None:
 
 def test_other_quotas_forget_nothing_that_was_measured() -> None:
     quotas = quotas_of(C=100.0)
-    meter = quotas.meter(PRODUCE, NOBODY, "app")
-    assert meter is not None
-    meter.charge(10_000, 0)
+    sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+    assert sensor is not None
+    sensor.charge(10_000, 0)
     image = MetadataImage(2, 1, "c", client_quotas={(("client-id", None),): {PRODUCE: 200.0}})
     quotas.image_changed(image)
-    meter = quotas.meter(PRODUCE, NOBODY, "app")
-    assert meter is not None and meter.limit == 200 and meter.charge(0, 0) > 0
+    sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+    assert sensor is not None and sensor.limit == 200 and sensor.charge(0, 0) > 0
     quotas.image_changed(MetadataImage(3, 1, "c"))
     assert not quotas.is_enforced
 
@@ -206,10 +206,10 @@ def test_a_rate_is_spread_over_all_windows_but_one_and_old_windows_are_forgotten
 
 
 def test_a_client_that_was_too_fast_is_slowed_down_until_its_rate_is_what_it_may_be() -> None:
-    meter = Meter(RateWindow(11, 1000), 100.0, 10_000)
-    assert meter.charge(1000, 0) == 0, "a burst of all windows is allowed"
-    assert meter.charge(500, 0) == 5000, "150 a second over 10 s: after 5 s more it is 100"
-    assert meter.burst_bytes == 1000
+    sensor = QuotaSensor(RateWindow(11, 1000), 100.0, 10_000)
+    assert sensor.charge(1000, 0) == 0, "a burst of all windows is allowed"
+    assert sensor.charge(500, 0) == 5000, "150 a second over 10 s: after 5 s more it is 100"
+    assert sensor.burst_bytes == 1000
 
 
 # --- enforced ------------------------------------------------------------------------------------
@@ -302,6 +302,6 @@ def test_without_quotas_nothing_is_measured() -> None:
         broker.add_topic("orders")
         await broker.client().ask(0, 7, produce(bytes(9_000)))
         assert not broker.context.quotas.is_enforced
-        assert broker.context.quotas._meters == {}
+        assert broker.context.quotas._sensors == {}
 
     on_broker(run)

@@ -31,7 +31,7 @@ def test_time_goes_on_for_a_shard_that_failed_once_when_it_was_told_of_it(monkey
     async def run(broker: LoneBroker) -> None:
         await Transactor(broker).prepare()
         commits = {TopicPartition("orders", 0): CommitOffset(7, commit_timestamp_ms=EPOCH_MS)}
-        await broker.context.groups.ask(
+        await broker.context.groups.submit(
             "g", lambda shard, token, now: shard.commit(token, "g", MemberIdentity(""), commits, now)
         )
         monkeypatch.setattr(GroupShard, "time_passed", fail_once)

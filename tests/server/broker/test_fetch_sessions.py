@@ -185,7 +185,7 @@ def message(*topics: str) -> FetchRequest:
 
 
 def begun(sessions: FetchSessions, now_ms: int, *topics: str) -> int:
-    session = sessions.begin(message(*topics), False, now_ms)
+    session = sessions.create(message(*topics), False, now_ms)
     return 0 if session is None else session.session_id
 
 

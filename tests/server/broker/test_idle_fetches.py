@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from itertools import product
 from typing import Any
 
@@ -10,7 +11,7 @@ from lone_broker import LoneBroker, on_broker
 from test_fetch import FETCH, append, fetch, parts, values
 
 from fencepost.protocol.wire import MalformedMessage, decode_fetch_request
-from fencepost.server.broker.apis.fetch import _Reading
+from fencepost.server.broker.apis.fetch import _FetchAttempt
 
 
 @pytest.mark.parametrize("version", [4, 5, 9, 11, 12, 18])
@@ -27,8 +28,9 @@ def test_responses_equal_those_of_the_full_read(version: int, isolation_level: i
             for number, offset, epoch, fetched_epoch in product((0, 7), (0, 2, 3), (-1, 0, 1), (-1, 0, 1))
         ]
         quick = await broker.client().ask(FETCH, version, request)
-        monkeypatch.setattr("fencepost.protocol.wire.fetch._CACHED_FROM", 1000)
-        monkeypatch.setattr(_Reading, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows])
+        monkeypatch.setattr(
+            _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
+        )
         assert len(parts(quick)) == 54
         assert quick == await broker.client().ask(FETCH, version, request)
 
@@ -49,12 +51,19 @@ def test_a_cached_result_does_not_outlive_a_change(change: str, monkeypatch: Any
         broker.add_topic("orders")
         append(broker, "orders", b"a", b"b")
         request = fetch(("orders", 2, {"current_leader_epoch": 0}), max_wait_ms=0)
-        monkeypatch.setattr("fencepost.protocol.wire.fetch._CACHED_FROM", 1)
+        # The cache is keyed by identity, so reuse the decoded request, as a fetch session reuses its partitions.
+        decode = cache(decode_fetch_request)
+        monkeypatch.setattr(
+            "fencepost.server.broker.apis.fetch.decode_fetch_request",
+            lambda version, body: decode(version, bytes(body)),
+        )
         before = await broker.client().ask(FETCH, 12, request)
         assert broker.partition("orders").idle_fetch is not None
         CHANGES[change](broker)
         after = await broker.client().ask(FETCH, 12, request)
-        monkeypatch.setattr(_Reading, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows])
+        monkeypatch.setattr(
+            _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
+        )
         assert before != after == await broker.client().ask(FETCH, 12, request)
 
     on_broker(run)

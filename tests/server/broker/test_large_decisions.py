@@ -22,7 +22,7 @@ async def commit_many(broker: LoneBroker, topic: str) -> None:
     """Let group `g` commit offsets of many partitions, each in a batch of its own."""
     for number in range(COUNT):
         commits = {TopicPartition(topic, number): CommitOffset(7, commit_timestamp_ms=EPOCH_MS)}
-        answer = await broker.context.groups.ask(
+        answer = await broker.context.groups.submit(
             "g", lambda shard, token, now, commits=commits: shard.commit(token, "g", NOBODY, commits, now)
         )
         assert set(answer.values()) == {ErrorCode.NONE}
@@ -45,7 +45,7 @@ def with_many_offsets(test: Any, **properties: str) -> None:
 
 def test_a_group_is_deleted_with_more_offsets_than_a_batch_holds() -> None:
     async def test(broker: LoneBroker) -> None:
-        answer = await broker.context.groups.ask("g", lambda shard, token, now: shard.delete(token, "g"))
+        answer = await broker.context.groups.submit("g", lambda shard, token, now: shard.delete(token, "g"))
         assert answer is ErrorCode.NONE
         assert not broker.context.groups.look_up("g", lambda shard: shard.listed())
 
@@ -54,7 +54,7 @@ def test_a_group_is_deleted_with_more_offsets_than_a_batch_holds() -> None:
 
 def test_more_offsets_of_a_deleted_topic_than_a_batch_holds_are_forgotten() -> None:
     async def test(broker: LoneBroker) -> None:
-        broker.context.groups.tell_all(lambda shard: shard.on_topics_deleted(["orders"]))
+        broker.context.groups.submit_to_all(lambda shard: shard.on_topics_deleted(["orders"]))
 
     with_many_offsets(test)
 

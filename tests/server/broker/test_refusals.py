@@ -19,7 +19,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.lab.errors import LabError
 from fencepost.lab.targets.kafka.distribution import find_distribution
 from fencepost.server.broker import APIS
-from fencepost.server.broker.error_responses import refusal
+from fencepost.server.broker.error_responses import error_response
 from fencepost.server.broker.request import Request
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
@@ -30,7 +30,7 @@ WHOLE, TOPIC, MEMBER = ErrorCode.INVALID_REQUEST, ErrorCode.UNKNOWN_TOPIC_OR_PAR
 def refused(broker: LoneBroker, api_key: int, version: int, error: ErrorCode, **values: Any) -> Any:
     """Refuse a request in which everything has a name, and read the answer as a client does."""
     body = named_body(api_key, version, **values)
-    answer = refusal(broker.context, Request(api_key, version, "me", memoryview(body)), error)
+    answer = error_response(broker.context, Request(api_key, version, "me", memoryview(body)), error)
     assert answer is not None
     data = b"".join(answer)
     message, size = entity_reader(load_response_schema(api_key, version))(data, 0)
@@ -131,7 +131,9 @@ def test_a_fetch_within_a_session_is_refused_for_all_partitions_of_the_session()
         first = await client.ask(FETCH, 13, fetch(topic_id, 0, 0))
         assert first.session_id
         body = encoded_request(FETCH, 13, fetch(None, first.session_id, 1))
-        answer = refusal(broker.context, Request(FETCH, 13, "me", memoryview(body)), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+        answer = error_response(
+            broker.context, Request(FETCH, 13, "me", memoryview(body)), ErrorCode.NOT_LEADER_OR_FOLLOWER
+        )
         told, _ = entity_reader(load_response_schema(FETCH, 13))(b"".join(answer or ()), 0)
         assert (told.session_id, errors_in(told)) == (first.session_id, ["NOT_LEADER_OR_FOLLOWER"])
         later = await client.ask(FETCH, 13, fetch(None, first.session_id, 2))
@@ -149,7 +151,7 @@ def fetch(topic_id: UUID | None, session_id: int, epoch: int) -> dict[str, Any]:
 def test_a_produce_that_wants_no_answer_gets_none() -> None:
     async def run(broker: LoneBroker) -> None:
         body = memoryview(named_body(PRODUCE, 9, acks=0))
-        assert refusal(broker.context, Request(PRODUCE, 9, "me", body), WHOLE) is None
+        assert error_response(broker.context, Request(PRODUCE, 9, "me", body), WHOLE) is None
 
     on_broker(run)
 
@@ -157,7 +159,7 @@ def test_a_produce_that_wants_no_answer_gets_none() -> None:
 def test_api_versions_of_an_unsupported_version_say_how_to_ask_again() -> None:
     async def run(broker: LoneBroker) -> None:
         body = memoryview(named_body(API_VERSIONS, 4))
-        answer = refusal(broker.context, Request(API_VERSIONS, 4, "me", body), ErrorCode.UNSUPPORTED_VERSION)
+        answer = error_response(broker.context, Request(API_VERSIONS, 4, "me", body), ErrorCode.UNSUPPORTED_VERSION)
         told, _ = entity_reader(load_response_schema(API_VERSIONS, 0))(b"".join(answer or ()), 0)
         assert [(each.api_key, each.min_version, each.max_version) for each in told.api_keys] == [(18, 0, 4)]
 

@@ -17,7 +17,7 @@ from test_transaction_apis import END_TXN, PROPERTIES, Transactor
 
 from fencepost.server.broker import APIS
 from fencepost.server.broker.network import router
-from fencepost.server.broker.request import Slot
+from fencepost.server.broker.request import ResponseSlot
 
 LIST_OFFSETS, DELETE_RECORDS = 2, 21
 
@@ -32,7 +32,7 @@ def offset_at(timestamp: int) -> tuple[int, int, Any]:
 
 
 def test_no_request_begins_before_the_previous_one_has_finished(monkeypatch: pytest.MonkeyPatch) -> None:
-    begun: list[Slot] = []
+    begun: list[ResponseSlot] = []
     stalling = {api.key: replace(api, serve=lambda _context, _request, slot: begun.append(slot)) for api in APIS}
     monkeypatch.setattr(router, "API_BY_KEY", stalling)
 
@@ -43,7 +43,7 @@ def test_no_request_begins_before_the_previous_one_has_finished(monkeypatch: pyt
             for _ in pair:
                 await turns(2)
                 assert len(begun) == 1, [api.name for api in pair]
-                begun.pop().answer_nothing()
+                begun.pop().skip_response()
             await turns(1)
 
     on_broker(run)

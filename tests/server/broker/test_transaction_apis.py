@@ -160,7 +160,7 @@ def test_a_coordinator_that_leads_again_forgets_what_it_had_begun_before() -> No
             broker.change_partition("__transaction_state", number, leader=NodeId(leader), leader_epoch=epoch)
         await turns()
         with pytest.raises(KafkaError) as refused:
-            await before.ask(lambda shard, token, now: shard.fence(token, "t", 2, now))
+            await before.submit(lambda shard, token, now: shard.fence(token, "t", 2, now))
         assert refused.value.code is ErrorCode.NOT_COORDINATOR
         assert await producer.end(True) == "NONE"
 

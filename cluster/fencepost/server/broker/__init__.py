@@ -1,4 +1,4 @@
-"""Broker: the Kafka API. A listener, a router, and one file for each API, over a narrow context."""
+"""The broker's Kafka API: listeners, request routing, and one handler module per API."""
 
 from fencepost.server.broker.context import BrokerContext, BrokerRuntime, ControllerPort
 from fencepost.server.broker.network.listener import KafkaListener

@@ -19,14 +19,14 @@ from fencepost.protocol.wire import ApiKey, Message, decode_request
 from fencepost.protocol.wire.messages import encode_message, read_answer
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
-from fencepost.server.broker.error_responses import refusal
-from fencepost.server.broker.request import Request, Serve, Slot
+from fencepost.server.broker.error_responses import error_response
+from fencepost.server.broker.request import Request, ResponseSlot, Serve
 from fencepost.server.broker.security.visibility import RESPONSE_FILTERS, resource_name
 from fencepost.server.metadata import GROUP_RESOURCE, TOPIC_RESOURCE
 
 TOPIC, GROUP, CLUSTER, TRANSACTION = Resource.TOPIC, Resource.GROUP, Resource.CLUSTER, Resource.TRANSACTIONAL_ID
 READ, WRITE, CREATE, DELETE = Operation.READ, Operation.WRITE, Operation.CREATE, Operation.DELETE
-ALTER, DESCRIBE, ACT = Operation.ALTER, Operation.DESCRIBE, Operation.CLUSTER_ACTION
+ALTER, DESCRIBE, CLUSTER_ACTION = Operation.ALTER, Operation.DESCRIBE, Operation.CLUSTER_ACTION
 DESCRIBE_CONFIGS, ALTER_CONFIGS = Operation.DESCRIBE_CONFIGS, Operation.ALTER_CONFIGS
 
 ERRORS: Mapping[Resource, ErrorCode] = {
@@ -46,7 +46,7 @@ class Requirement(NamedTuple):
     field: str = ""
 
 
-class Parts(NamedTuple):
+class ElementRequirement(NamedTuple):
     """A permission on the resource that each element of an array names."""
 
     field: str
@@ -54,7 +54,7 @@ class Parts(NamedTuple):
     resource: Resource
 
 
-_WHOLE: Mapping[int, Sequence[Requirement]] = {
+_REQUEST_REQUIREMENTS: Mapping[int, Sequence[Requirement]] = {
     ApiKey.OFFSET_COMMIT: [Requirement(READ, GROUP, "group_id")],
     ApiKey.OFFSET_FETCH: [Requirement(DESCRIBE, GROUP, "group_id")],
     ApiKey.JOIN_GROUP: [Requirement(READ, GROUP, "group_id")],
@@ -103,86 +103,86 @@ _WHOLE: Mapping[int, Sequence[Requirement]] = {
     ApiKey.ALTER_SHARE_GROUP_OFFSETS: [Requirement(READ, GROUP, "group_id")],
     ApiKey.DELETE_SHARE_GROUP_OFFSETS: [Requirement(DELETE, GROUP, "group_id")],
 }
-"""What a request needs as a whole. Every element of an array counts; null and missing fields need nothing."""
+"""Permissions that the whole request needs. Every element of an array is checked; null and missing fields are not."""
 
-_PARTS: Mapping[int, Parts] = {
-    ApiKey.LIST_OFFSETS: Parts("topics", DESCRIBE, TOPIC),
-    ApiKey.METADATA: Parts("topics", DESCRIBE, TOPIC),
-    ApiKey.OFFSET_COMMIT: Parts("topics", READ, TOPIC),
-    ApiKey.OFFSET_FETCH: Parts("groups", DESCRIBE, GROUP),
-    ApiKey.FIND_COORDINATOR: Parts("coordinator_keys", DESCRIBE, GROUP),
-    ApiKey.DESCRIBE_GROUPS: Parts("groups", DESCRIBE, GROUP),
-    ApiKey.CREATE_TOPICS: Parts("topics", CREATE, TOPIC),
-    ApiKey.DELETE_TOPICS: Parts("topics", DELETE, TOPIC),
-    ApiKey.DELETE_RECORDS: Parts("topics", DELETE, TOPIC),
-    ApiKey.OFFSET_FOR_LEADER_EPOCH: Parts("topics", DESCRIBE, TOPIC),
-    ApiKey.ADD_PARTITIONS_TO_TXN: Parts("v3_and_below_topics", WRITE, TOPIC),
-    ApiKey.TXN_OFFSET_COMMIT: Parts("topics", READ, TOPIC),
-    ApiKey.DESCRIBE_CONFIGS: Parts("resources", DESCRIBE_CONFIGS, TOPIC),
-    ApiKey.ALTER_CONFIGS: Parts("resources", ALTER_CONFIGS, TOPIC),
-    ApiKey.CREATE_PARTITIONS: Parts("topics", ALTER, TOPIC),
-    ApiKey.DELETE_GROUPS: Parts("groups_names", DELETE, GROUP),
-    ApiKey.INCREMENTAL_ALTER_CONFIGS: Parts("resources", ALTER_CONFIGS, TOPIC),
-    ApiKey.OFFSET_DELETE: Parts("topics", READ, TOPIC),
-    ApiKey.DESCRIBE_PRODUCERS: Parts("topics", READ, TOPIC),
-    ApiKey.DESCRIBE_TRANSACTIONS: Parts("transactional_ids", DESCRIBE, TRANSACTION),
-    ApiKey.CONSUMER_GROUP_DESCRIBE: Parts("group_ids", DESCRIBE, GROUP),
-    ApiKey.DESCRIBE_TOPIC_PARTITIONS: Parts("topics", DESCRIBE, TOPIC),
-    ApiKey.SHARE_GROUP_DESCRIBE: Parts("group_ids", DESCRIBE, GROUP),
-    ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS: Parts("groups", DESCRIBE, GROUP),
-    ApiKey.ALTER_SHARE_GROUP_OFFSETS: Parts("topics", READ, TOPIC),
-    ApiKey.DELETE_SHARE_GROUP_OFFSETS: Parts("topics", READ, TOPIC),
+_ELEMENT_REQUIREMENTS: Mapping[int, ElementRequirement] = {
+    ApiKey.LIST_OFFSETS: ElementRequirement("topics", DESCRIBE, TOPIC),
+    ApiKey.METADATA: ElementRequirement("topics", DESCRIBE, TOPIC),
+    ApiKey.OFFSET_COMMIT: ElementRequirement("topics", READ, TOPIC),
+    ApiKey.OFFSET_FETCH: ElementRequirement("groups", DESCRIBE, GROUP),
+    ApiKey.FIND_COORDINATOR: ElementRequirement("coordinator_keys", DESCRIBE, GROUP),
+    ApiKey.DESCRIBE_GROUPS: ElementRequirement("groups", DESCRIBE, GROUP),
+    ApiKey.CREATE_TOPICS: ElementRequirement("topics", CREATE, TOPIC),
+    ApiKey.DELETE_TOPICS: ElementRequirement("topics", DELETE, TOPIC),
+    ApiKey.DELETE_RECORDS: ElementRequirement("topics", DELETE, TOPIC),
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: ElementRequirement("topics", DESCRIBE, TOPIC),
+    ApiKey.ADD_PARTITIONS_TO_TXN: ElementRequirement("v3_and_below_topics", WRITE, TOPIC),
+    ApiKey.TXN_OFFSET_COMMIT: ElementRequirement("topics", READ, TOPIC),
+    ApiKey.DESCRIBE_CONFIGS: ElementRequirement("resources", DESCRIBE_CONFIGS, TOPIC),
+    ApiKey.ALTER_CONFIGS: ElementRequirement("resources", ALTER_CONFIGS, TOPIC),
+    ApiKey.CREATE_PARTITIONS: ElementRequirement("topics", ALTER, TOPIC),
+    ApiKey.DELETE_GROUPS: ElementRequirement("groups_names", DELETE, GROUP),
+    ApiKey.INCREMENTAL_ALTER_CONFIGS: ElementRequirement("resources", ALTER_CONFIGS, TOPIC),
+    ApiKey.OFFSET_DELETE: ElementRequirement("topics", READ, TOPIC),
+    ApiKey.DESCRIBE_PRODUCERS: ElementRequirement("topics", READ, TOPIC),
+    ApiKey.DESCRIBE_TRANSACTIONS: ElementRequirement("transactional_ids", DESCRIBE, TRANSACTION),
+    ApiKey.CONSUMER_GROUP_DESCRIBE: ElementRequirement("group_ids", DESCRIBE, GROUP),
+    ApiKey.DESCRIBE_TOPIC_PARTITIONS: ElementRequirement("topics", DESCRIBE, TOPIC),
+    ApiKey.SHARE_GROUP_DESCRIBE: ElementRequirement("group_ids", DESCRIBE, GROUP),
+    ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS: ElementRequirement("groups", DESCRIBE, GROUP),
+    ApiKey.ALTER_SHARE_GROUP_OFFSETS: ElementRequirement("topics", READ, TOPIC),
+    ApiKey.DELETE_SHARE_GROUP_OFFSETS: ElementRequirement("topics", READ, TOPIC),
 }
-"""What each element of a request needs."""
+"""The permission that each element of a request needs."""
 
-_OLDER_PARTS: Mapping[int, Parts] = {
-    ApiKey.OFFSET_FETCH: Parts("topics", DESCRIBE, TOPIC),
-    ApiKey.DELETE_TOPICS: Parts("topic_names", DELETE, TOPIC),
+_LEGACY_ELEMENT_REQUIREMENTS: Mapping[int, ElementRequirement] = {
+    ApiKey.OFFSET_FETCH: ElementRequirement("topics", DESCRIBE, TOPIC),
+    ApiKey.DELETE_TOPICS: ElementRequirement("topic_names", DELETE, TOPIC),
 }
-"""For versions that lack the array in `_PARTS`."""
+"""For versions that lack the array named in `_ELEMENT_REQUIREMENTS`."""
 
 _CLUSTER_WIDE: Mapping[int, Operation] = {
     ApiKey.CREATE_TOPICS: CREATE,
     ApiKey.DELETE_TOPICS: DELETE,
-    ApiKey.OFFSET_FOR_LEADER_EPOCH: ACT,
-    ApiKey.WRITE_TXN_MARKERS: ACT,
+    ApiKey.OFFSET_FOR_LEADER_EPOCH: CLUSTER_ACTION,
+    ApiKey.WRITE_TXN_MARKERS: CLUSTER_ACTION,
 }
 """A permission on the cluster that replaces all other checks."""
 
 
-def serve_permitted(serve: Serve, context: BrokerContext, request: Request, slot: Slot) -> None:
-    """Handle what the client is permitted to do, and reject the rest. Raises MalformedMessage."""
+def serve_authorized(serve: Serve, context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Handle the authorized elements of a request, and reject the rest. Raises MalformedMessage."""
     key = request.api_key
-    if key not in _WHOLE and key not in _PARTS and key not in RESPONSE_FILTERS:
+    if key not in _REQUEST_REQUIREMENTS and key not in _ELEMENT_REQUIREMENTS and key not in RESPONSE_FILTERS:
         serve(context, request, slot)
         return
     message = decode_request(key, request.version, request.body)
     rejected: list[Message] = []
-    if key not in _CLUSTER_WIDE or not context.may(_CLUSTER_WIDE[key], CLUSTER):
+    if key not in _CLUSTER_WIDE or not context.is_authorized(_CLUSTER_WIDE[key], CLUSTER):
         error = _request_error(context, request, message)
         if error is not NO_ERROR:
-            slot.answer([encode_message(_rejection(context, request, error))])
+            slot.respond([encode_message(_rejection(context, request, error))])
             return
         requests = _split_by_error(context, request, message)
         rejected = [_rejection(context, each, error) for error, each in requests.items() if error is not NO_ERROR]
         if NO_ERROR not in requests:
-            slot.answer([encode_message(reduce(_merged, rejected))])
+            slot.respond([encode_message(reduce(_merged, rejected))])
             return
         request = requests[NO_ERROR]
 
-    def review(body: Sequence[Buffer]) -> Sequence[Buffer]:
+    def filter_response(body: Sequence[Buffer]) -> Sequence[Buffer]:
         response = read_answer(key, request.version, b"".join(body))
         if key in RESPONSE_FILTERS:
             response = RESPONSE_FILTERS[key](context, message, response)
         return [encode_message(reduce(_merged, rejected, response))]
 
     if rejected or key in RESPONSE_FILTERS:
-        slot.review = review
+        slot.response_filter = filter_response
     serve(context, request, slot)
 
 
 def _check(context: BrokerContext, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> ErrorCode:
-    is_allowed = context.may(operation, resource, CLUSTER_NAME if resource is CLUSTER else name)
+    is_allowed = context.is_authorized(operation, resource, CLUSTER_NAME if resource is CLUSTER else name)
     return NO_ERROR if is_allowed else ERRORS[resource]
 
 
@@ -190,24 +190,33 @@ def _request_error(context: BrokerContext, request: Request, message: Message) -
     """Return the error that rejects the whole request, if any."""
     key = request.api_key
     if key == ApiKey.INIT_PRODUCER_ID and message.transactional_id is None:
-        return NO_ERROR if context.may_any(WRITE, TOPIC) else _check(context, Operation.IDEMPOTENT_WRITE, CLUSTER)
+        return (
+            NO_ERROR
+            if context.is_authorized_for_any(WRITE, TOPIC)
+            else _check(context, Operation.IDEMPOTENT_WRITE, CLUSTER)
+        )
     if key == ApiKey.ADD_PARTITIONS_TO_TXN and request.version >= 4:
-        return _check(context, ACT, CLUSTER)
+        return _check(context, CLUSTER_ACTION, CLUSTER)
     if key == ApiKey.FIND_COORDINATOR and request.version < 4:
         return _coordinator_error(context, message, message.key)
-    for operation, resource, field in _WHOLE.get(key, ()):
+    for operation, resource, field in _REQUEST_REQUIREMENTS.get(key, ()):
         named = getattr(message, field, None) if field else CLUSTER_NAME
         for name in (named,) if isinstance(named, str) else named or ():
-            if not context.may(operation, resource, name):
+            if not context.is_authorized(operation, resource, name):
                 return ERRORS[resource]
     return NO_ERROR
 
 
 def _split_by_error(context: BrokerContext, request: Request, message: Message) -> dict[ErrorCode, Request]:
-    """Return one request for each error that its elements get. The permitted ones are under NO_ERROR."""
+    """Split a request by the authorization error of its elements. The authorized ones are under NO_ERROR."""
     key = request.api_key
     rule = next(
-        (each for each in (_PARTS.get(key), _OLDER_PARTS.get(key)) if each and hasattr(message, each.field)), None
+        (
+            each
+            for each in (_ELEMENT_REQUIREMENTS.get(key), _LEGACY_ELEMENT_REQUIREMENTS.get(key))
+            if each and hasattr(message, each.field)
+        ),
+        None,
     )
     if rule is None:
         return {NO_ERROR: request}
@@ -224,7 +233,7 @@ def _split_by_error(context: BrokerContext, request: Request, message: Message) 
     }
 
 
-def _item_error(context: BrokerContext, key: int, message: Message, rule: Parts, item: Any) -> ErrorCode:
+def _item_error(context: BrokerContext, key: int, message: Message, rule: ElementRequirement, item: Any) -> ErrorCode:
     if rule.field == "resources":  # topics and groups have their own ACLs; all other configs are the cluster's
         resource = {TOPIC_RESOURCE: TOPIC, GROUP_RESOURCE: GROUP}.get(item.resource_type, CLUSTER)
         return _check(context, rule.operation, resource, item.resource_name)
@@ -238,35 +247,37 @@ def _item_error(context: BrokerContext, key: int, message: Message, rule: Parts,
     if key == ApiKey.ADD_PARTITIONS_TO_TXN and name in INTERNAL_TOPICS:
         return ERRORS[TOPIC]
     error = _check(context, rule.operation, rule.resource, name)
-    if key == ApiKey.METADATA and _would_create(context, message, name) and not context.may(CREATE, CLUSTER):
+    if key == ApiKey.METADATA and _would_create(context, message, name) and not context.is_authorized(CREATE, CLUSTER):
         error = error or _check(context, CREATE, TOPIC, name)
     return error
 
 
 def _coordinator_error(context: BrokerContext, message: Message, name: str) -> ErrorCode:
-    needed = {0: (DESCRIBE, GROUP), 1: (DESCRIBE, TRANSACTION)}.get(getattr(message, "key_type", 0), (ACT, CLUSTER))
+    needed = {0: (DESCRIBE, GROUP), 1: (DESCRIBE, TRANSACTION)}.get(
+        getattr(message, "key_type", 0), (CLUSTER_ACTION, CLUSTER)
+    )
     return _check(context, *needed, name)
 
 
 def _deletion_error(context: BrokerContext, name: str | None) -> ErrorCode:
     if name is None:  # never forward it unchecked: the controller may already know this ID
         return ErrorCode.UNKNOWN_TOPIC_ID
-    if context.may(DELETE, TOPIC, name):
+    if context.is_authorized(DELETE, TOPIC, name):
         return _check(context, DESCRIBE, TOPIC, name)
-    is_missing = name not in context.image().topics and context.may(DESCRIBE, TOPIC, name)
+    is_missing = name not in context.image().topics and context.is_authorized(DESCRIBE, TOPIC, name)
     return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if is_missing else ERRORS[TOPIC]
 
 
 def _would_create(context: BrokerContext, message: Message, name: str) -> bool:
-    is_wanted = getattr(message, "allow_auto_topic_creation", True) and context.configs.flag(
+    is_enabled = getattr(message, "allow_auto_topic_creation", True) and context.configs.flag(
         "auto.create.topics.enable"
     )
-    return is_wanted and name not in context.image().topics
+    return is_enabled and name not in context.image().topics
 
 
 def _rejection(context: BrokerContext, request: Request, error: ErrorCode) -> Message:
-    body = refusal(context, request, error)
-    assert body is not None, "only Produce can be without a response"
+    body = error_response(context, request, error)
+    assert body is not None, "only Produce can have no response"
     response = read_answer(request.api_key, request.version, b"".join(body))
     response = _with_message(response, f"{error.name.replace('_', ' ').capitalize()}.")
     if request.api_key == ApiKey.DESCRIBE_LOG_DIRS:
@@ -280,7 +291,7 @@ def _rejection(context: BrokerContext, request: Request, error: ErrorCode) -> Me
 
 
 def _with_message(value: Any, message: str) -> Any:
-    """Add a message next to every error code of a response that has room for one."""
+    """Set the error message next to every error code, where the schema has a field for it."""
     if isinstance(value, tuple):
         return tuple(_with_message(each, message) for each in value)
     if not is_dataclass(value) or isinstance(value, type):

@@ -43,7 +43,6 @@ class RequestStatistics:
         self._timer: asyncio.TimerHandle | None = None
 
     def record(self, api_key: int, total_us: int, remote_us: int) -> None:
-        """Count one finished request."""
         times = self._times.get(api_key)
         if times is None:
             times = self._times[api_key] = (Histogram(), Histogram())
@@ -53,7 +52,7 @@ class RequestStatistics:
         times[1].add(remote_us)
 
     def flush(self) -> None:
-        """Trace what was counted since the last summary."""
+        """Emit the summaries of the requests since the last flush."""
         if self._timer is not None:
             self._timer.cancel()
         times, self._times, self._timer = self._times, {}, None
@@ -111,7 +110,7 @@ class ConnectionTrace:
             return ""
         try:
             message = decode_request(API_VERSIONS_KEY, *self._api_versions)
-        except MalformedMessage:  # the handler has rejected it, or the name is absurdly long
+        except MalformedMessage:  # the handler has rejected it, or the name was too long to keep
             return ""
         return f"{message.client_software_name} {message.client_software_version}"
 
@@ -159,18 +158,18 @@ class RequestTrace:
         self._is_finished = False
 
     def produced(self, batch: ProducedBatch) -> None:
-        """Note a batch that was appended or rejected."""
+        """Record a batch that was appended or rejected."""
         if self._is_finished:  # the connection closed while the request waited for its transaction coordinator
             self._complete(batch, 0, responded=False)
         else:
             self._batches.append(batch)
 
     def waiting(self) -> None:
-        """Note that the request now waits for followers or for records (Kafka's remote time)."""
+        """Start Kafka's remote time: the request now waits for followers or for records."""
         self._waiting_since_s = asyncio.get_running_loop().time()
 
     def responding(self, body: Sequence[Buffer]) -> None:
-        """Note the errors in the response."""
+        """Record the errors in the response."""
         if self.errors is None:
             self.errors = response_errors(*self._api, b"".join(body))
 

@@ -39,7 +39,7 @@ from fencepost.server.replication import Partition, Replicas
 
 
 class BrokerRuntime(Protocol):
-    """The part of a node's runtime that the Kafka listener uses (`fencepost.server.node.Runtime` has it)."""
+    """The part of `fencepost.server.node.Runtime` that the Kafka listener uses."""
 
     @property
     def clock(self) -> Clock: ...
@@ -55,10 +55,10 @@ class BrokerRuntime(Protocol):
 
 
 class ControllerPort(Protocol):
-    """The way to the active controller."""
+    """Sends RPCs to the active controller."""
 
     async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
-        """Return the reply of the active controller. Raises KafkaError, REQUEST_TIMED_OUT when none answered."""
+        """Return the active controller's response. Raises KafkaError, with REQUEST_TIMED_OUT on timeout."""
 
 
 @dataclass(slots=True)
@@ -69,14 +69,15 @@ class _ImageWait:
 
 @dataclass
 class BrokerContext:
-    """One broker as its handlers see it.
+    """One broker, as its API handlers see it. Each connection has a view whose `caller` is its client.
 
-    `image` returns the latest metadata that was applied; the node calls `image_changed` after each change. `flush`
-    makes a partition's log durable, and raises DiskError when it cannot. `peers` is the way to other brokers.
-    `active_controller` is whom this broker believes to lead the quorum, which `may_be_fenced` when it has not
-    answered a heartbeat for a session; `wait_for_heartbeat` waits so many milliseconds at most until it does.
-
-    Clients differ by the listener that they use: each sees the broker through a context with itself as the `caller`.
+    The node supplies these ports:
+    - `image` returns the latest applied metadata. The node calls `image_changed` after each change.
+    - `active_controller` returns the last known leader of the quorum.
+    - `may_be_fenced` is true when no heartbeat was acknowledged for a session timeout, so that the controller may have
+      moved this broker's leaderships. `wait_for_heartbeat` waits up to the given milliseconds for an acknowledgement.
+    - `flush` makes a partition's log durable, or raises DiskError.
+    - `peers` sends RPCs to other brokers.
     """
 
     node_id: NodeId
@@ -108,7 +109,7 @@ class BrokerContext:
     access: AccessControl | None = field(init=False)
     producer_ids: ProducerIdBlock = field(default_factory=ProducerIdBlock, init=False)
     quotas: ClientQuotas = field(init=False)
-    metadata_replies: ResponseCache = field(default_factory=ResponseCache, init=False)
+    response_cache: ResponseCache = field(default_factory=ResponseCache, init=False)
     topics_in_creation: dict[str, None] = field(default_factory=dict, init=False)
     _login_secret: bytes = field(default=b"", init=False, repr=False)
     _token_rules: TokenRules | None = field(default=None, init=False, repr=False)
@@ -131,8 +132,8 @@ class BrokerContext:
         self.share_sessions = ShareSessions(self.configs, self.runtime.clock)
 
     def for_caller(self, listener: Listener, host: str, certificate: Mapping[str, Any] | None = None) -> BrokerContext:
-        """Return this broker as one client sees it: everything is shared but what depends on the client."""
-        seen = copy(self)
+        """Return a view for one client. It shares all state but the caller and the response cache."""
+        view = copy(self)
         caller = Caller(listener.name, host)
         if certificate and not listener.uses_sasl:
             mapping = PrincipalMapping(self.configs.text("ssl.principal.mapping.rules"))
@@ -141,31 +142,29 @@ class BrokerContext:
             mechanisms = self.configs.for_listener(listener.name).text("sasl.enabled.mechanisms").split(",")
             reauth_ms = self.configs.integer("connections.max.reauth.ms")
             caller.login = Authenticator(caller, mechanisms, self._credentials, reauth_ms)
-        seen.caller, seen.metadata_replies = caller, ResponseCache()
-        return seen
+        view.caller, view.response_cache = caller, ResponseCache()
+        return view
 
-    def may(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> bool:
-        """Whether the client may do something to a resource; everything where there is no authorizer."""
+    def is_authorized(self, operation: Operation, resource: Resource, name: str = CLUSTER_NAME) -> bool:
+        """Whether the client may perform an operation on a resource. Always true without an authorizer."""
         caller, access = self.caller, self.access
         return access is None or access.authorizer.may(caller.principal, caller.host, operation, resource, name)
 
-    def may_any(self, operation: Operation, resource: Resource) -> bool:
-        """Whether there can be a resource of a type to which the client may do something."""
+    def is_authorized_for_any(self, operation: Operation, resource: Resource) -> bool:
+        """Whether the client may perform an operation on at least one resource of a type."""
         caller, access = self.caller, self.access
         return access is None or access.authorizer.may_any(caller.principal, caller.host, operation, resource)
 
     @property
     def clock(self) -> Clock:
-        """The runtime's clock."""
         return self.runtime.clock
 
     @property
     def tracer(self) -> Tracer:
-        """The runtime's tracer."""
         return self.runtime.tracer
 
     def image_changed(self) -> None:
-        """Coordinate what is led here now, and let those go on who wait for the metadata that was just applied."""
+        """Apply new metadata to the authorizer, quotas and coordinators, and wake the requests that wait for it."""
         image = self.image()
         if self.access is not None:
             self.access.image_changed(image)
@@ -183,11 +182,11 @@ class BrokerContext:
             self._login_secret = self.runtime.rng.getrandbits(256).to_bytes(32, "big")
         if self._token_rules is None:
             self._token_rules = TokenRules.reload(self.configs)
-        known = self.image().scram_credentials
-        return Credentials(known, self._login_secret, self._token_rules, self.clock.wall_ms())
+        scram = self.image().scram_credentials
+        return Credentials(scram, self._login_secret, self._token_rules, self.clock.wall_ms())
 
     async def when_image(self, predicate: Callable[[MetadataImage], bool], timeout_ms: int) -> bool:
-        """Return true once the predicate holds of the applied metadata, false when time is up."""
+        """Wait until the applied metadata satisfies the predicate. Return false on timeout."""
         if predicate(self.image()):
             return True
         wait = _ImageWait(predicate, asyncio.get_running_loop().create_future())
@@ -202,28 +201,28 @@ class BrokerContext:
         return True
 
     def flush_soon(self, partition: Partition) -> None:
-        """Have what was just appended synced, when its topic asks for that: before, it is not committed."""
+        """Flush in the background if the topic's flush policy requires it. Records are committed only after that."""
         if partition.flush_needed():
             self.spawn(self._flush(partition))
 
     async def _flush(self, partition: Partition) -> None:
-        with suppress(DiskError):  # the partition is offline then, and whoever waits for the commit is told so
+        with suppress(DiskError):  # the partition goes offline, which fails the requests that wait for the commit
             await self.flush(partition)
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run work beside the requests, until it ends or the listener stops."""
+        """Run a background task, which is cancelled when the listener stops."""
         task = asyncio.get_running_loop().create_task(work)
         self._tasks[task] = None
-        task.add_done_callback(self._ended)
+        task.add_done_callback(self._on_task_done)
 
     def close(self) -> None:
-        """Stop all work and forget all deadlines."""
+        """Cancel all background tasks and deadlines."""
         for task in tuple(self._tasks):
             task.cancel()
         self.deadlines.close()
         self.statistics.flush()
 
-    def _ended(self, task: asyncio.Task[None]) -> None:
+    def _on_task_done(self, task: asyncio.Task[None]) -> None:
         self._tasks.pop(task, None)
         error = None if task.cancelled() else task.exception()
         if error is not None:

@@ -14,10 +14,10 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.metadata import MetadataImage
 
 DEFAULT_TIMEOUT_MS = 60_000
-"""For requests that name no timeout (Kafka's `request.timeout.ms` of the controller's clients, doubled)."""
+"""For requests without a timeout field: twice Kafka's default `request.timeout.ms`."""
 
 _CALL_TIMEOUT_MS_MIN = 1_000
-"""The controller carries out what it begins in time, and the client wants to hear of it."""
+"""The controller completes an operation that it started in time, so wait at least this long for the result."""
 
 _APPLIED_TIMEOUT_MS = 5_000
 
@@ -27,25 +27,27 @@ def milliseconds(duration: timedelta) -> int:
     return max(round(duration.total_seconds() * 1000), 0)
 
 
-async def ask_controller(context: BrokerContext, method: str, request: Any, timeout_ms: int) -> Any:
-    """Return the controller's reply. Raises KafkaError when there is none in time, or it refuses the whole request.
+async def call_controller(context: BrokerContext, method: str, request: Any, timeout_ms: int) -> Any:
+    """Return the controller's response. Raises KafkaError on timeout, or if the whole request is rejected.
 
-    A request without any time is not carried out: it would be late before the controller sees it.
+    A request whose timeout is not positive is not sent: it would expire before the controller sees it.
     """
     if timeout_ms <= 0:
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, "Nothing was changed: the request's timeout is not positive.")
     call_timeout_ms = max(timeout_ms, _CALL_TIMEOUT_MS_MIN)
-    reply = await context.controller.call(method, request, timeout_ms=call_timeout_ms)
-    status = reply.status
+    response = await context.controller.call(method, request, timeout_ms=call_timeout_ms)
+    status = response.status
     if status.error_code != ErrorCode.NONE:
         raise KafkaError(ErrorCode(status.error_code), status.error_message)
-    return reply
+    return response
 
 
-async def until_applied(context: BrokerContext, predicate: Callable[[MetadataImage], bool], timeout_ms: int) -> None:
-    """Wait until the outcome has reached this broker, so that the client's next question shows it.
+async def wait_until_applied(
+    context: BrokerContext, predicate: Callable[[MetadataImage], bool], timeout_ms: int
+) -> None:
+    """Wait until this broker has applied a change, so that the client's next request sees it.
 
-    Kafka does not wait, and its clients ask again; here it costs some milliseconds and saves surprises. When time
-    is up nothing is wrong: the outcome is committed, this broker is merely behind.
+    Kafka does not wait, and its clients retry. Waiting costs a few milliseconds and avoids stale reads. A timeout is
+    not an error: the change is committed, and this broker only lags.
     """
     await context.when_image(predicate, min(timeout_ms, _APPLIED_TIMEOUT_MS))

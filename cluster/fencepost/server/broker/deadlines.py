@@ -14,7 +14,7 @@ from fencepost.base.ports import Clock
 
 
 class Deadline:
-    """One deadline. It is due once, unless it is cancelled before."""
+    """A handle for one scheduled callback."""
 
     __slots__ = ("_bucket", "_number")
 
@@ -23,12 +23,12 @@ class Deadline:
         self._number = number
 
     def cancel(self) -> None:
-        """Nothing will happen; nothing happens the second time either."""
+        """Cancel the callback. Idempotent."""
         self._bucket.pop(self._number, None)
 
 
 class Deadlines:
-    """All deadlines of one broker's requests."""
+    """The deadlines of all delayed requests on one broker."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
@@ -42,7 +42,7 @@ class Deadlines:
         return sum(map(len, self._buckets.values()))
 
     def set(self, delay_ms: int, on_due: Callable[[], None]) -> Deadline:
-        """Call `on_due` after so many milliseconds."""
+        """Call `on_due` after `delay_ms`."""
         due_ms = self._clock.monotonic_ms() + max(delay_ms, 0)
         bucket = self._buckets.get(due_ms)
         if bucket is None:
@@ -55,7 +55,7 @@ class Deadlines:
         return Deadline(bucket, number)
 
     def close(self) -> None:
-        """Forget all deadlines."""
+        """Cancel all deadlines."""
         if self._timer is not None:
             self._timer.cancel()
             self._timer = None
@@ -65,7 +65,7 @@ class Deadlines:
     def _arm(self, due_ms: int) -> None:
         if self._timer is not None:
             self._timer.cancel()
-        # At least a millisecond: the loop's clock may run a fraction ahead of ours, and must not spin there.
+        # Wait at least 1 ms: the loop's clock may be a fraction ahead of ours, and a zero delay would spin.
         delay_ms = max(due_ms - self._clock.monotonic_ms(), 1)
         self._timer_ms = due_ms
         self._timer = asyncio.get_running_loop().call_later(delay_ms / 1000, self._on_timer)
@@ -76,14 +76,14 @@ class Deadlines:
         while self._due_ms and (self._due_ms[0] <= now_ms or not self._buckets[self._due_ms[0]]):
             bucket = self._buckets.pop(heappop(self._due_ms))
             while bucket:
-                _call(bucket.pop(next(iter(bucket))))  # the oldest first; it may cancel others of the bucket
-        if self._due_ms:  # a callback may have set the timer, but to later than what was next in the heap already
+                _call(bucket.pop(next(iter(bucket))))  # oldest first; a callback may cancel others in the bucket
+        if self._due_ms:  # a callback may have armed the timer for a later time than the heap's next bucket
             self._arm(self._due_ms[0])
 
 
 def _call(on_due: Callable[[], None]) -> None:
-    """Call one; that it fails must not cost the others of the same moment their time."""
+    """Run one callback. An exception must not keep the others in its bucket from running."""
     try:
         on_due()
-    except Exception as error:  # noqa: BLE001 - as the loop does with each of its own callbacks
+    except Exception as error:  # noqa: BLE001 - reported like an exception in any other loop callback
         asyncio.get_running_loop().call_exception_handler({"message": "a deadline failed", "exception": error})

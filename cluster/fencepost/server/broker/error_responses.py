@@ -36,24 +36,23 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.fetch_sessions import NO_SESSION
 from fencepost.server.broker.request import Request
 
-_TOLD_TWICE = (
+_ERROR_AT_BOTH_LEVELS = (
     ApiKey.ELECT_LEADERS,
     ApiKey.ALTER_PARTITION_REASSIGNMENTS,
     ApiKey.LIST_PARTITION_REASSIGNMENTS,
     ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS,
 )
-"""ElectLeaders, both kinds of reassignments, DescribeUserScramCredentials: all that was asked about is named beside an
-error of the whole request, too."""
+"""APIs whose error responses set the error at the top level and on every requested element."""
 
-_ABOUT_THE_SESSION = (
+_SESSION_ERRORS = (
     ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
     ErrorCode.INVALID_FETCH_SESSION_EPOCH,
     ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
 )
 
-_ABOUT_A_MEMBER = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID)
+_MEMBER_ERRORS = (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_INSTANCE_ID)
 
-_ABOUT_A_TRANSACTION = (
+_TRANSACTION_ERRORS = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.NOT_COORDINATOR,
@@ -66,7 +65,7 @@ _ABOUT_A_TRANSACTION = (
     ErrorCode.TRANSACTION_ABORTABLE,
 )
 
-_ABOUT_A_TOPIC = frozenset(
+_TOPIC_ERRORS = frozenset(
     {
         ErrorCode.OFFSET_OUT_OF_RANGE,
         ErrorCode.CORRUPT_MESSAGE,
@@ -105,7 +104,7 @@ _ABOUT_A_TOPIC = frozenset(
     }
 )
 
-_ASKED_AS: Mapping[str, tuple[str, ...]] = {
+_REQUEST_FIELD_NAMES: Mapping[str, tuple[str, ...]] = {
     "coordinators": ("coordinator_keys",),
     "filter_results": ("filters",),
     "groups": ("group_ids",),
@@ -122,9 +121,9 @@ _ASKED_AS: Mapping[str, tuple[str, ...]] = {
     "topic_name": ("name",),
     "user": ("name",),
 }
-"""What a field of an answer is called in the request, when it is not the same."""
+"""The request fields that correspond to a response field with a different name."""
 
-_NAMES = frozenset(
+_KEY_FIELDS = frozenset(
     {
         "entity_name",
         "entity_type",
@@ -147,9 +146,9 @@ _NAMES = frozenset(
         "user",
     }
 )
-"""Fields by which a part of an answer says what it is about."""
+"""Fields that identify an element of a response."""
 
-_UNKNOWN: Mapping[str, Any] = {
+_PLACEHOLDERS: Mapping[str, Any] = {
     "committed_offset": -1,
     "configs": (),
     "end_offset": -1,
@@ -160,32 +159,34 @@ _UNKNOWN: Mapping[str, Any] = {
     "records": b"",
     "transaction_start_time": EPOCH,
 }
-"""What an answer says instead of what it does not know, where the protocol has no default."""
+"""Values for unknown fields that have no default in the protocol."""
 
 
-def refusal(context: BrokerContext, request: Request, error: ErrorCode) -> Sequence[Buffer] | None:
-    """Return the body of the answer that refuses a request; None when it wants none. Raises MalformedMessage."""
+def error_response(context: BrokerContext, request: Request, error: ErrorCode) -> Sequence[Buffer] | None:
+    """Return the body of an error response; None for Produce with acks=0. Raises MalformedMessage."""
     api_key, version, body = request.api_key, request.version, request.body
     if api_key == ApiKey.PRODUCE:
-        return _refused_produce(version, body, error)
+        return _produce_error(version, body, error)
     if api_key == ApiKey.FETCH:
-        return _refused_fetch(context, version, body, error)
+        return _fetch_error(context, version, body, error)
     if api_key == ApiKey.API_VERSIONS and error is ErrorCode.UNSUPPORTED_VERSION:
         return [api_versions.unsupported_version_response(*version_range(api_key))]
     message = decode_request(api_key, version, body)
-    answer_class = load_response_schema(api_key, version)
-    answer = dict(_refused(answer_class, message, error, is_part=False, is_told_twice=api_key in _TOLD_TWICE))
+    schema = load_response_schema(api_key, version)
+    response = dict(
+        _error_fields(schema, message, error, is_element=False, at_both_levels=api_key in _ERROR_AT_BOTH_LEVELS)
+    )
     if api_key == ApiKey.METADATA:
-        answer |= _metadata(context, version, message, answer_class, error)
+        response |= _metadata_error(context, version, message, schema, error)
     elif api_key == ApiKey.DESCRIBE_LOG_DIRS and (version < 3 or error is ErrorCode.KAFKA_STORAGE_ERROR):
         results = [{"error_code": error, "log_dir": context.replicas.disk_space().path}]
-        answer |= {"error_code": NO_ERROR, "results": results}
-    elif api_key == ApiKey.SHARE_FETCH and error in _ABOUT_A_TOPIC:
-        answer |= _shared(context, message, error)
-    return [encode_response(api_key, version, answer)]
+        response |= {"error_code": NO_ERROR, "results": results}
+    elif api_key == ApiKey.SHARE_FETCH and error in _TOPIC_ERRORS:
+        response |= _share_fetch_error(context, message, error)
+    return [encode_response(api_key, version, response)]
 
 
-def _refused_produce(version: int, body: memoryview, error: ErrorCode) -> Sequence[Buffer] | None:
+def _produce_error(version: int, body: memoryview, error: ErrorCode) -> Sequence[Buffer] | None:
     message = decode_produce_request(version, body)
     if message.acks == 0:
         return None
@@ -193,88 +194,93 @@ def _refused_produce(version: int, body: memoryview, error: ErrorCode) -> Sequen
     return [encode_produce_response(version, topics)]
 
 
-def _refused_fetch(context: BrokerContext, version: int, body: memoryview, error: ErrorCode) -> Sequence[Buffer]:
-    """Refuse all partitions that a fetch is about, and go on with its session, which the client does, too."""
+def _fetch_error(context: BrokerContext, version: int, body: memoryview, error: ErrorCode) -> Sequence[Buffer]:
+    """Set the error on every partition of the fetch. The session's epoch advances, as it does in the client."""
     message = decode_fetch_request(version, body)
     session = context.fetch_sessions.find(message, version >= TOPIC_IDS_FROM, context.clock.monotonic_ms())
-    if isinstance(session, ErrorCode) or error in _ABOUT_THE_SESSION:
+    if isinstance(session, ErrorCode) or error in _SESSION_ERRORS:
         return encode_fetch_response(version, session if isinstance(session, ErrorCode) else error, NO_SESSION, [])
-    asked = message.topics if session is None else session.topics
-    topics = [(key, [FetchResult(part.partition, error) for part in parts]) for key, parts in asked]
+    requested = message.topics if session is None else session.topics
+    topics = [(key, [FetchResult(part.partition, error) for part in parts]) for key, parts in requested]
     if session is None:
         return encode_fetch_response(version, NO_ERROR, NO_SESSION, topics)
-    return encode_fetch_response(version, NO_ERROR, session.session_id, session.news(topics))
+    return encode_fetch_response(version, NO_ERROR, session.session_id, session.filter_changed(topics))
 
 
-def _metadata(context: BrokerContext, version: int, message: Message, answer_class: Any, error: ErrorCode) -> Fields:
-    """Refuse all topics that were asked for, which may be all there are, and name the brokers."""
+def _metadata_error(context: BrokerContext, version: int, message: Message, schema: Any, error: ErrorCode) -> Fields:
+    """Set the error on every requested topic, which may mean all topics, and list the brokers."""
     image = context.image()
     is_for_all = message.topics is None or (version == 0 and not message.topics)
-    asked = image.topics.values() if is_for_all else message.topics
-    answer, _ = metadata.handle(context, version, replace(message, topics=()))
-    part_class = dict(_parts_of(answer_class))["topics"]
-    topics = [dict(_refused(part_class, topic, error)) for topic in asked]
+    requested = image.topics.values() if is_for_all else message.topics
+    response, _ = metadata.handle(context, version, replace(message, topics=()))
+    element_schema = dict(_nested_arrays(schema))["topics"]
+    topics = [dict(_error_fields(element_schema, topic, error)) for topic in requested]
     for topic in topics:
         named = image.topic_by_id(topic["topic_id"]) if topic.get("topic_id") else None
         topic["name"] = named.name if named is not None else topic["name"] or (None if version >= 12 else "")
-    return {**answer, "error_code": NO_ERROR if error in _ABOUT_A_TOPIC else error, "topics": topics}
+    return {**response, "error_code": NO_ERROR if error in _TOPIC_ERRORS else error, "topics": topics}
 
 
-def _shared(context: BrokerContext, message: Message, error: ErrorCode) -> Fields:
-    """Refuse all partitions of a member's session, and go on with the session, which the client does, too."""
+def _share_fetch_error(context: BrokerContext, message: Message, error: ErrorCode) -> Fields:
+    """Set the error on every partition of the share session. Its epoch advances, as it does in the client."""
     session = context.share_sessions.find(message.group_id, message.member_id, message.share_session_epoch)
     if isinstance(session, ErrorCode):
         return {"error_code": session, "responses": ()}
     named = [(topic.topic_id, part) for topic in message.topics for part in topic.partitions]
     forgotten = [(topic.topic_id, number) for topic in message.forgotten_topics_data for number in topic.partitions]
-    session.take([(topic_id, part.partition_index) for topic_id, part in named], forgotten)
-    said = {(topic_id, part.partition_index): bool(part.acknowledgement_batches) for topic_id, part in named}
+    session.update([(topic_id, part.partition_index) for topic_id, part in named], forgotten)
+    has_acknowledgements = {
+        (topic_id, part.partition_index): bool(part.acknowledgement_batches) for topic_id, part in named
+    }
     topics: dict[Any, list[Fields]] = {}
-    for topic_id, number in dict.fromkeys((*said, *session.partitions)):
-        # What the request says of records is refused with it: they stay the member's.
-        acknowledged = error if said.get((topic_id, number)) else NO_ERROR
+    for topic_id, number in dict.fromkeys((*has_acknowledgements, *session.partitions)):
+        # The acknowledgements fail too, so the records stay acquired by the member.
+        acknowledged = error if has_acknowledgements.get((topic_id, number)) else NO_ERROR
         part = {"partition_index": number, "error_code": error, "acknowledge_error_code": int(acknowledged)}
         topics.setdefault(topic_id, []).append({**part, "current_leader": {}, "records": b""})
     return {"responses": [{"topic_id": topic_id, "partitions": parts} for topic_id, parts in topics.items()]}
 
 
-def _refused(
-    answer_class: Any, asked: Any, error: ErrorCode, *, is_part: bool = True, is_told_twice: bool = False
+def _error_fields(
+    schema: Any, requested: Any, error: ErrorCode, *, is_element: bool = True, at_both_levels: bool = False
 ) -> Fields:
-    """Return the answer, or a part of it: names as they were asked with, and the error here or in the parts below."""
-    parts = {name: (part_class, _parts_asked(asked, name)) for name, part_class in _parts_of(answer_class)}
-    goes_down = not any(map(_is_error, fields(answer_class))) or any(
-        named and _has_place(part_class) and _is_about(error, name) for name, (part_class, named) in parts.items()
+    """Build a response or one of its elements: keys from the request, and the error here or in nested elements."""
+    parts = {
+        name: (element_schema, _requested_elements(requested, name)) for name, element_schema in _nested_arrays(schema)
+    }
+    is_nested = not any(map(_is_error, fields(schema))) or any(
+        named and _has_error_field(element_schema) and _applies_to(error, name)
+        for name, (element_schema, named) in parts.items()
     )
-    given: dict[str, Any] = {}
-    for field in fields(answer_class):
+    values: dict[str, Any] = {}
+    for field in fields(schema):
         name = field.name
         if _is_error(field):
-            given[name] = NO_ERROR if goes_down else error
-        elif name in parts and (goes_down or is_told_twice or name == "entity"):
-            part_class, named = parts[name]
-            given[name] = [_refused(part_class, part, error) for part in named]
-        elif name in _UNKNOWN:
-            given[name] = _UNKNOWN[name]
-        elif name == "producer_epoch" and not is_part:
-            given[name] = -1
-        elif is_dataclass(field.type):  # a structure that may not be null
-            given[name] = {}
-    if is_part:
-        given |= _names_of(answer_class, asked)
-    return given
+            values[name] = NO_ERROR if is_nested else error
+        elif name in parts and (is_nested or at_both_levels or name == "entity"):
+            element_schema, named = parts[name]
+            values[name] = [_error_fields(element_schema, part, error) for part in named]
+        elif name in _PLACEHOLDERS:
+            values[name] = _PLACEHOLDERS[name]
+        elif name == "producer_epoch" and not is_element:
+            values[name] = -1
+        elif is_dataclass(field.type):  # a struct that is not nullable
+            values[name] = {}
+    if is_element:
+        values |= _key_fields(schema, requested)
+    return values
 
 
-def _names_of(answer_class: Any, asked: Any) -> Fields:
-    """Return what a part of an answer is about, as it was asked for: by a bare name or number, or by several names."""
-    names = [field.name for field in fields(answer_class) if field.name in _NAMES]
-    if isinstance(asked, str | int):
-        return {names[0]: asked}
+def _key_fields(schema: Any, requested: Any) -> Fields:
+    """Copy an element's key from the request, where it is a bare name or number, or a struct."""
+    names = [field.name for field in fields(schema) if field.name in _KEY_FIELDS]
+    if isinstance(requested, str | int):
+        return {names[0]: requested}
     return {
-        name: getattr(asked, alias)
+        name: getattr(requested, alias)
         for name in names
-        for alias in (name, *_ASKED_AS.get(name, ()))
-        if hasattr(asked, alias)
+        for alias in (name, *_REQUEST_FIELD_NAMES.get(name, ()))
+        if hasattr(requested, alias)
     }
 
 
@@ -282,19 +288,19 @@ def _is_error(field: Any) -> bool:
     return bool(field.metadata.get("kafka_type") == "error_code")
 
 
-def _is_about(error: ErrorCode, part: str) -> bool:
-    """Whether an error is one of the things that an array of an answer is about."""
+def _applies_to(error: ErrorCode, part: str) -> bool:
+    """Whether an error belongs on the elements of the named array."""
     if part == "members":
-        return error in _ABOUT_A_MEMBER
-    return error in _ABOUT_A_TOPIC or (part == "results_by_transaction" and error in _ABOUT_A_TRANSACTION)
+        return error in _MEMBER_ERRORS
+    return error in _TOPIC_ERRORS or (part == "results_by_transaction" and error in _TRANSACTION_ERRORS)
 
 
 @cache
-def _parts_of(answer_class: Any) -> tuple[tuple[str, Any], ...]:
-    """Return the arrays of an answer, or of a part of it, that have parts of their own."""
+def _nested_arrays(schema: Any) -> tuple[tuple[str, Any], ...]:
+    """Return the name and element schema of each array of structs in a schema."""
     return tuple(
         (field.name, part_class_of(field.type))
-        for field in fields(answer_class)
+        for field in fields(schema)
         if part_class_of(field.type) is not None and "kafka_type" not in field.metadata and _is_array(field.type)
     )
 
@@ -304,18 +310,18 @@ def _is_array(kind: Any) -> bool:
 
 
 @cache
-def _has_place(answer_class: Any) -> bool:
-    """Whether a part of an answer has a place for an error, itself or further below."""
-    return any(map(_is_error, fields(answer_class))) or any(_has_place(each) for _, each in _parts_of(answer_class))
+def _has_error_field(schema: Any) -> bool:
+    """Whether a schema has an error code field at any depth."""
+    return any(map(_is_error, fields(schema))) or any(_has_error_field(each) for _, each in _nested_arrays(schema))
 
 
-def _parts_asked(asked: Any, name: str) -> Sequence[Any]:
-    if hasattr(asked, "dirs"):  # AlterReplicaLogDirs names topics by directory, and answers without
-        return [topic for each in asked.dirs for topic in each.topics]
-    if hasattr(asked, "upsertions"):  # AlterUserScramCredentials names users in two lists, and answers in one
-        return [*{each.name: each for each in (*asked.deletions, *asked.upsertions)}.values()]
-    for alias in (name, *_ASKED_AS.get(name, ())):
-        parts = getattr(asked, alias, None)
+def _requested_elements(requested: Any, name: str) -> Sequence[Any]:
+    if hasattr(requested, "dirs"):  # AlterReplicaLogDirs groups topics by directory only in the request
+        return [topic for each in requested.dirs for topic in each.topics]
+    if hasattr(requested, "upsertions"):  # AlterUserScramCredentials has two lists of users in the request
+        return [*{each.name: each for each in (*requested.deletions, *requested.upsertions)}.values()]
+    for alias in (name, *_REQUEST_FIELD_NAMES.get(name, ())):
+        parts = getattr(requested, alias, None)
         if isinstance(parts, tuple | list):
             return parts
     return ()

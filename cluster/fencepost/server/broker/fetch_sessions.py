@@ -1,5 +1,13 @@
 """Incremental fetch sessions (KIP-227; Kafka: `FetchManager`, `FetchSessionCache`).
 
+A session remembers a client's partitions, so that requests and responses list only those that changed:
+
+    epoch  request             response
+    0      a@5, b@7            a, b, and a new session ID
+    1      (empty)             b, which has a new record
+    2      b@8                 (empty)
+    -1     a@5, b@8            a, b; the session is closed
+
 A request with a wrong epoch or an evicted session is rejected, and the client restarts with a full fetch. When the
 cache is full, the response has session ID 0.
 """
@@ -21,98 +29,98 @@ _NUMBER_MAX = 2**31 - 1
 
 PartitionKey = tuple[TopicKey, int]
 Results = Sequence[tuple[TopicKey, Sequence[FetchResult]]]
-Asked = list[tuple[TopicKey, list[FetchPartition]]]
+RequestedTopics = list[tuple[TopicKey, list[FetchPartition]]]
 
 
-class _Place:
-    """One partition of a session: what is asked for, and what the client was last told."""
+class _CachedPartition:
+    """One partition of a session: its fetch position, and the offsets last sent to the client."""
 
-    __slots__ = ("asked", "high_watermark", "log_start_offset")
+    __slots__ = ("high_watermark", "log_start_offset", "requested")
 
-    def __init__(self, asked: FetchPartition) -> None:
-        self.asked = asked
+    def __init__(self, requested: FetchPartition) -> None:
+        self.requested = requested
         self.high_watermark = -1
         self.log_start_offset = -1
 
-    def is_news(self, result: FetchResult) -> bool:
-        """Whether the client must be told; it is noted as told."""
+    def update_response_state(self, result: FetchResult) -> bool:
+        """Record a result as sent, and return whether the response must include it."""
         has_failed = result.error is not ErrorCode.NONE or result.diverging is not None
-        has_moved = (result.high_watermark, result.log_start_offset) != (self.high_watermark, self.log_start_offset)
-        # After an error all is told again: the client may have forgotten it.
+        has_changed = (result.high_watermark, result.log_start_offset) != (self.high_watermark, self.log_start_offset)
+        # After an error, the next response includes the partition again: the client may have dropped its state.
         self.high_watermark = -1 if has_failed else result.high_watermark
         self.log_start_offset = result.log_start_offset
-        return has_failed or has_moved or len(result.records) > 0 or result.preferred_read_replica >= 0
+        return has_failed or has_changed or len(result.records) > 0 or result.preferred_read_replica >= 0
 
 
 class FetchSession:
-    """One client's session. `epoch` is that of the request that is served, or was served last."""
+    """One client's session. `epoch` is that of the latest request."""
 
-    def __init__(self, session_id: int, uses_topic_ids: bool, topics: Asked, now_ms: int) -> None:
+    def __init__(self, session_id: int, uses_topic_ids: bool, topics: RequestedTopics, now_ms: int) -> None:
         self.session_id = session_id
         self.epoch = INITIAL_EPOCH
         self.uses_topic_ids = uses_topic_ids
         self.created_ms = now_ms
         self.used_ms = now_ms
-        self._places: dict[PartitionKey, _Place] = {}
-        self._topics: Asked | None = None
-        self._take(topics)
+        self._partitions: dict[PartitionKey, _CachedPartition] = {}
+        self._topics: RequestedTopics | None = None
+        self._add_partitions(topics)
 
     def __len__(self) -> int:
-        return len(self._places)
+        return len(self._partitions)
 
     @property
-    def topics(self) -> Asked:
-        """All that the client wants, in the order in which it is served."""
+    def topics(self) -> RequestedTopics:
+        """The session's partitions, in the order in which they are read."""
         if self._topics is None:
             self._topics = []
-            for (key, _), place in self._places.items():
+            for (key, _), cached in self._partitions.items():
                 if not self._topics or self._topics[-1][0] != key:
                     self._topics.append((key, []))
-                self._topics[-1][1].append(place.asked)
+                self._topics[-1][1].append(cached.requested)
         return self._topics
 
     def update(self, message: FetchRequest, now_ms: int) -> None:
-        """Take what a request changes; it is the next one of this session."""
+        """Apply the session's next request: add, update and remove partitions."""
         self.epoch = next_epoch(self.epoch)
         self.used_ms = now_ms
-        self._take(message.topics)
+        self._add_partitions(message.topics)
         for key, numbers in message.forgotten:
             for number in numbers:
-                if self._places.pop((key, number), None) is not None:
+                if self._partitions.pop((key, number), None) is not None:
                     self._topics = None
 
-    def _take(self, topics: Asked) -> None:
+    def _add_partitions(self, topics: RequestedTopics) -> None:
         for key, parts in topics:
-            for asked in parts:
-                place = self._places.get((key, asked.partition))
-                if place is None:
-                    self._places[key, asked.partition] = _Place(asked)
+            for requested in parts:
+                cached = self._partitions.get((key, requested.partition))
+                if cached is None:
+                    self._partitions[key, requested.partition] = _CachedPartition(requested)
                 else:
-                    place.asked = asked
+                    cached.requested = requested
                 self._topics = None
 
-    def news(self, results: Results) -> list[tuple[TopicKey, list[FetchResult]]]:
-        """Return what the client does not know, and note it as told."""
+    def filter_changed(self, results: Results) -> list[tuple[TopicKey, list[FetchResult]]]:
+        """Return the results that the client has not seen, and record them as sent."""
         found: list[tuple[TopicKey, list[FetchResult]]] = []
         for key, rows in results:
-            news = [row for row in rows if self._places[key, row.partition].is_news(row)]
-            if news:
-                found.append((key, news))
+            changed = [row for row in rows if self._partitions[key, row.partition].update_response_state(row)]
+            if changed:
+                found.append((key, changed))
         return found
 
-    def served(self, results: Results) -> None:
-        """Put partitions that had records behind those that had none: a response that is full must not starve them."""
+    def rotate(self, results: Results) -> None:
+        """Move partitions that returned records to the end, so that full responses do not starve the others."""
         for key, rows in results:
             for row in rows:
-                place = self._places.get((key, row.partition)) if len(row.records) else None
-                if place is not None:
-                    del self._places[key, row.partition]
-                    self._places[key, row.partition] = place
+                cached = self._partitions.get((key, row.partition)) if len(row.records) else None
+                if cached is not None:
+                    del self._partitions[key, row.partition]
+                    self._partitions[key, row.partition] = cached
                     self._topics = None
 
 
 class FetchSessions:
-    """All sessions of one broker, the one that was used last at the end."""
+    """A broker's session cache, least recently used first."""
 
     def __init__(self, configs: Configs, rng: Rng) -> None:
         self._slots = configs.integer("max.incremental.fetch.session.cache.slots")
@@ -124,10 +132,10 @@ class FetchSessions:
         return len(self._sessions)
 
     def find(self, message: FetchRequest, uses_topic_ids: bool, now_ms: int) -> FetchSession | ErrorCode | None:
-        """Return the session that a request goes on with, updated by it; None for a full fetch; or why it is refused.
+        """Return the request's session after applying the request to it; None for a full fetch; or an error.
 
-        FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, or FETCH_SESSION_TOPIC_ID_ERROR when the client
-        changes between topic names and topic ids.
+        The errors are FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, and FETCH_SESSION_TOPIC_ID_ERROR if the
+        client switches between topic names and topic IDs.
         """
         if message.session_epoch in (INITIAL_EPOCH, FINAL_EPOCH):
             self._sessions.pop(message.session_id, None)
@@ -145,8 +153,8 @@ class FetchSessions:
             self._sessions[session.session_id] = session
         return session
 
-    def begin(self, message: FetchRequest, uses_topic_ids: bool, now_ms: int) -> FetchSession | None:
-        """Begin the session that a full fetch asks for; None when it asks for none or there is no room."""
+    def create(self, message: FetchRequest, uses_topic_ids: bool, now_ms: int) -> FetchSession | None:
+        """Create a session for a full fetch. Return None if the client wants none, or the cache is full."""
         if message.session_epoch != INITIAL_EPOCH or not message.topics:
             return None
         size = sum(len(parts) for _, parts in message.topics)
@@ -159,15 +167,15 @@ class FetchSessions:
         return session
 
     def _evict(self, size: int, now_ms: int) -> bool:
-        """Make room: for anybody in place of an idle session, for a larger one in place of a smaller old one."""
+        """Evict a stale session, or else the smallest evictable one if the new session is larger."""
         oldest = next(iter(self._sessions.values()), None)
         if oldest is None:
             return False
         if now_ms - oldest.used_ms > self._eviction_ms:
             del self._sessions[oldest.session_id]
             return True
-        old = [each for each in self._sessions.values() if now_ms - each.created_ms > self._eviction_ms]
-        smallest = min(old, key=len, default=None)
+        evictable = [each for each in self._sessions.values() if now_ms - each.created_ms > self._eviction_ms]
+        smallest = min(evictable, key=len, default=None)
         if smallest is None or len(smallest) >= size:
             return False
         del self._sessions[smallest.session_id]
@@ -175,5 +183,5 @@ class FetchSessions:
 
 
 def next_epoch(epoch: int) -> int:
-    """Return the epoch of the next request; after the largest comes 1, because 0 begins a session."""
+    """Return the epoch of the next request. It wraps to 1, because 0 creates a session."""
     return 1 if epoch >= _NUMBER_MAX else epoch + 1

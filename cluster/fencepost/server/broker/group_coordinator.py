@@ -19,7 +19,7 @@ from fencepost.server.metadata import MetadataImage
 
 
 class GroupCoordinator(CoordinatorRuntime[GroupShard]):
-    """All groups that this broker coordinates."""
+    """The groups whose partition of `__consumer_offsets` this broker leads."""
 
     def __init__(self, host: CoordinatorHost) -> None:
         settings = settings_of(host.configs)
@@ -29,35 +29,35 @@ class GroupCoordinator(CoordinatorRuntime[GroupShard]):
             self._topics = replace(self._topics, may_describe=None)
 
     def image_changed(self, image: MetadataImage) -> None:
-        """The same; and the offsets of topics that are gone go with them."""
+        """Load and unload shards, and delete the offsets of deleted topics."""
         before = self._image
         is_same = before is not None and before.topics is image.topics and before.acls is image.acls
         self._topics = replace(self._topics, image=image, version=self._topics.version + (not is_same))
         super().image_changed(image)
         if is_same or before is None:
             return
-        gone = tuple(name for name, topic in before.topics.items() if not _has_topic(image, name, topic.topic_id))
-        if gone:
-            self.tell_all(lambda shard: shard.on_topics_deleted(gone))
+        deleted = tuple(name for name, topic in before.topics.items() if not _has_topic(image, name, topic.topic_id))
+        if deleted:
+            self.submit_to_all(lambda shard: shard.on_topics_deleted(deleted))
 
     async def serve(self, hosted: HostedShard[GroupShard]) -> None:
-        """The same; and the offsets of topics go that went while nobody coordinated."""
+        """Load a shard, and delete the offsets of topics that were deleted while it had no coordinator."""
         await super().serve(hosted)
         if hosted.state is ShardState.ACTIVE:
             for event in hosted.shard.traced() if self._host.tracer.enabled else ():
                 if isinstance(event, OffsetCommitted):
                     self._host.tracer.emit(OffsetLoaded(event.group, event.topic, event.partition, event.offset))
-            hosted.tell(lambda shard: shard.delete_offsets_of_missing_topics())
+            hosted.submit_background(lambda shard: shard.delete_offsets_of_missing_topics())
 
 
 def _has_topic(image: MetadataImage, name: str, topic_id: TopicId) -> bool:
-    """Whether it is still the same one: a broker that was away for long may hear at once that it was recreated."""
+    """Compare topic IDs too: a lagging broker may see a deletion and a recreation in one metadata update."""
     topic = image.topics.get(name)
     return topic is not None and topic.topic_id == topic_id
 
 
 def settings_of(configs: Configs) -> GroupSettings:
-    """Return what groups have to know of a broker's configs."""
+    """Extract the group coordinator's settings from the broker's configs."""
     return GroupSettings(
         initial_rebalance_delay_ms=configs.integer("group.initial.rebalance.delay.ms"),
         session_timeout_ms_min=configs.integer("group.min.session.timeout.ms"),

@@ -13,7 +13,7 @@ from msgspec import Struct
 
 
 class ObservedDifference(Struct, frozen=True):
-    """A field of replies that differs: `*` is any text, `?` any character, and what is not said may be anything."""
+    """A pattern for a response field that differs. `*` matches any text (the default), and `?` any character."""
 
     api: str = "*"
     field: str = "*"
@@ -22,13 +22,13 @@ class ObservedDifference(Struct, frozen=True):
     conversation: str = "*"
 
     def covers(self, conversation: str, api: str, field: str, kafka: object, fencepost: object) -> bool:
-        """Whether a difference is this one."""
+        """Whether an observed difference matches this pattern."""
         patterns = (self.conversation, self.api, self.field, self.kafka, self.fencepost)
-        return all(map(_fits, patterns, (conversation, api, field, kafka, fencepost)))
+        return all(map(_matches, patterns, (conversation, api, field, kafka, fencepost)))
 
 
 class KafkaDifference(Struct, frozen=True):
-    """One thing that Fencepost does in another way."""
+    """One intentional difference from Kafka."""
 
     kafka: str
     fencepost: str
@@ -38,7 +38,7 @@ class KafkaDifference(Struct, frozen=True):
 
 @cache
 def kafka_differences() -> Sequence[KafkaDifference]:
-    """Return all of them, in the order of the file."""
+    """Return the differences in file order."""
     entries: list[Mapping[str, Any]] = yaml.safe_load(Path(__file__).with_name("kafka_differences.yaml").read_text())
     return tuple(
         KafkaDifference(
@@ -51,7 +51,7 @@ def kafka_differences() -> Sequence[KafkaDifference]:
     )
 
 
-def _fits(pattern: str, value: object) -> bool:
+def _matches(pattern: str, value: object) -> bool:
     if pattern == "*":
         return True
     return _compiled(str(pattern)).fullmatch(str(value)) is not None and (value is not None or pattern == "None")

@@ -1,6 +1,7 @@
-"""The loggers of a broker, whose levels clients may see and change at run time (KIP-412): `broker-loggers`.
+"""Broker loggers, whose levels clients can describe and alter at run time (KIP-412): `broker-loggers`.
 
-They are Python's, by the names of modules. A level lasts until the process ends; all nodes of a simulation share them.
+These are Python loggers, named after modules. A level lasts until the process exits, and all nodes of a simulation
+share it.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ _LEVELS: Mapping[str, int] = {
 
 
 def check_own_name(context: BrokerContext, name: str, what: str) -> None:
-    """Raise KafkaError(INVALID_REQUEST) unless a resource's name is this broker's id: others answer for themselves."""
+    """Raise KafkaError(INVALID_REQUEST) unless the resource name is this broker's ID."""
     if not name.lstrip("+-").isdigit():
         raise KafkaError(ErrorCode.INVALID_REQUEST, f"{what.capitalize()} id must be an integer, but it is: {name}")
     if int(name) != context.node_id:
@@ -38,7 +39,7 @@ def check_own_name(context: BrokerContext, name: str, what: str) -> None:
 
 
 def logger_levels() -> Mapping[str, str]:
-    """Return the level in effect of each logger."""
+    """Return the effective level of each logger."""
     names = [name for name in logging.root.manager.loggerDict if name.partition(".")[0] == _PACKAGE]
     return {name: _level_name(logging.getLogger(name)) for name in (ROOT, *sorted(names))}
 
@@ -49,15 +50,15 @@ def _level_name(logger: logging.Logger) -> str:
 
 
 def set_level(name: str, level: str | None) -> None:
-    """Set a logger's level; None gives it back to the logger above it. Call `check_level` first."""
+    """Set a logger's level; None inherits the parent's. Call `check_level` first."""
     logging.getLogger(None if name == ROOT else name).setLevel(logging.NOTSET if level is None else _LEVELS[level])
 
 
 def check_level(name: str, level: str | None) -> None:
-    """Raise KafkaError unless there is such a logger and such a level."""
+    """Raise KafkaError if the logger or the level does not exist."""
     if name not in logger_levels():
         raise KafkaError(ErrorCode.INVALID_CONFIG, f"Logger {name} does not exist!")
-    if level is None:  # it is to be as the logger above it
+    if level is None:  # inherit the parent's level
         if name == ROOT:
             text = f"Removing the log level of the {ROOT} logger is not allowed"
             raise KafkaError(ErrorCode.INVALID_REQUEST, text)

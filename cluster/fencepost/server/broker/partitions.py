@@ -11,20 +11,20 @@ from fencepost.protocol.wire import NodeEndpoint, TopicKey
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.replication import Partition
 
-UNKNOWN = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
-"""What is answered of a partition that does not exist."""
+UNKNOWN_PARTITION_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID)
+"""Errors for a partition that does not exist."""
 
-MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
-"""Errors with which the current leader is named, when it is known (KIP-951)."""
+LEADER_HINT_ERRORS = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+"""Errors that come with the current leader, if it is known (KIP-951)."""
 
 
 def find_partition(
     context: BrokerContext, key: TopicKey, number: int, operation: Operation | None = None
 ) -> Partition | ErrorCode:
-    """Return this broker's replica, or why there is none, or none for this client and what it wants to do."""
+    """Return the local replica, or an error. With `operation`, also check the client's authorization."""
     if context.access is not None and operation is not None:
         named = key if isinstance(key, str) else context.image().topic_names.get(key)
-        if named is not None and not context.may(operation, Resource.TOPIC, named):
+        if named is not None and not context.is_authorized(operation, Resource.TOPIC, named):
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     if isinstance(key, str):
         found = context.replicas.get(TopicPartition(key, number))
@@ -42,9 +42,9 @@ def find_partition(
 
 
 def current_leader(context: BrokerContext, key: TopicKey, number: int) -> tuple[int, int] | None:
-    """Return who leads a partition and under which epoch, as far as this broker knows; None when it does not exist.
+    """Return a partition's leader and leader epoch from the metadata; None if the partition does not exist.
 
-    Where nobody leads, that is said with the epoch.
+    A leaderless partition has leader -1 and its current epoch.
     """
     image = context.image()
     topic = image.topics.get(key) if isinstance(key, str) else image.topic_by_id(key)
@@ -55,7 +55,7 @@ def current_leader(context: BrokerContext, key: TopicKey, number: int) -> tuple[
 
 
 def endpoints_of(context: BrokerContext, leaders: Iterable[tuple[int, int] | None]) -> list[NodeEndpoint]:
-    """Return where the named leaders listen, each once, in the order of their ids."""
+    """Return the endpoints of the given leaders, without duplicates, sorted by broker ID."""
     brokers = context.image().brokers
     ids = sorted({leader[0] for leader in leaders if leader is not None})
     return [

@@ -1,4 +1,4 @@
-"""A block of producer ids: the broker asks the controller for a thousand at a time (Kafka: `ProducerIdManager`)."""
+"""A block of producer IDs. The controller allocates a thousand at a time (Kafka: `ProducerIdManager`)."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import asyncio
 
 
 class ProducerIdBlock:
-    """Ids that were allocated to this broker and not yet given away. They are lost when it stops; there are plenty."""
+    """This broker's unassigned producer IDs. They are discarded at shutdown, since the ID space is large."""
 
     def __init__(self) -> None:
         self._next = 0
@@ -14,13 +14,13 @@ class ProducerIdBlock:
         self.refilling = asyncio.Lock()
 
     def take(self) -> int | None:
-        """Return an id that nobody else has, or None when the block is used up."""
+        """Return the next unused ID; None if the block is exhausted."""
         if self._next >= self._end:
             return None
         producer_id, self._next = self._next, self._next + 1
         return producer_id
 
     def refill(self, start: int, count: int) -> None:
-        """Take over a new block; what is left of the old one is given up."""
+        """Switch to a new block, discarding the rest of the old one."""
         assert start >= self._end, "the controller allocates each block once"
         self._next, self._end = start, start + count

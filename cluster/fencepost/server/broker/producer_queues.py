@@ -1,4 +1,4 @@
-"""Queues of a producer's requests, which keep their order while one of them waits for something."""
+"""Keeps a producer's requests in order while one of them waits for transaction verification."""
 
 from __future__ import annotations
 
@@ -6,34 +6,36 @@ import asyncio
 from typing import NamedTuple
 
 
-class Place(NamedTuple):
-    """A request's place in the line of its producer: what it waits for, and what the next one does."""
+class QueueTicket(NamedTuple):
+    """A request's position in its producer's queue. It waits for `previous`, and completes `done` for the next one."""
 
     producer_id: int
-    before: asyncio.Future[None] | None
-    own: asyncio.Future[None]
+    previous: asyncio.Future[None] | None
+    done: asyncio.Future[None]
 
 
 class ProducerQueues:
-    """Requests of one producer that must not overtake each other while one of them asks its coordinator."""
+    """One FIFO queue of Produce requests per producer ID."""
 
     def __init__(self) -> None:
-        self._last: dict[int, Place] = {}
+        self._last: dict[int, QueueTicket] = {}
 
     def is_waiting(self, producer_id: int) -> bool:
-        """Whether a request of the producer is waiting."""
+        """Whether the producer has a queued request."""
         return producer_id in self._last
 
-    def enter(self, producer_id: int) -> Place:
-        """Stand in line, until `leave`."""
+    def enter(self, producer_id: int) -> QueueTicket:
+        """Join the producer's queue. The caller must call `leave`."""
         last = self._last.get(producer_id)
-        place = Place(producer_id, None if last is None else last.own, asyncio.get_running_loop().create_future())
-        self._last[producer_id] = place
-        return place
+        ticket = QueueTicket(
+            producer_id, None if last is None else last.done, asyncio.get_running_loop().create_future()
+        )
+        self._last[producer_id] = ticket
+        return ticket
 
-    def leave(self, place: Place) -> None:
-        """Let the next one go on."""
-        if not place.own.done():
-            place.own.set_result(None)
-        if self._last.get(place.producer_id) is place:
-            del self._last[place.producer_id]
+    def leave(self, ticket: QueueTicket) -> None:
+        """Unblock the next request in the queue."""
+        if not ticket.done.done():
+            ticket.done.set_result(None)
+        if self._last.get(ticket.producer_id) is ticket:
+            del self._last[ticket.producer_id]

@@ -46,8 +46,8 @@ class RateWindow:
         return elapsed_ms + max(missing, 0) * self._window_ms
 
 
-class Meter:
-    """One client, or several that share a quota, under one limit."""
+class QuotaSensor:
+    """Measures one client, or the clients that share a quota, against a limit (Kafka: `Sensor`)."""
 
     def __init__(self, window: RateWindow, limit: float, burst_ms: int) -> None:
         self.limit = limit
@@ -56,27 +56,27 @@ class Meter:
 
     @property
     def burst_bytes(self) -> int:
-        """The most that fits into all windows: no fetch needs to read more."""
+        """The largest fetch that can stay within the quota."""
         return int(self.limit * self._burst_ms / 1000)
 
     def charge(self, size_bytes: int, now_ms: int) -> int:
-        """Count bytes and return for how many milliseconds the client should not be heard: 0 when it may go on."""
+        """Record bytes, and return the throttle time in milliseconds; 0 if the client is within its quota."""
         self._window.record(size_bytes, now_ms)
         span_ms = self._window.span_ms(now_ms)
         rate = self._window.amount(now_ms) * 1000 / span_ms
         return round((rate - self.limit) / self.limit * span_ms) if rate > self.limit else 0
 
     def refund(self, size_bytes: int, now_ms: int) -> None:
-        """Take back what was charged just now and is not sent."""
+        """Undo the last charge, for a response that is not sent."""
         self._window.record(-size_bytes, now_ms)
 
     def is_idle(self, now_ms: int) -> bool:
-        """Whether nothing is counted: whoever is over its limit all the same could never be served."""
+        """Whether no bytes are recorded. A fetch that exceeds the quota even then would be throttled forever."""
         return self._window.amount(now_ms) <= 0
 
 
 class ClientQuotas:
-    """The quotas of one broker, as its metadata has them."""
+    """A broker's client quotas, from the metadata (Kafka: `ClientQuotaManager`)."""
 
     def __init__(self, configs: Configs) -> None:
         self.is_enforced = False
@@ -84,38 +84,40 @@ class ClientQuotas:
         self._window_ms = 1000 * configs.integer("quota.window.size.seconds")
         self._limits: Mapping[QuotaEntity, Mapping[str, float]] = {}
         self._rates: dict[tuple[str, QuotaEntity], RateWindow] = {}
-        self._meters: dict[tuple[str, str, str], Meter | None] = {}
+        self._sensors: dict[tuple[str, str, str], QuotaSensor | None] = {}
 
     def image_changed(self, image: MetadataImage) -> None:
-        """Take other quotas; what was measured stays measured."""
+        """Apply changed quotas, keeping the measured rates."""
         if image.client_quotas is not self._limits:
             self._limits = image.client_quotas
             self.is_enforced = bool(self._limits)
-            self._meters.clear()
+            self._sensors.clear()
 
-    def meter(self, kind: str, principal: str, client_id: str | None) -> Meter | None:
-        """Return what counts this client's bytes; None when nothing limits it."""
+    def sensor(self, kind: str, principal: str, client_id: str | None) -> QuotaSensor | None:
+        """Return the sensor for this client; None if no quota applies."""
         if not self.is_enforced:
             return None
         key = (kind, principal.partition(":")[2], client_id or "")
-        if key not in self._meters:
-            if len(self._meters) >= CLIENT_METERS_MAX:
-                del self._meters[next(iter(self._meters))]
-            self._meters[key] = self._new_meter(*key)
-        return self._meters[key]
+        if key not in self._sensors:
+            if len(self._sensors) >= CLIENT_METERS_MAX:
+                del self._sensors[next(iter(self._sensors))]
+            self._sensors[key] = self._new_sensor(*key)
+        return self._sensors[key]
 
-    def _new_meter(self, kind: str, user: str, client_id: str) -> Meter | None:
-        for user_way, client_way in _CANDIDATES:
+    def _new_sensor(self, kind: str, user: str, client_id: str) -> QuotaSensor | None:
+        for user_match, client_match in _CANDIDATES:
             names = (
-                ("user", user if user_way == "named" else None),
-                ("client-id", client_id if client_way == "named" else None),
+                ("user", user if user_match == "named" else None),
+                ("client-id", client_id if client_match == "named" else None),
             )
-            wanted = quota_entity(name for name, way in zip(names, (user_way, client_way), strict=True) if way != "any")
-            limit = self._limits.get(wanted, {}).get(kind)
+            entity = quota_entity(
+                name for name, match in zip(names, (user_match, client_match), strict=True) if match != "any"
+            )
+            limit = self._limits.get(entity, {}).get(kind)
             if limit is not None:
-                # Who shares a quota: all clients of a user, unless the quota is one of client ids.
-                shared = quota_entity((type_, user if type_ == "user" else client_id) for type_, _ in wanted)
-                return Meter(self._rate(kind, shared), limit, (self._windows - 1) * self._window_ms)
+                # All clients of a user share the quota, unless its entity includes a client ID.
+                shared = quota_entity((type_, user if type_ == "user" else client_id) for type_, _ in entity)
+                return QuotaSensor(self._rate(kind, shared), limit, (self._windows - 1) * self._window_ms)
         return None
 
     def _rate(self, kind: str, shared: QuotaEntity) -> RateWindow:
@@ -136,4 +138,4 @@ _CANDIDATES = (
     ("any", "named"),
     ("any", "default"),
 )
-"""Which quota counts: how it names the user and the client id, the most specific first (`DefaultQuotaCallback`)."""
+"""How a quota entity matches the user and the client ID, most specific first (Kafka: `DefaultQuotaCallback`)."""

@@ -1,7 +1,7 @@
 """The supported Kafka APIs, with their versions and handlers.
 
-This is data. ApiVersions answers from it, the router looks handlers up in it, the table in README.md is made
-from it (`api_table`). The versions are those of Kafka 4.2.
+The ApiVersions response, the router and the documentation's table (`api_table`) are all derived from `APIS`. The
+versions are those of Kafka 4.2.
 """
 
 from __future__ import annotations
@@ -77,15 +77,15 @@ from fencepost.server.broker.apis import (
     update_features,
     write_txn_markers,
 )
-from fencepost.server.broker.request import Serve, answer_again, answer_later, answer_member, answer_now
-from fencepost.server.broker.time_slicing import answer_in_turns
+from fencepost.server.broker.request import Serve, serve_async, serve_async_with_header, serve_cached, serve_sync
+from fencepost.server.broker.time_slicing import serve_time_sliced
 
 
 class Api(Struct, frozen=True):
-    """One Kafka API: its key, its name, the versions that are served (both included), and its handler.
+    """One Kafka API: its key, name, inclusive range of supported versions, and handler.
 
-    From `flexible_from` on, messages and headers have compact lengths and tagged fields (KIP-482). kio knows it too,
-    but loading its classes takes ten milliseconds a version, which the first Produce need not pay.
+    From `flexible_from` on, messages and headers have compact lengths and tagged fields (KIP-482). kio has this too,
+    but loading its classes takes 10 ms per version, which would delay the first Produce request.
     """
 
     key: int
@@ -101,71 +101,71 @@ def _listed(release: str) -> tuple[Api, ...]:
 
 
 NEVER = 100
-"""No version of the API is flexible."""
+"""The `flexible_from` of an API that has no flexible version."""
 
 APIS: tuple[Api, ...] = (
     Api(0, "Produce", 3, 13, 9, produce.serve),
     Api(1, "Fetch", 4, 18, 12, fetch.serve),
     Api(2, "ListOffsets", 1, 11, 6, list_offsets.serve),
     Api(3, "Metadata", 0, 13, 9, metadata.serve),
-    Api(8, "OffsetCommit", 2, 10, 8, answer_member(offset_commit.handle)),
-    Api(9, "OffsetFetch", 1, 10, 6, answer_member(offset_fetch.handle)),
-    Api(10, "FindCoordinator", 0, 6, 3, answer_later(find_coordinator.handle)),
-    Api(11, "JoinGroup", 0, 9, 6, answer_member(join_group.handle)),
-    Api(12, "Heartbeat", 0, 4, 4, answer_later(heartbeat.handle)),
-    Api(13, "LeaveGroup", 0, 5, 4, answer_later(leave_group.handle)),
-    Api(14, "SyncGroup", 0, 5, 4, answer_member(sync_group.handle)),
-    Api(15, "DescribeGroups", 0, 6, 5, answer_later(describe_groups.handle)),
-    Api(16, "ListGroups", 0, 5, 3, answer_now(list_groups.handle)),
-    Api(17, "SaslHandshake", 0, 1, NEVER, answer_now(sasl_handshake.handle)),
-    Api(18, "ApiVersions", 0, 4, 3, answer_again(api_versions.handler_of(_listed))),
-    Api(19, "CreateTopics", 2, 7, 5, answer_later(create_topics.handle)),
-    Api(20, "DeleteTopics", 1, 6, 4, answer_later(delete_topics.handle)),
-    Api(21, "DeleteRecords", 0, 2, 2, answer_later(delete_records.handle)),
-    Api(22, "InitProducerId", 0, 5, 2, answer_later(init_producer_id.handle)),
-    Api(23, "OffsetForLeaderEpoch", 2, 4, 4, answer_now(offset_for_leader_epoch.handle)),
-    Api(24, "AddPartitionsToTxn", 0, 5, 3, answer_later(add_partitions_to_txn.handle)),
-    Api(25, "AddOffsetsToTxn", 0, 4, 3, answer_later(add_offsets_to_txn.handle)),
-    Api(26, "EndTxn", 0, 5, 3, answer_later(end_txn.handle)),
-    Api(27, "WriteTxnMarkers", 1, 2, 1, answer_later(write_txn_markers.handle)),
-    Api(28, "TxnOffsetCommit", 0, 5, 3, answer_member(txn_offset_commit.handle)),
-    Api(29, "DescribeAcls", 1, 3, 2, answer_now(describe_acls.handle)),
-    Api(30, "CreateAcls", 1, 3, 2, answer_later(create_acls.handle)),
-    Api(31, "DeleteAcls", 1, 3, 2, answer_later(delete_acls.handle)),
-    Api(32, "DescribeConfigs", 1, 4, 4, answer_in_turns(describe_configs.handle)),
-    Api(33, "AlterConfigs", 0, 2, 2, answer_later(alter_configs.handle)),
-    Api(34, "AlterReplicaLogDirs", 1, 2, 2, answer_now(alter_replica_log_dirs.handle)),
-    Api(35, "DescribeLogDirs", 1, 4, 2, answer_now(describe_log_dirs.handle)),
+    Api(8, "OffsetCommit", 2, 10, 8, serve_async_with_header(offset_commit.handle)),
+    Api(9, "OffsetFetch", 1, 10, 6, serve_async_with_header(offset_fetch.handle)),
+    Api(10, "FindCoordinator", 0, 6, 3, serve_async(find_coordinator.handle)),
+    Api(11, "JoinGroup", 0, 9, 6, serve_async_with_header(join_group.handle)),
+    Api(12, "Heartbeat", 0, 4, 4, serve_async(heartbeat.handle)),
+    Api(13, "LeaveGroup", 0, 5, 4, serve_async(leave_group.handle)),
+    Api(14, "SyncGroup", 0, 5, 4, serve_async_with_header(sync_group.handle)),
+    Api(15, "DescribeGroups", 0, 6, 5, serve_async(describe_groups.handle)),
+    Api(16, "ListGroups", 0, 5, 3, serve_sync(list_groups.handle)),
+    Api(17, "SaslHandshake", 0, 1, NEVER, serve_sync(sasl_handshake.handle)),
+    Api(18, "ApiVersions", 0, 4, 3, serve_cached(api_versions.handler_of(_listed))),
+    Api(19, "CreateTopics", 2, 7, 5, serve_async(create_topics.handle)),
+    Api(20, "DeleteTopics", 1, 6, 4, serve_async(delete_topics.handle)),
+    Api(21, "DeleteRecords", 0, 2, 2, serve_async(delete_records.handle)),
+    Api(22, "InitProducerId", 0, 5, 2, serve_async(init_producer_id.handle)),
+    Api(23, "OffsetForLeaderEpoch", 2, 4, 4, serve_sync(offset_for_leader_epoch.handle)),
+    Api(24, "AddPartitionsToTxn", 0, 5, 3, serve_async(add_partitions_to_txn.handle)),
+    Api(25, "AddOffsetsToTxn", 0, 4, 3, serve_async(add_offsets_to_txn.handle)),
+    Api(26, "EndTxn", 0, 5, 3, serve_async(end_txn.handle)),
+    Api(27, "WriteTxnMarkers", 1, 2, 1, serve_async(write_txn_markers.handle)),
+    Api(28, "TxnOffsetCommit", 0, 5, 3, serve_async_with_header(txn_offset_commit.handle)),
+    Api(29, "DescribeAcls", 1, 3, 2, serve_sync(describe_acls.handle)),
+    Api(30, "CreateAcls", 1, 3, 2, serve_async(create_acls.handle)),
+    Api(31, "DeleteAcls", 1, 3, 2, serve_async(delete_acls.handle)),
+    Api(32, "DescribeConfigs", 1, 4, 4, serve_time_sliced(describe_configs.handle)),
+    Api(33, "AlterConfigs", 0, 2, 2, serve_async(alter_configs.handle)),
+    Api(34, "AlterReplicaLogDirs", 1, 2, 2, serve_sync(alter_replica_log_dirs.handle)),
+    Api(35, "DescribeLogDirs", 1, 4, 2, serve_sync(describe_log_dirs.handle)),
     Api(36, "SaslAuthenticate", 0, 2, 2, sasl_authenticate.serve),
-    Api(37, "CreatePartitions", 0, 3, 2, answer_later(create_partitions.handle)),
-    Api(42, "DeleteGroups", 0, 2, 2, answer_later(delete_groups.handle)),
-    Api(43, "ElectLeaders", 0, 2, 2, answer_later(elect_leaders.handle)),
-    Api(44, "IncrementalAlterConfigs", 0, 1, 1, answer_later(incremental_alter_configs.handle)),
-    Api(45, "AlterPartitionReassignments", 0, 1, 0, answer_later(alter_partition_reassignments.handle)),
-    Api(46, "ListPartitionReassignments", 0, 0, 0, answer_now(list_partition_reassignments.handle)),
-    Api(47, "OffsetDelete", 0, 0, 1, answer_later(offset_delete.handle)),
-    Api(48, "DescribeClientQuotas", 0, 1, 1, answer_now(describe_client_quotas.handle)),
-    Api(49, "AlterClientQuotas", 0, 1, 1, answer_later(alter_client_quotas.handle)),
-    Api(50, "DescribeUserScramCredentials", 0, 0, 0, answer_now(describe_user_scram_credentials.handle)),
-    Api(51, "AlterUserScramCredentials", 0, 0, 0, answer_later(alter_user_scram_credentials.handle)),
-    Api(55, "DescribeQuorum", 0, 2, 0, answer_later(describe_quorum.handle)),
-    Api(57, "UpdateFeatures", 0, 2, 0, answer_later(update_features.handle)),
-    Api(60, "DescribeCluster", 0, 2, 0, answer_now(describe_cluster.handle)),
-    Api(61, "DescribeProducers", 0, 0, 0, answer_now(describe_producers.handle)),
-    Api(64, "UnregisterBroker", 0, 0, 0, answer_later(unregister_broker.handle)),
-    Api(65, "DescribeTransactions", 0, 0, 0, answer_now(describe_transactions.handle)),
-    Api(66, "ListTransactions", 0, 2, 0, answer_now(list_transactions.handle)),
-    Api(68, "ConsumerGroupHeartbeat", 0, 1, 0, answer_member(consumer_group_heartbeat.handle)),
-    Api(69, "ConsumerGroupDescribe", 0, 1, 0, answer_later(consumer_group_describe.handle)),
-    Api(74, "ListConfigResources", 0, 1, 0, answer_now(list_config_resources.handle)),
-    Api(75, "DescribeTopicPartitions", 0, 0, 0, answer_now(describe_topic_partitions.handle)),
-    Api(76, "ShareGroupHeartbeat", 1, 1, 0, answer_member(share_group_heartbeat.handle)),
-    Api(77, "ShareGroupDescribe", 1, 1, 0, answer_later(share_group_describe.handle)),
-    Api(78, "ShareFetch", 1, 2, 0, answer_later(share_fetch.handle, share_fetch.fetched_ranges)),
-    Api(79, "ShareAcknowledge", 1, 2, 0, answer_later(share_acknowledge.handle)),
-    Api(90, "DescribeShareGroupOffsets", 0, 1, 0, answer_later(describe_share_group_offsets.handle)),
-    Api(91, "AlterShareGroupOffsets", 0, 0, 0, answer_later(alter_share_group_offsets.handle)),
-    Api(92, "DeleteShareGroupOffsets", 0, 0, 0, answer_later(delete_share_group_offsets.handle)),
+    Api(37, "CreatePartitions", 0, 3, 2, serve_async(create_partitions.handle)),
+    Api(42, "DeleteGroups", 0, 2, 2, serve_async(delete_groups.handle)),
+    Api(43, "ElectLeaders", 0, 2, 2, serve_async(elect_leaders.handle)),
+    Api(44, "IncrementalAlterConfigs", 0, 1, 1, serve_async(incremental_alter_configs.handle)),
+    Api(45, "AlterPartitionReassignments", 0, 1, 0, serve_async(alter_partition_reassignments.handle)),
+    Api(46, "ListPartitionReassignments", 0, 0, 0, serve_sync(list_partition_reassignments.handle)),
+    Api(47, "OffsetDelete", 0, 0, 1, serve_async(offset_delete.handle)),
+    Api(48, "DescribeClientQuotas", 0, 1, 1, serve_sync(describe_client_quotas.handle)),
+    Api(49, "AlterClientQuotas", 0, 1, 1, serve_async(alter_client_quotas.handle)),
+    Api(50, "DescribeUserScramCredentials", 0, 0, 0, serve_sync(describe_user_scram_credentials.handle)),
+    Api(51, "AlterUserScramCredentials", 0, 0, 0, serve_async(alter_user_scram_credentials.handle)),
+    Api(55, "DescribeQuorum", 0, 2, 0, serve_async(describe_quorum.handle)),
+    Api(57, "UpdateFeatures", 0, 2, 0, serve_async(update_features.handle)),
+    Api(60, "DescribeCluster", 0, 2, 0, serve_sync(describe_cluster.handle)),
+    Api(61, "DescribeProducers", 0, 0, 0, serve_sync(describe_producers.handle)),
+    Api(64, "UnregisterBroker", 0, 0, 0, serve_async(unregister_broker.handle)),
+    Api(65, "DescribeTransactions", 0, 0, 0, serve_sync(describe_transactions.handle)),
+    Api(66, "ListTransactions", 0, 2, 0, serve_sync(list_transactions.handle)),
+    Api(68, "ConsumerGroupHeartbeat", 0, 1, 0, serve_async_with_header(consumer_group_heartbeat.handle)),
+    Api(69, "ConsumerGroupDescribe", 0, 1, 0, serve_async(consumer_group_describe.handle)),
+    Api(74, "ListConfigResources", 0, 1, 0, serve_sync(list_config_resources.handle)),
+    Api(75, "DescribeTopicPartitions", 0, 0, 0, serve_sync(describe_topic_partitions.handle)),
+    Api(76, "ShareGroupHeartbeat", 1, 1, 0, serve_async_with_header(share_group_heartbeat.handle)),
+    Api(77, "ShareGroupDescribe", 1, 1, 0, serve_async(share_group_describe.handle)),
+    Api(78, "ShareFetch", 1, 2, 0, serve_async(share_fetch.handle, share_fetch.fetched_ranges)),
+    Api(79, "ShareAcknowledge", 1, 2, 0, serve_async(share_acknowledge.handle)),
+    Api(90, "DescribeShareGroupOffsets", 0, 1, 0, serve_async(describe_share_group_offsets.handle)),
+    Api(91, "AlterShareGroupOffsets", 0, 0, 0, serve_async(alter_share_group_offsets.handle)),
+    Api(92, "DeleteShareGroupOffsets", 0, 0, 0, serve_async(delete_share_group_offsets.handle)),
 )
 
 API_BY_KEY: Mapping[int, Api] = {api.key: api for api in APIS}
@@ -173,9 +173,9 @@ API_BY_KEY: Mapping[int, Api] = {api.key: api for api in APIS}
 
 @cache
 def served_apis(release: str) -> Mapping[int, Api]:
-    """Return the APIs by key, in the versions that a release of Kafka has; all there are when it is empty.
+    """Return the APIs by key, limited to the versions of a Kafka release; all of them if `release` is empty.
 
-    What the release has and we have not is left out, at both ends.
+    Versions that the release has but this broker lacks are omitted, both older and newer ones.
     """
     if not release:
         return API_BY_KEY
@@ -188,7 +188,7 @@ def served_apis(release: str) -> Mapping[int, Api]:
 
 
 def api_table() -> str:
-    """Return the table of README.md, in Markdown."""
+    """Return the supported APIs as a Markdown table."""
     rows = ["| key | API | versions |", "| ---: | --- | --- |"]
     rows += [f"| {api.key} | {api.name} | {api.oldest} to {api.newest} |" for api in APIS]
     return "\n".join(rows)

@@ -10,14 +10,15 @@ RACK_AWARE = "RackAwareReplicaSelector"
 
 
 def selects_by_rack(context: BrokerContext) -> bool:
-    """Whether `replica.selector.class` asks for it; the class may be named with its package."""
+    """Whether `replica.selector.class` is the rack-aware selector, with or without its package name."""
     return context.configs.text("replica.selector.class").rpartition(".")[2] == RACK_AWARE
 
 
 def preferred_replica(context: BrokerContext, partition: Partition, fetch_offset: int, rack_id: str) -> NodeId:
-    """Return the follower that a consumer of this rack should read from, NO_NODE when that is the leader.
+    """Return the follower that a consumer in this rack should read from; NO_NODE for the leader.
 
-    It is one in the consumer's rack that is live and in sync and has the offset; of several the one that has most.
+    The follower must be in the consumer's rack, unfenced and in the ISR, and have the offset. The one with the highest
+    log end offset wins.
     """
     leadership = partition.leadership
     brokers = context.image().brokers

@@ -1,8 +1,9 @@
 """An in-flight request, and the slot that keeps its response in order.
 
-Handlers come in three kinds. Some return their reply at once (`answer_now`, `answer_again`); those that wait, for the
-controller or a coordinator, are coroutines (`answer_later`, `answer_member`); Produce, Fetch and Metadata take the
-undecoded request and fill the slot themselves.
+There are three kinds of handler:
+- Synchronous handlers return their response (`serve_sync`, `serve_cached`).
+- Handlers that wait for the controller or a coordinator are coroutines (`serve_async`, `serve_async_with_header`).
+- Produce, Fetch and Metadata take the undecoded request, and fill the slot themselves.
 """
 
 from __future__ import annotations
@@ -18,45 +19,54 @@ from fencepost.server.broker.client_trace import ConnectionTrace, RequestTrace
 from fencepost.server.broker.context import BrokerContext
 
 
-class Connection(Protocol):
-    """What a slot needs of the connection that it belongs to, and handlers of who is at its other end."""
+class ClientChannel(Protocol):
+    """The part of a client connection that response slots and handlers use."""
 
     trace: ConnectionTrace
 
     @property
     def client_host(self) -> str:
-        """The address of the client, as groups show it: `/127.0.0.1`."""
+        """The client's address in the format of group descriptions: `/127.0.0.1`."""
 
     def request_kept(self, size_bytes: int) -> None:
-        """A request stays in memory until its slot is filled."""
+        """Account for a request that stays in memory until its slot is filled."""
 
     def slot_filled(self, grown_bytes: int) -> None:
-        """Send what can be sent: a reply and those that waited behind it. So many more bytes are in memory now."""
+        """Send the responses that are ready, and add `grown_bytes` to the pending bytes."""
 
-    def refuse(self, reason: str) -> None:
-        """Close the connection and say in the log why."""
+    def close_on_error(self, reason: str) -> None:
+        """Log the reason and close the connection."""
 
     def mute(self, duration_ms: int) -> None:
-        """Hear nothing more of the client for so long; replies are sent."""
+        """Stop processing requests for this long. Responses are still sent."""
 
     def hold(self) -> Callable[[], None]:
-        """Serve nothing more until what is returned is called. Bytes of the request stay as they are."""
+        """Stop processing requests until the returned function is called. The request's buffer stays valid."""
 
 
-class Slot:
-    """A reply's place in the queue of its connection: requests are answered in the order in which they came."""
+class ResponseSlot:
+    """A response's position in its connection's queue. Responses are sent in request order."""
 
-    __slots__ = ("_connection", "_header", "chunks", "is_appended", "on_abandoned", "review", "size_bytes", "trace")
+    __slots__ = (
+        "_connection",
+        "_header",
+        "chunks",
+        "is_appended",
+        "on_abandoned",
+        "response_filter",
+        "size_bytes",
+        "trace",
+    )
 
-    def __init__(self, connection: Connection, api_key: int, flexible: bool, correlation_id: int) -> None:
+    def __init__(self, connection: ClientChannel, api_key: int, flexible: bool, correlation_id: int) -> None:
         self._connection = connection
         self._header = (api_key, flexible, correlation_id)
         self.chunks: Sequence[Buffer] | None = None
-        self.size_bytes = 0  # of the request, if that is kept; then of the reply
+        self.size_bytes = 0  # of the request while it is kept, then of the response
         self.on_abandoned: Callable[[], None] | None = None
-        """Called when the client is gone, so that nobody waits on its behalf."""
-        self.review: Callable[[Sequence[Buffer]], Sequence[Buffer]] | None = None
-        """Makes of an answer's body what this client may see."""
+        """Called when the client disconnects, to cancel a delayed operation."""
+        self.response_filter: Callable[[Sequence[Buffer]], Sequence[Buffer]] | None = None
+        """Rewrites the response body to what the client is authorized to see."""
         self.trace: RequestTrace | None = None
         self.is_appended = False
 
@@ -70,48 +80,48 @@ class Slot:
         self._connection.trace.login_failed(ErrorCode.SASL_AUTHENTICATION_FAILED, reason)
 
     def keep(self, body: memoryview) -> memoryview:
-        """Return a copy of the request that is good until the answer, for which the connection accounts meanwhile."""
+        """Copy the request out of the receive buffer. The copy counts as pending bytes until the response."""
         self.size_bytes = len(body)
         self._connection.request_kept(self.size_bytes)
         return memoryview(bytearray(body))
 
-    def answer(self, body: Sequence[Buffer]) -> None:
-        """Send a reply. The chunks must not change afterwards."""
+    def respond(self, body: Sequence[Buffer]) -> None:
+        """Queue the response. The chunks must not change afterwards."""
         api_key, flexible, correlation_id = self._header
-        if self.review is not None:
-            body = self.review(body)
+        if self.response_filter is not None:
+            body = self.response_filter(body)
         if self.trace is not None:
             self.trace.responding(body)
         self._fill(frame_response(api_key, flexible, correlation_id, body))
 
-    def answer_bare(self, token: bytes) -> None:
-        """Answer what came without a header: with its size and nothing else."""
+    def respond_raw(self, token: bytes) -> None:
+        """Queue a raw SASL token: a size prefix, and no response header."""
         self._fill((len(token).to_bytes(4, "big"), token))
 
-    def answer_nothing(self) -> None:
-        """The request has no reply, as Produce with acks=0; the next one may leave."""
+    def skip_response(self) -> None:
+        """Complete a request that has no response, such as Produce with acks=0."""
         self._fill(())
 
-    def refuse(self, reason: str) -> None:
-        """There is no answer that the client would understand: close the connection."""
-        self._connection.refuse(reason)
+    def close_on_error(self, reason: str) -> None:
+        """Close the connection, for an error that no response can express."""
+        self._connection.close_on_error(reason)
 
     def mute(self, duration_ms: int) -> None:
-        """The client was too fast: it is not heard for so long (KIP-219). Call it before the answer."""
+        """Mute a throttled client's connection (KIP-219). Call this before `respond`."""
         self._connection.mute(duration_ms)
 
     def hold(self) -> Callable[[], None]:
-        """Let the requests behind this one wait until what is returned is called; its bytes are good so long."""
+        """Block later requests until the returned function is called. The request's buffer stays valid until then."""
         return self._connection.hold()
 
     def abandon(self) -> None:
-        """The client is gone."""
+        """Cancel the request's delayed operation, because the client has disconnected."""
         on_abandoned, self.on_abandoned = self.on_abandoned, None
         if on_abandoned is not None and self.chunks is None:
             on_abandoned()
 
     def _fill(self, chunks: Sequence[Buffer]) -> None:
-        assert self.chunks is None, "a request is answered once"
+        assert self.chunks is None, "a request has only one response"
         self.chunks = chunks
         kept_bytes, self.size_bytes = self.size_bytes, sum(map(len, chunks))
         self.on_abandoned = None
@@ -119,7 +129,7 @@ class Slot:
 
 
 class Request(NamedTuple):
-    """A request whose header was read. `body` is a view that is good until the handler returns or first awaits."""
+    """A request with its parsed header. `body` is valid until the handler returns or first awaits."""
 
     api_key: int
     version: int
@@ -129,65 +139,67 @@ class Request(NamedTuple):
     connection: int = 0
 
 
-Serve = Callable[[BrokerContext, Request, Slot], None]
-"""Serves one request: fills the slot now or later. Raises MalformedMessage when the body cannot be read."""
+Serve = Callable[[BrokerContext, Request, ResponseSlot], None]
+"""Handles one request, and fills the slot now or later. Raises MalformedMessage if the body is invalid."""
 
 Handler = Callable[[BrokerContext, int, Message], Fields]
-LaterHandler = Callable[[BrokerContext, int, Message], Awaitable[Fields]]
-MemberHandler = Callable[[BrokerContext, Request, Message], Awaitable[Fields]]
+AsyncHandler = Callable[[BrokerContext, int, Message], Awaitable[Fields]]
+AsyncHeaderHandler = Callable[[BrokerContext, Request, Message], Awaitable[Fields]]
 ResponseEvents = Callable[[BrokerContext, str, Message, Fields], Sequence[TraceEvent]]
 """Given a client ID, its request and the response, returns what to trace if the response is sent."""
 
 
-def answer_now(handler: Handler) -> Serve:
-    """Make a handler of (context, version, message) that returns its reply into one that serves requests."""
+def serve_sync(handler: Handler) -> Serve:
+    """Adapt a synchronous handler of (context, version, message) to `Serve`."""
 
-    def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
+    def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
         message = decode_request(request.api_key, request.version, request.body)
-        reply = handler(context, request.version, message)
-        slot.answer([encode_response(request.api_key, request.version, reply)])
+        response = handler(context, request.version, message)
+        slot.respond([encode_response(request.api_key, request.version, response)])
 
     return serve
 
 
-def answer_again(handler: Handler) -> Serve:
-    """The same for a reply that depends on the metadata alone: it is remembered until they change."""
+def serve_cached(handler: Handler) -> Serve:
+    """Adapt a handler whose response depends only on the metadata. The response is cached until that changes."""
 
-    def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
+    def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
         api_key, version, body = request.api_key, request.version, bytes(request.body)
         offset = context.image().offset
-        reply = context.metadata_replies.get(offset, (api_key, version, body))
-        if reply is None:
-            reply = encode_response(api_key, version, handler(context, version, decode_request(api_key, version, body)))
-            context.metadata_replies.put(offset, (api_key, version, body), reply)
-        slot.answer([reply])
+        response = context.response_cache.get(offset, (api_key, version, body))
+        if response is None:
+            response = encode_response(
+                api_key, version, handler(context, version, decode_request(api_key, version, body))
+            )
+            context.response_cache.put(offset, (api_key, version, body), response)
+        slot.respond([response])
 
     return serve
 
 
-def answer_later(handler: LaterHandler, events: ResponseEvents | None = None) -> Serve:
-    """The same for a coroutine. Later requests of the connection wait for it."""
-    return answer_member(lambda context, request, message: handler(context, request.version, message), events)
+def serve_async(handler: AsyncHandler, events: ResponseEvents | None = None) -> Serve:
+    """Adapt a coroutine handler. Later requests on the connection wait for it."""
+    return serve_async_with_header(lambda context, request, message: handler(context, request.version, message), events)
 
 
-def answer_member(handler: MemberHandler, events: ResponseEvents | None = None) -> Serve:
-    """The same for a coroutine that wants to know who asks. Of the request it may keep all but the body."""
+def serve_async_with_header(handler: AsyncHeaderHandler, events: ResponseEvents | None = None) -> Serve:
+    """Adapt a coroutine handler that needs the client's ID or host. It must not keep `request.body`."""
 
-    def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
+    def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
         api_key, version = request.api_key, request.version
         message = decode_request(api_key, version, request.body)
 
         async def run() -> None:
-            answered = False
+            has_responded = False
             try:
-                reply = await handler(context, request, message)
+                response = await handler(context, request, message)
                 if events is not None and slot.trace is not None:
-                    slot.trace.events += events(context, slot.trace.client, message, reply)
-                slot.answer([encode_response(api_key, version, reply)])
-                answered = True
+                    slot.trace.events += events(context, slot.trace.client, message, response)
+                slot.respond([encode_response(api_key, version, response)])
+                has_responded = True
             finally:
-                if not answered:
-                    slot.refuse("its handler failed")
+                if not has_responded:
+                    slot.close_on_error("its handler failed")
 
         context.spawn(run())
 

@@ -2,32 +2,32 @@
 
 from __future__ import annotations
 
-REPLIES_MAX = 64
-QUESTION_BYTES_MAX = 4096
-"""A longer question is hardly asked twice, and would be kept with its reply."""
+ENTRIES_MAX = 64
+REQUEST_BYTES_MAX = 4096
+"""Larger requests are rarely repeated, and the cache would have to keep them as keys."""
 
-Question = tuple[int, bytes] | tuple[int, int, bytes]
-"""What a reply depends on besides the metadata; the request's body comes last."""
+CacheKey = tuple[int, bytes] | tuple[int, int, bytes]
+"""Everything but the metadata that determines a response. The request body comes last."""
 
 
 class ResponseCache:
-    """Encoded replies of one image. The first question about a newer image empties it."""
+    """Encoded responses for one metadata image. The first `put` for another image clears them."""
 
     def __init__(self) -> None:
         self._offset = -1
-        self._replies: dict[Question, bytes] = {}
+        self._responses: dict[CacheKey, bytes] = {}
 
-    def get(self, image_offset: int, question: Question) -> bytes | None:
-        """Return the reply to the same question about the same image, if it is remembered."""
-        return self._replies.get(question) if image_offset == self._offset else None
+    def get(self, image_offset: int, key: CacheKey) -> bytes | None:
+        """Return the cached response to the same request for the same image, if any."""
+        return self._responses.get(key) if image_offset == self._offset else None
 
-    def put(self, image_offset: int, question: Question, reply: bytes) -> None:
-        """Remember a reply; a full cache forgets its oldest one."""
-        if len(question[-1]) > QUESTION_BYTES_MAX:
+    def put(self, image_offset: int, key: CacheKey, response: bytes) -> None:
+        """Cache a response, evicting the oldest if the cache is full."""
+        if len(key[-1]) > REQUEST_BYTES_MAX:
             return
         if image_offset != self._offset:
             self._offset = image_offset
-            self._replies.clear()
-        while len(self._replies) >= REPLIES_MAX:
-            del self._replies[next(iter(self._replies))]
-        self._replies[question] = reply
+            self._responses.clear()
+        while len(self._responses) >= ENTRIES_MAX:
+            del self._responses[next(iter(self._responses))]
+        self._responses[key] = response

@@ -15,17 +15,17 @@ _MESSAGES = {ErrorCode.NON_EMPTY_GROUP: "The group is not empty."}
 
 
 async def shared_topics(context: BrokerContext, group_id: str) -> Mapping[TopicId, SharedTopic]:
-    """Return the topics that a share group has read; none when there is no such group. Raises KafkaError."""
-    found = await context.groups.ask(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+    """Return the topics that a share group has consumed; empty if the group does not exist. Raises KafkaError."""
+    found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
     topics: Mapping[TopicId, SharedTopic] = {} if found is None else found[1]
     return topics
 
 
 async def check_empty(context: BrokerContext, group_id: str) -> None:
-    """Raise KafkaError when a share group has members or does not exist: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND."""
+    """Raise KafkaError unless the share group exists and is empty: GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP."""
     if not group_id:
         raise KafkaError(ErrorCode.INVALID_GROUP_ID, "The group id is invalid.")
-    found = await context.groups.ask(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+    found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
     if found is None:
         raise KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, f"Group {group_id} not found.")
     if found[0].members:
@@ -35,8 +35,8 @@ async def check_empty(context: BrokerContext, group_id: str) -> None:
 async def change_shared_topics(
     context: BrokerContext, group_id: str, added: Mapping[TopicId, SharedTopic], removed: Collection[TopicId] = ()
 ) -> None:
-    """Have the group coordinator note what a share group without members reads. Raises KafkaError."""
-    error: ErrorCode = await context.groups.ask(
+    """Add or remove an empty share group's topics at the group coordinator. Raises KafkaError."""
+    error: ErrorCode = await context.groups.submit(
         group_id, lambda shard, token, now: shard.alter_share_topics(token, group_id, added, removed)
     )
     if error is not ErrorCode.NONE:

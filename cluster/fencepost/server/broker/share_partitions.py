@@ -34,18 +34,18 @@ log = logging.getLogger(__name__)
 EARLIEST = "earliest"
 
 
-class Delivered(NamedTuple):
-    """Whole record batches, and which of their offsets the member was given."""
+class AcquiredBatches(NamedTuple):
+    """Whole record batches, and the offsets in them that the member acquired."""
 
     records: bytes
     acquired: Sequence[Acquired]
 
 
-NOTHING = Delivered(b"", ())
+NO_BATCHES = AcquiredBatches(b"", ())
 
 
 class FetchLimits(NamedTuple):
-    """What is left of a ShareFetch request's limits. Only its first batch may exceed `max_bytes`."""
+    """The remaining limits of a ShareFetch request. Only its first batch may exceed `max_bytes`."""
 
     max_bytes: int
     max_records: int
@@ -55,39 +55,40 @@ class FetchLimits(NamedTuple):
 
 
 class HostedSharePartition:
-    """One share partition while its partition is led here."""
+    """A share partition for one leader epoch of its partition on this broker."""
 
     def __init__(self, context: ShareHost, key: SharePartitionKey, partition: Partition) -> None:
         self.key = key
         self.partition = partition
         self.leader_epoch = partition.leader_epoch
-        self.is_over = False
+        self.is_closed = False
         self.failure = ErrorCode.NONE
-        """Why it cannot be loaded."""
+        """The error that prevented loading."""
 
-        self._is_looking = False
+        self._is_refreshing = False
         self._context = context
         self._share: SharePartition | None = None
         self._state_epoch = 0
         self._saving = asyncio.Lock()
         self._timer: Deadline | None = None
-        self._waiting: dict[Callable[[], None], None] = {}
+        self._waiters: dict[Callable[[], None], None] = {}
 
     @property
     def is_current(self) -> bool:
-        """Whether the partition is led here under the epoch in which this was loaded."""
-        return not self.is_over and self.partition.is_leader and self.partition.leader_epoch == self.leader_epoch
+        """Whether this broker still leads the partition, in the epoch in which this was created."""
+        return not self.is_closed and self.partition.is_leader and self.partition.leader_epoch == self.leader_epoch
 
     @property
-    def is_being_kept(self) -> bool:
-        """Whether the share coordinator has yet to answer."""
+    def is_persisting(self) -> bool:
+        """Whether a request to the share coordinator is in flight."""
         return self._saving.locked()
 
-    # --- life -------------------------------------------------------------------------------------
+    # --- loading ----------------------------------------------------------------------------------
 
     async def load(self) -> None:
-        """Find out where the group is, unless that is known. Raises KafkaError."""
-        if self._share is None:  # otherwise nobody waits for what is being kept: locks end meanwhile
+        """Read the state from the share coordinator, unless it is loaded. Raises KafkaError."""
+        # Once loaded, do not wait for writes in flight: acquisition locks would expire meanwhile.
+        if self._share is None:
             await self._load()
 
     async def _load(self) -> None:
@@ -102,19 +103,16 @@ class HostedSharePartition:
 
     @property
     def is_ready(self) -> bool:
-        """Whether it is known where the group is."""
-        return self._share is not None and not self._is_looking
+        """Whether the state is loaded and not being refreshed."""
+        return self._share is not None and not self._is_refreshing
 
-    def look(self) -> None:
-        """Find out beside the requests where the group is, also when an admin has moved or deleted it meanwhile.
+    def refresh(self) -> None:
+        """Load the state in the background, or check whether an admin has reset or deleted it. Then wake waiters."""
+        if not self._is_refreshing:
+            self._is_refreshing = True
+            self._context.spawn(self._refresh())
 
-        Who waits is woken then.
-        """
-        if not self._is_looking:
-            self._is_looking = True
-            self._context.spawn(self._look())
-
-    async def _look(self) -> None:
+    async def _refresh(self) -> None:
         try:
             if self._share is None:
                 await self.load()
@@ -124,14 +122,14 @@ class HostedSharePartition:
                     self.drop()
         except KafkaError as error:
             if error.code is not ErrorCode.COORDINATOR_NOT_AVAILABLE:
-                self.failure = _told(error.code)
+                self.failure = _client_error(error.code)
         finally:
-            self._is_looking = False
+            self._is_refreshing = False
         self._wake()
 
     def drop(self) -> None:
-        """Forget everything; whoever waits looks again."""
-        self.is_over = True
+        """Close this share partition. Waiting fetches wake up and look it up again."""
+        self.is_closed = True
         if self._timer is not None:
             self._timer.cancel()
         self._wake()
@@ -151,11 +149,11 @@ class HostedSharePartition:
         configs = self._context.configs.for_group(self._context.image().group_configs(self.key.group_id))
         return READ_COMMITTED if configs.text("group.share.isolation.level") == "read_committed" else 0
 
-    # --- delivering -------------------------------------------------------------------------------
+    # --- acquiring and acknowledging --------------------------------------------------------------
 
     def _current(self) -> SharePartition:
         share = self._share
-        assert share is not None, "the caller has loaded it"
+        assert share is not None, "the share partition must be loaded"
         share.limits = share_limits(self._context, self.key.group_id)
         share.on_log_start_offset(self.partition.log.log_start_offset)
         share.on_log_end_offset(self.partition.log_end_offset)
@@ -168,11 +166,11 @@ class HostedSharePartition:
             None if share.is_full else self.partition.readable_bytes(share.next_fetch_offset, self._isolation_level())
         )
 
-    def deliver(self, member: str, limits: FetchLimits) -> Delivered | ErrorCode:
+    def deliver(self, member: str, limits: FetchLimits) -> AcquiredBatches | ErrorCode:
         """Acquire available records for a member."""
         share = self._current()
         read_at = -1
-        while read_at < share.next_fetch_offset and not share.is_full:  # nothing may be there that can be given
+        while read_at < share.next_fetch_offset and not share.is_full:  # a read may find no records to acquire
             read_at = share.next_fetch_offset
             outcome = self.partition.read(
                 offset=read_at,
@@ -182,15 +180,15 @@ class HostedSharePartition:
             )
             if outcome.error is not ErrorCode.NONE:
                 return outcome.error
-            delivered = self._give(share, member, read_at, outcome, limits)
+            delivered = self._acquire_from(share, member, read_at, outcome, limits)
             if delivered.acquired or not outcome.records:
                 return delivered
-        return NOTHING
+        return NO_BATCHES
 
-    def _give(
+    def _acquire_from(
         self, share: SharePartition, member: str, read_at: int, read: ReadOutcome, limits: FetchLimits
-    ) -> Delivered:
-        """Give a member what is free of some batches that were read, and no more batches than that."""
+    ) -> AcquiredBatches:
+        """Acquire the available records in a read, and drop the batches after the last acquired one."""
         data, end = memoryview(read.records), read_at
         ranges, ends = list(readable_ranges(data, read.aborted or ())), []
         for position, header in iterate_headers(data):
@@ -206,33 +204,33 @@ class HostedSharePartition:
             is_strict=limits.is_strict,
         )
         if not acquired:
-            return NOTHING
+            return NO_BATCHES
         self._arm()
         last = acquired[-1].last_offset
         size = next(end for last_offset, end in ends if last_offset >= last)
-        return Delivered(bytes(data[:size]), acquired)
+        return AcquiredBatches(bytes(data[:size]), acquired)
 
     async def acknowledge(self, member: str, acknowledgements: Sequence[Acknowledgement]) -> ErrorCode:
-        """Take in what a member says, and answer when that is kept."""
+        """Apply a member's acknowledgements, and return once they are persisted."""
         share = self._share
-        assert share is not None, "the caller has loaded it"
+        assert share is not None, "the share partition must be loaded"
         error = share.acknowledge(member, acknowledgements, self._context.clock.monotonic_ms())
         if error is not ErrorCode.NONE:
             return error
         return await self._changed()
 
     async def release_acquired_records(self, member: str) -> None:
-        """A member has closed its session: others may have what it was given."""
+        """Release the records of a member that has closed its session."""
         if self._share is not None and self._share.release_acquired_records(member):
             await self._changed()
 
     def when_released(self, wake: Callable[[], None]) -> Callable[[], None]:
-        """Call `wake` when something that was delivered is free again; the answer ends that."""
-        self._waiting[wake] = None
-        return lambda: self._forget_waiting(wake)
+        """Call `wake` when acquired records may be available again. Return a function that cancels this."""
+        self._waiters[wake] = None
+        return lambda: self._remove_waiter(wake)
 
-    def _forget_waiting(self, wake: Callable[[], None]) -> None:
-        self._waiting.pop(wake, None)
+    def _remove_waiter(self, wake: Callable[[], None]) -> None:
+        self._waiters.pop(wake, None)
 
     async def _changed(self) -> ErrorCode:
         self._arm()
@@ -241,7 +239,7 @@ class HostedSharePartition:
         return error
 
     async def _save(self) -> ErrorCode:
-        """Have what is true now kept. One after the other: a later state must not be overtaken by an earlier one."""
+        """Persist the current state. Writes are serialized, so that an older state cannot overwrite a newer one."""
         async with self._saving:
             if not self.is_current or self._share is None:
                 return ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -250,15 +248,15 @@ class HostedSharePartition:
             except KafkaError as error:
                 log.warning("%s: could not persist acknowledgements: %s", self.key.text, error)
                 self.drop()
-                return _told(error.code)
+                return _client_error(error.code)
         return ErrorCode.NONE
 
     def _wake(self) -> None:
-        waiting, self._waiting = self._waiting, {}
+        waiting, self._waiters = self._waiters, {}
         for wake in waiting:
             wake()
 
-    # --- time -------------------------------------------------------------------------------------
+    # --- acquisition lock timeouts ----------------------------------------------------------------
 
     def _arm(self) -> None:
         due_ms = None if self._share is None else self._share.next_deadline_ms()
@@ -266,9 +264,11 @@ class HostedSharePartition:
             self._timer.cancel()
             self._timer = None
         if due_ms is not None:
-            self._timer = self._context.deadlines.set(due_ms - self._context.clock.monotonic_ms(), self._locks_end)
+            self._timer = self._context.deadlines.set(
+                due_ms - self._context.clock.monotonic_ms(), self._on_lock_timeout
+            )
 
-    def _locks_end(self) -> None:
+    def _on_lock_timeout(self) -> None:
         self._timer = None
         if not self.is_current or self._share is None:
             return
@@ -281,30 +281,30 @@ class HostedSharePartition:
 
 
 def share_limits(context: ShareHost, group_id: str) -> ShareLimits:
-    """Return what bounds a group's deliveries, by its own configs where it has any."""
+    """Return a group's delivery limits. Group configs override the broker's."""
     configs = context.configs.for_group(context.image().group_configs(group_id))
-    least = configs.integer("group.share.min.record.lock.duration.ms")
-    most = configs.integer("group.share.max.record.lock.duration.ms")
+    min_ms = configs.integer("group.share.min.record.lock.duration.ms")
+    max_ms = configs.integer("group.share.max.record.lock.duration.ms")
     return ShareLimits(
-        max(least, min(configs.integer("group.share.record.lock.duration.ms"), most)),
+        max(min_ms, min(configs.integer("group.share.record.lock.duration.ms"), max_ms)),
         configs.integer("group.share.delivery.count.limit"),
         configs.integer("group.share.partition.max.record.locks"),
     )
 
 
 def readable_ranges(data: memoryview, aborted: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
-    """Yield the first and last offsets of batches that members may have: neither markers, nor of aborted transactions.
+    """Yield the first and last offset of each batch that is neither a control batch nor aborted.
 
-    `aborted` has the producer id and the first offset of each of these.
+    `aborted` has the producer ID and first offset of each aborted transaction.
     """
-    to_come = sorted(aborted, key=lambda each: each[1], reverse=True)
-    open_: dict[int, None] = {}
+    upcoming = sorted(aborted, key=lambda each: each[1], reverse=True)
+    aborting: dict[int, None] = {}
     for _, header in iterate_headers(data):
-        while to_come and to_come[-1][1] < header.next_offset:
-            open_[to_come.pop()[0]] = None
+        while upcoming and upcoming[-1][1] < header.next_offset:
+            aborting[upcoming.pop()[0]] = None
         if header.is_control:
-            open_.pop(header.producer_id, None)
-        elif not header.is_transactional or header.producer_id not in open_:
+            aborting.pop(header.producer_id, None)
+        elif not header.is_transactional or header.producer_id not in aborting:
             yield header.base_offset, header.next_offset - 1
 
 
@@ -313,26 +313,28 @@ class SharePartitions:
 
     def __init__(self, context: ShareHost) -> None:
         self._context = context
-        self._led: dict[SharePartitionKey, HostedSharePartition] = {}
+        self._hosted: dict[SharePartitionKey, HostedSharePartition] = {}
 
     def image_changed(self) -> None:
-        """Let go of what is led elsewhere now; whoever waits for records hears of it."""
-        for key in [key for key, led in self._led.items() if not led.is_current]:
-            self._led.pop(key).drop()
+        """Unload the share partitions whose leader or leader epoch changed, and wake their fetches."""
+        for key in [key for key, hosted in self._hosted.items() if not hosted.is_current]:
+            self._hosted.pop(key).drop()
 
-    def forget_group(self, group_id: str) -> None:
-        """Let go of a group of which nobody reads here any more; whoever comes begins with what was kept.
+    def unload_group(self, group_id: str) -> None:
+        """Unload a share group that has no sessions on this broker. A new member starts from the persisted state.
 
-        What is being kept stays: whoever came before it is kept would begin with what was true before.
+        Partitions with a write in flight stay loaded: a new member would otherwise read the state from before it.
         """
-        for key in [key for key, led in self._led.items() if key.group_id == group_id and not led.is_being_kept]:
-            self._led.pop(key).drop()
+        for key in [
+            key for key, hosted in self._hosted.items() if key.group_id == group_id and not hosted.is_persisting
+        ]:
+            self._hosted.pop(key).drop()
 
     def __len__(self) -> int:
-        return len(self._led)
+        return len(self._hosted)
 
-    def led_here(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
-        """Return a share partition, loaded or not, or why it cannot be served here."""
+    def get_or_create(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
+        """Return a share partition, which may not be loaded yet, or an error."""
         topic = self._context.image().topic_by_id(key.topic_id)
         if topic is None:
             return ErrorCode.UNKNOWN_TOPIC_ID
@@ -341,34 +343,34 @@ class SharePartitions:
         partition = self._context.replicas.get(TopicPartition(topic.name, key.partition))
         if partition is None or not partition.is_leader:
             return ErrorCode.NOT_LEADER_OR_FOLLOWER
-        led = self._led.get(key)
-        if led is None or not led.is_current or led.partition is not partition:
-            if led is not None:
-                led.drop()
-            self._led[key] = led = HostedSharePartition(self._context, key, partition)
-        if led.failure is not ErrorCode.NONE:
-            self._forget(led)
-            return led.failure
-        return led
+        hosted = self._hosted.get(key)
+        if hosted is None or not hosted.is_current or hosted.partition is not partition:
+            if hosted is not None:
+                hosted.drop()
+            self._hosted[key] = hosted = HostedSharePartition(self._context, key, partition)
+        if hosted.failure is not ErrorCode.NONE:
+            self._unload(hosted)
+            return hosted.failure
+        return hosted
 
     async def find(self, key: SharePartitionKey) -> HostedSharePartition | ErrorCode:
-        """Return a share partition when it is loaded, or why it cannot be served here."""
-        led = self.led_here(key)
-        if isinstance(led, ErrorCode):
-            return led
+        """Return a share partition once it is loaded, or an error."""
+        hosted = self.get_or_create(key)
+        if isinstance(hosted, ErrorCode):
+            return hosted
         try:
-            await led.load()
+            await hosted.load()
         except KafkaError as error:
-            self._forget(led)
-            return _told(error.code)
-        return led if led.is_current else ErrorCode.NOT_LEADER_OR_FOLLOWER
+            self._unload(hosted)
+            return _client_error(error.code)
+        return hosted if hosted.is_current else ErrorCode.NOT_LEADER_OR_FOLLOWER
 
-    def _forget(self, led: HostedSharePartition) -> None:
-        if self._led.get(led.key) is led:  # another one may have taken its place meanwhile
-            del self._led[led.key]
-        led.drop()
+    def _unload(self, hosted: HostedSharePartition) -> None:
+        if self._hosted.get(hosted.key) is hosted:  # a newer one may have replaced it
+            del self._hosted[hosted.key]
+        hosted.drop()
 
 
-def _told(error: ErrorCode) -> ErrorCode:
-    """Return what clients are told: that another broker leads by now, if the coordinator has heard from it."""
+def _client_error(error: ErrorCode) -> ErrorCode:
+    """Map FENCED_LEADER_EPOCH from the share coordinator to NOT_LEADER_OR_FOLLOWER: there is a newer leader."""
     return ErrorCode.NOT_LEADER_OR_FOLLOWER if error is ErrorCode.FENCED_LEADER_EPOCH else error

@@ -19,7 +19,7 @@ SharedPartition = tuple[TopicId, int]
 
 @dataclass(slots=True)
 class ShareSession:
-    """One member's session. `partitions` are read in turn: whoever was served goes to the end."""
+    """One member's session. `partitions` are read round-robin."""
 
     group_id: str
     member_id: str
@@ -27,23 +27,23 @@ class ShareSession:
     used_ms: int = 0
     partitions: dict[SharedPartition, None] = field(default_factory=dict)
 
-    def take(self, named: Iterable[SharedPartition], forgotten: Iterable[SharedPartition]) -> list[SharedPartition]:
-        """Read from other partitions from now on; return those that are new."""
+    def update(self, named: Iterable[SharedPartition], forgotten: Iterable[SharedPartition]) -> list[SharedPartition]:
+        """Add and remove partitions. Return those that were added."""
         added = [partition for partition in named if partition not in self.partitions]
         self.partitions |= dict.fromkeys(added)
         for partition in forgotten:
             self.partitions.pop(partition, None)
         return added
 
-    def served(self, partition: SharedPartition) -> None:
-        """Let the others have their turn first next time."""
+    def rotate(self, partition: SharedPartition) -> None:
+        """Move a partition that returned records to the end, so that the others are read first next time."""
         if partition in self.partitions:
             del self.partitions[partition]
             self.partitions[partition] = None
 
 
 class ShareSessions:
-    """The sessions on this broker, the one that was used least lately first; never more than `sessions_max`."""
+    """A broker's share sessions, least recently used first, up to `group.share.max.share.sessions`."""
 
     def __init__(self, configs: Configs, clock: Clock) -> None:
         self._sessions_max = configs.integer("group.share.max.share.sessions")
@@ -56,9 +56,9 @@ class ShareSessions:
         return any(group == group_id for group, _ in self._sessions)
 
     def find(self, group_id: str, member_id: str, epoch: int) -> ShareSession | ErrorCode:
-        """Return the session that a request belongs to, which counts on; a new one for epoch 0.
+        """Return the request's session and advance its epoch. Epoch 0 creates a new session.
 
-        SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH: the member has to begin a new one.
+        After SHARE_SESSION_NOT_FOUND or INVALID_SHARE_SESSION_EPOCH, the member must create a new one.
         """
         now_ms = self._clock.monotonic_ms()
         session = self._sessions.pop((group_id, member_id), None)

@@ -20,23 +20,23 @@ from fencepost.server.share import RecordState, SharePartitionKey, ShareShard, S
 
 CALL_TIMEOUT_MS = 10_000
 TIMEOUT_MS = 15_000
-"""How long a coordinator is looked for: longer than it takes to elect another, shorter than clients wait."""
+"""How long to retry: longer than a coordinator election, and shorter than the clients' request timeout."""
 
 RETRY_MS = 20
 RETRY_MS_MAX = 500
-"""Between two attempts while the metadata names no other coordinator; twice as long each time."""
+"""The limit of the exponential backoff while the metadata names no new coordinator."""
 
-PASSING = (
+RETRIABLE_ERRORS = (
     ErrorCode.NETWORK_EXCEPTION,
     ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.NOT_COORDINATOR,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 )
-"""The coordinator is down, or about to be another one. To ask twice does no harm: states are written whole."""
+"""The coordinator is down or moving. A retry is safe, because every write has the whole state."""
 
 Leadership = tuple[NodeId, int]
-"""Who leads, and under which leader epoch."""
+"""A leader and its leader epoch."""
 
 Decide = Callable[[ShareShard, int, Moment], Decision]
 
@@ -49,71 +49,78 @@ class ShareCoordinator(CoordinatorRuntime[ShareShard]):
 
 
 class ShareHost(CoordinatorHost, TopicHost, Protocol):
-    """What it takes to ask share coordinators, and to be one (`BrokerContext` has it)."""
+    """The part of `BrokerContext` that calls and hosts share coordinators."""
 
     shares: ShareCoordinator
     peers: PeerPort
 
 
-# --- asking -------------------------------------------------------------------------------------------
+# --- client side --------------------------------------------------------------------------------------
 
 
 async def read_state(
     context: ShareHost, key: SharePartitionKey, leader_epoch: int, start_offset: int = NO_OFFSET
 ) -> ShareState:
-    """Return what is kept of a share partition. Raises KafkaError, as all of these do.
+    """Return a share partition's persisted state.
 
-    With leader epoch -1 somebody merely looks; a leader may let a group begin at `start_offset` that has not yet begun.
-    COORDINATOR_NOT_AVAILABLE when no coordinator could be asked in `TIMEOUT_MS`.
+    Leader epoch -1 is a read-only lookup. A leader passes `start_offset` to initialize a partition that has no state.
+
+    Like the other calls here, raises KafkaError: COORDINATOR_NOT_AVAILABLE if none responds within `TIMEOUT_MS`.
     """
     request = rpc.ReadStateRequest(partition=_name(key), leader_epoch=leader_epoch, start_offset=start_offset)
-    return await _ask(context, key, "ReadState", request)
+    return await _call_with_retries(context, key, "ReadState", request)
 
 
 async def write_state(context: ShareHost, key: SharePartitionKey, state: ShareState) -> ShareState:
-    """Have a state kept. Raises KafkaError, FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH for whoever is of the past."""
-    return await _ask(context, key, "WriteState", rpc.WriteStateRequest(partition=_name(key), state=_value(state)))
+    """Persist a state. Raises KafkaError: FENCED_LEADER_EPOCH or FENCED_STATE_EPOCH for a stale writer."""
+    return await _call_with_retries(
+        context, key, "WriteState", rpc.WriteStateRequest(partition=_name(key), state=_value(state))
+    )
 
 
-async def begin_state(context: ShareHost, key: SharePartitionKey, start_offset: int) -> None:
-    """Let a group begin at an offset. Raises KafkaError."""
-    await _ask(context, key, "BeginState", rpc.BeginStateRequest(partition=_name(key), start_offset=start_offset))
+async def initialize_state(context: ShareHost, key: SharePartitionKey, start_offset: int) -> None:
+    """Reset a share partition to a start offset. Raises KafkaError."""
+    await _call_with_retries(
+        context, key, "BeginState", rpc.BeginStateRequest(partition=_name(key), start_offset=start_offset)
+    )
 
 
 async def delete_state(context: ShareHost, key: SharePartitionKey) -> None:
-    """Forget a share partition. Raises KafkaError."""
-    await _ask(context, key, "DeleteState", rpc.DeleteStateRequest(partition=_name(key)))
+    """Delete a share partition's state. Raises KafkaError."""
+    await _call_with_retries(context, key, "DeleteState", rpc.DeleteStateRequest(partition=_name(key)))
 
 
-async def _ask(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:
+async def _call_with_retries(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:
     deadline_ms = context.clock.monotonic_ms() + TIMEOUT_MS
-    pause_ms = RETRY_MS
+    backoff_ms = RETRY_MS
     while True:
         await ensure_topic(context, SHARE_GROUP_STATE)
-        asked = _coordinator_of(key, context.image())
+        coordinator = _coordinator_of(key, context.image())
         try:
-            return await _ask_coordinator(context, asked, method, request)
+            return await _call_coordinator(context, coordinator, method, request)
         except KafkaError as error:
-            if error.code not in PASSING:
+            if error.code not in RETRIABLE_ERRORS:
                 raise
             if context.clock.monotonic_ms() >= deadline_ms:
                 raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, error.message) from error
-        is_another = partial(_has_new_leader, key, asked)
-        pause_ms = RETRY_MS if await context.when_image(is_another, pause_ms) else min(2 * pause_ms, RETRY_MS_MAX)
+        has_moved = partial(_has_new_leader, key, coordinator)
+        backoff_ms = RETRY_MS if await context.when_image(has_moved, backoff_ms) else min(2 * backoff_ms, RETRY_MS_MAX)
 
 
-async def _ask_coordinator(context: ShareHost, coordinator: Leadership | None, method: str, request: Any) -> ShareState:
+async def _call_coordinator(
+    context: ShareHost, coordinator: Leadership | None, method: str, request: Any
+) -> ShareState:
     if coordinator is None:
         raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     broker, _ = coordinator
-    reply = await context.peers.call(broker, method, request, timeout_ms=CALL_TIMEOUT_MS)
-    if reply.error_code != ErrorCode.NONE:
-        raise KafkaError(ErrorCode(reply.error_code))
-    return _state(reply.state)
+    response = await context.peers.call(broker, method, request, timeout_ms=CALL_TIMEOUT_MS)
+    if response.error_code != ErrorCode.NONE:
+        raise KafkaError(ErrorCode(response.error_code))
+    return _state(response.state)
 
 
 def _coordinator_of(key: SharePartitionKey, image: MetadataImage) -> Leadership | None:
-    """Return who coordinates a share partition, by the metadata; None while there is nobody."""
+    """Return a share partition's coordinator from the metadata; None if there is none."""
     number = SHARE_GROUP_STATE.partition_for(key.text, image)
     if number is None:
         return None
@@ -121,40 +128,40 @@ def _coordinator_of(key: SharePartitionKey, image: MetadataImage) -> Leadership 
     return (NodeId(state.leader), state.leader_epoch) if state.has_leader else None
 
 
-def _has_new_leader(key: SharePartitionKey, asked: Leadership | None, image: MetadataImage) -> bool:
-    return _coordinator_of(key, image) not in (None, asked)
+def _has_new_leader(key: SharePartitionKey, coordinator: Leadership | None, image: MetadataImage) -> bool:
+    return _coordinator_of(key, image) not in (None, coordinator)
 
 
-# --- answering ----------------------------------------------------------------------------------------
+# --- coordinator side ---------------------------------------------------------------------------------
 
 
 async def serve_read_state(context: ShareHost, request: rpc.ReadStateRequest) -> rpc.ShareStateReply:
-    """Tell what is kept of a share partition."""
+    """Return a share partition's persisted state."""
     key, epoch, start = _key(request.partition), request.leader_epoch, request.start_offset
     return await _serve(context, key, lambda shard, token, now: shard.read(token, key, epoch, start))
 
 
 async def serve_write_state(context: ShareHost, request: rpc.WriteStateRequest) -> rpc.ShareStateReply:
-    """Keep what a leader has come to."""
+    """Persist the state that a partition leader sends."""
     key, state = _key(request.partition), _state(request.state)
     return await _serve(context, key, lambda shard, token, now: shard.write(token, key, state))
 
 
 async def serve_begin_state(context: ShareHost, request: rpc.BeginStateRequest) -> rpc.ShareStateReply:
-    """Let a group begin elsewhere."""
+    """Reset a share partition to a start offset."""
     key = _key(request.partition)
     return await _serve(context, key, lambda shard, token, now: shard.begin(token, key, request.start_offset))
 
 
 async def serve_delete_state(context: ShareHost, request: rpc.DeleteStateRequest) -> rpc.ShareStateReply:
-    """Forget a share partition."""
+    """Delete a share partition's state."""
     key = _key(request.partition)
     return await _serve(context, key, lambda shard, token, now: shard.delete(token, key))
 
 
 async def _serve(context: ShareHost, key: SharePartitionKey, decide: Decide) -> rpc.ShareStateReply:
     try:
-        found: ShareState | ErrorCode = await context.shares.ask(key.text, decide)
+        found: ShareState | ErrorCode = await context.shares.submit(key.text, decide)
     except KafkaError as error:
         return rpc.ShareStateReply(error_code=error.code)
     if isinstance(found, ErrorCode):
@@ -162,7 +169,7 @@ async def _serve(context: ShareHost, key: SharePartitionKey, decide: Decide) -> 
     return rpc.ShareStateReply(state=_value(found))
 
 
-# --- forms --------------------------------------------------------------------------------------------
+# --- protobuf conversion ------------------------------------------------------------------------------
 
 
 def _name(key: SharePartitionKey) -> rpc.SharePartitionName:

@@ -1,6 +1,6 @@
 """Serves long-running requests in time slices, so that they do not block other clients.
 
-The connection of such a request serves nothing else meanwhile, so that its requests are carried out in their order.
+The request's connection processes nothing else meanwhile, so that its requests take effect in order.
 """
 
 from __future__ import annotations
@@ -12,41 +12,41 @@ from typing import TypeVar
 from fencepost.base.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message, decode_request, encode_response
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.request import Request, Serve, Slot
+from fencepost.server.broker.request import Request, ResponseSlot, Serve
 
 T = TypeVar("T")
 
-PARTITIONS_PER_TURN = 100
-"""How many partitions a request may ask about in one turn."""
+PARTITIONS_PER_SLICE = 100
+"""How many partitions a request processes before it yields to the event loop."""
 
 LongHandler = Callable[[BrokerContext, int, Message], LongWork[Fields]]
-"""A `Handler` that stops where others may go on."""
+"""A `Handler` that is a generator, and yields between time slices."""
 
 
-def serve_in_turns(context: BrokerContext, slot: Slot, work: LongWork[T], done: Callable[[T], None]) -> None:
-    """Do a request's work up to its first pause, the rest in later turns of the loop; `done` gets the result."""
+def start_time_sliced(context: BrokerContext, slot: ResponseSlot, work: LongWork[T], done: Callable[[T], None]) -> None:
+    """Run the first slice of a request now, and the rest in later loop iterations. `done` gets the result."""
     try:
         next(work)
     except StopIteration as end:
         done(end.value)
         return
-    let_go = slot.hold()
+    release = slot.hold()
 
-    async def go_on() -> None:
+    async def resume() -> None:
         is_done = False
         try:
             done(await run_time_sliced(work))
             is_done = True
         finally:
             if not is_done:
-                slot.refuse("its handler failed")
-            let_go()
+                slot.close_on_error("its handler failed")
+            release()
 
-    context.spawn(go_on())
+    context.spawn(resume())
 
 
 async def run_time_sliced(work: LongWork[T]) -> T:
-    """Do long work, and let others go on wherever it pauses."""
+    """Run a generator to completion, yielding to the event loop between its slices."""
     while True:
         try:
             next(work)
@@ -56,12 +56,14 @@ async def run_time_sliced(work: LongWork[T]) -> T:
         await asyncio.sleep(0)
 
 
-def answer_in_turns(handler: LongHandler) -> Serve:
-    """Make a handler that may take long into one that serves requests."""
+def serve_time_sliced(handler: LongHandler) -> Serve:
+    """Adapt a long-running handler to `Serve`."""
 
-    def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
+    def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
         api_key, version = request.api_key, request.version
         work = handler(context, version, decode_request(api_key, version, request.body))
-        serve_in_turns(context, slot, work, lambda reply: slot.answer([encode_response(api_key, version, reply)]))
+        start_time_sliced(
+            context, slot, work, lambda response: slot.respond([encode_response(api_key, version, response)])
+        )
 
     return serve

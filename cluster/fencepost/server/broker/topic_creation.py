@@ -17,7 +17,7 @@ log = logging.getLogger(__name__)
 CREATION_TIMEOUT_MS = 5_000
 
 _NAMES_LOGGED = 10
-"""Names in a line of the log, when many topics fail together."""
+"""How many topic names one log line lists."""
 
 
 class _Controller(Protocol):
@@ -25,7 +25,7 @@ class _Controller(Protocol):
 
 
 class TopicHost(Protocol):
-    """What it takes to have a topic created (`BrokerContext` has it)."""
+    """The part of `BrokerContext` that topic creation uses."""
 
     configs: Configs
     topics_in_creation: dict[str, None]
@@ -36,13 +36,13 @@ class TopicHost(Protocol):
     def controller(self) -> _Controller: ...
 
     async def when_image(self, predicate: Callable[[MetadataImage], bool], timeout_ms: int) -> bool:
-        """Return true once the predicate holds of the applied metadata, false when time is up."""
+        """Wait until the applied metadata satisfies the predicate. Return false on timeout."""
 
 
 async def ensure_topic(context: TopicHost, topic: InternalTopic) -> None:
-    """Have an internal topic created when there is none, by one of those who ask, and wait until this broker knows it.
+    """Create an internal topic if it is missing, and wait until this broker's metadata has it.
 
-    When it cannot be created a line in the log says why, and there is no topic afterwards.
+    Concurrent callers share one request. A failure is only logged, so the topic may still be missing afterwards.
     """
     image = context.image()
     if topic.name in image.topics:
@@ -52,20 +52,20 @@ async def ensure_topic(context: TopicHost, topic: InternalTopic) -> None:
 
 
 async def create_topic(context: TopicHost, topic: controller_pb2.NewTopic) -> bool:
-    """Have the controller create a topic; return whether there is one then. A line in the log says why not."""
+    """Create a topic through the controller. Return whether it exists afterwards; a failure is logged."""
     return await create_topics(context, [topic]) == {topic.name}
 
 
 async def create_topics(context: TopicHost, topics: Sequence[controller_pb2.NewTopic]) -> set[str]:
-    """The same for several at once; return the names of those that there are.
+    """Create topics through the controller. Return the names of those that exist afterwards.
 
-    Until the controller has answered the names are among `topics_in_creation`: who finds them there need not ask.
+    While the request is in flight, the names are in `topics_in_creation`, so that other callers do not repeat it.
     """
     names = [topic.name for topic in topics]
     context.topics_in_creation.update(dict.fromkeys(names))
     try:
         request = controller_pb2.CreateTopicsRequest(topics=topics)
-        reply = await context.controller.call("CreateTopics", request, timeout_ms=CREATION_TIMEOUT_MS)
+        response = await context.controller.call("CreateTopics", request, timeout_ms=CREATION_TIMEOUT_MS)
     except KafkaError as error:
         log.warning("topic %s could not be created: %s", ", ".join(names[:_NAMES_LOGGED]), error)
         return set()
@@ -73,10 +73,10 @@ async def create_topics(context: TopicHost, topics: Sequence[controller_pb2.NewT
         for name in names:
             context.topics_in_creation.pop(name, None)
     created = set()
-    for result in reply.topics:
+    for result in response.topics:
         if result.error_code in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
             created.add(result.name)
         else:
-            refusal = KafkaError(ErrorCode(result.error_code), result.error_message)
-            log.warning("topic %s could not be created: %s", result.name, refusal)
+            failure = KafkaError(ErrorCode(result.error_code), result.error_message)
+            log.warning("topic %s could not be created: %s", result.name, failure)
     return created

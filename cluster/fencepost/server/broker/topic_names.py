@@ -8,11 +8,11 @@ from fencepost.protocol.wire import Fields
 from fencepost.server.broker.context import BrokerContext
 
 BY_ID_FROM = 10
-"""The version of OffsetCommit and OffsetFetch from which topics are named by id (KIP-848, KIP-1157)."""
+"""The first version of OffsetCommit and OffsetFetch with topic IDs (KIP-848, KIP-1157)."""
 
 
 def topic_name(context: BrokerContext, version: int, topic: Any) -> str | None:
-    """Return the name of a request's topic; None for an id that this broker does not know."""
+    """Return the name of a request's topic; None for an unknown topic ID."""
     if version < BY_ID_FROM:
         name: str = topic.name
         return name
@@ -20,5 +20,5 @@ def topic_name(context: BrokerContext, version: int, topic: Any) -> str | None:
 
 
 def topic_key(version: int, topic: Any) -> Fields:
-    """Return the part of a response that says which topic it is about, as the request did."""
+    """Return the field that identifies a topic in a response: its name or its ID, as in the request."""
     return {"name": topic.name} if version < BY_ID_FROM else {"topic_id": topic.topic_id}

@@ -1,6 +1,8 @@
 """Verifies with the coordinator that a partition is in an open transaction before the first append (KIP-890).
 
-With transaction version 2, the same request adds the partition to the transaction.
+Without this, a Produce request that is delayed until after its transaction's abort marker would open a transaction that
+no coordinator ever ends, and block the last stable offset. With transaction version 2, the same request adds the
+partition to the transaction.
 """
 
 from __future__ import annotations
@@ -17,9 +19,9 @@ from fencepost.server.replication import Partition
 
 RETRY_MS = 20
 RETRIES = 5
-"""While the last transaction's markers are being written (`add.partitions.to.txn.retry.backoff.max.ms`: 100)."""
+"""Retries while the previous transaction's markers are written (`add.partitions.to.txn.retry.backoff.max.ms`: 100)."""
 
-UNANSWERED = (
+COORDINATOR_UNAVAILABLE_ERRORS = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.NOT_COORDINATOR,
@@ -27,7 +29,7 @@ UNANSWERED = (
     ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ErrorCode.OPERATION_NOT_ATTEMPTED,
 )
-"""The coordinator could not say."""
+"""The coordinator could not perform the verification."""
 
 
 async def admit(
@@ -38,11 +40,12 @@ async def admit(
     *,
     adds: bool,
 ) -> dict[TopicPartition, ErrorCode]:
-    """Let a producer (id and epoch) append to partitions that this broker leads; return why it may not.
+    """Verify that a producer (ID and epoch) may append to partitions that this broker leads.
 
-    `partitions` come with the sequence numbers of what is to be appended (NO_SEQUENCE when there are none).
-    What is returned is the coordinator's word, NONE when it may. `adds`: the question makes partitions part of the
-    transaction. Whoever is admitted must append before anything else can happen.
+    `partitions` maps each to the base sequence of the pending batch, or NO_SEQUENCE. With `adds`, the coordinator also
+    adds them to the transaction.
+
+    Return the coordinator's error for each partition, or NONE. The caller must append without awaiting anything first.
     """
     errors = await _admit_once(context, transactional_id, producer, partitions, adds)
     for _ in range(RETRIES if adds else 0):
@@ -61,15 +64,16 @@ async def _admit_once(
     adds: bool,
 ) -> dict[TopicPartition, ErrorCode]:
     producer_id, epoch = producer
-    asked = [each for each in partitions if not each.log.producers.has_ongoing_transaction(producer_id, epoch)]
+    unverified = [each for each in partitions if not each.log.producers.has_ongoing_transaction(producer_id, epoch)]
     errors = {each.topic_partition: ErrorCode.NONE for each in partitions}
-    if not asked:
+    if not unverified:
         return errors
     tokens = [
-        each.log.producers.begin_verification(producer_id, epoch, partitions[each], bumps_epoch=adds) for each in asked
+        each.log.producers.begin_verification(producer_id, epoch, partitions[each], bumps_epoch=adds)
+        for each in unverified
     ]
     if adds or context.replicas.configs.flag("transaction.partition.verification.enable"):
-        names = [each.topic_partition for each in asked]
+        names = [each.topic_partition for each in unverified]
         request = rpc.AddPartitionsRequest(
             transactional_id=transactional_id,
             producer_id=producer_id,
@@ -77,8 +81,8 @@ async def _admit_once(
             verify_only=not adds,
             partitions=[rpc.PartitionName(topic=each.topic, partition=each.partition) for each in names],
         )
-        errors.update(await _ask(context, request, names))
-    for partition, token in zip(asked, tokens, strict=True):
+        errors.update(await _call_coordinator(context, request, names))
+    for partition, token in zip(unverified, tokens, strict=True):
         name = partition.topic_partition
         producers = partition.log.producers
         if errors[name] is not ErrorCode.NONE or producers.has_ongoing_transaction(producer_id, epoch):
@@ -88,7 +92,7 @@ async def _admit_once(
     return errors
 
 
-async def _ask(
+async def _call_coordinator(
     context: BrokerContext, request: rpc.AddPartitionsRequest, partitions: Sequence[TopicPartition]
 ) -> Mapping[TopicPartition, ErrorCode]:
     image = context.image()
@@ -100,7 +104,7 @@ async def _ask(
         return dict.fromkeys(partitions, ErrorCode.COORDINATOR_NOT_AVAILABLE)
     timeout_ms = context.configs.integer("broker.session.timeout.ms")
     try:
-        reply = await context.peers.call(NodeId(state.leader), "AddPartitions", request, timeout_ms=timeout_ms)
+        response = await context.peers.call(NodeId(state.leader), "AddPartitions", request, timeout_ms=timeout_ms)
     except KafkaError as error:
         return dict.fromkeys(partitions, error.code)
-    return {TopicPartition(each.topic, each.partition): ErrorCode(each.error_code) for each in reply.errors}
+    return {TopicPartition(each.topic, each.partition): ErrorCode(each.error_code) for each in response.errors}

@@ -18,16 +18,16 @@ Errors = Mapping[TopicPartition, ErrorCode]
 
 
 async def serve_write_markers(context: BrokerContext, request: rpc.WriteMarkersRequest) -> rpc.PartitionErrors:
-    """Write the markers of an ended transaction, and answer when they are committed."""
+    """Write the markers of an ended transaction, and respond once they are committed."""
     marker = EndMarker(request.producer_id, request.producer_epoch, request.is_commit, request.coordinator_epoch)
     partitions = [TopicPartition(each.topic, each.partition) for each in request.partitions]
-    return _reply(await write_markers(context, marker, partitions, request.is_strict))
+    return _to_response(await write_markers(context, marker, partitions, request.is_strict))
 
 
 async def write_markers(
     context: BrokerContext, marker: EndMarker, partitions: Sequence[TopicPartition], is_strict: bool
 ) -> dict[TopicPartition, ErrorCode]:
-    """Write a marker to each partition with acks=all; return what became of each."""
+    """Write a marker to each partition with acks=all. Return each partition's error code."""
     waits = [_write_marker(context, marker, partition, is_strict) for partition in partitions]
     errors = await asyncio.gather(*waits)
     return dict(zip(partitions, errors, strict=True))
@@ -52,13 +52,13 @@ async def _write_marker(
         return outcome.error
     committed: asyncio.Future[ErrorCode] = asyncio.get_running_loop().create_future()
 
-    def told(error: ErrorCode) -> None:
+    def complete(error: ErrorCode) -> None:
         if not committed.done():
             committed.set_result(error)
 
-    waiter = replica.when_committed(outcome.required_offset, told)
+    waiter = replica.when_committed(outcome.required_offset, complete)
     timeout_ms = context.configs.integer("broker.session.timeout.ms")
-    deadline = context.deadlines.set(timeout_ms, lambda: told(ErrorCode.REQUEST_TIMED_OUT))
+    deadline = context.deadlines.set(timeout_ms, lambda: complete(ErrorCode.REQUEST_TIMED_OUT))
     try:
         return await committed
     finally:
@@ -67,7 +67,7 @@ async def _write_marker(
 
 
 async def serve_add_partitions(context: BrokerContext, request: rpc.AddPartitionsRequest) -> rpc.PartitionErrors:
-    """Say whether partitions are part of a transaction; make them so, unless it is only asked."""
+    """Add partitions to a transaction, or with `verify_only` check that they are in it."""
     partitions = [TopicPartition(each.topic, each.partition) for each in request.partitions]
     add = AddRequest(
         request.transactional_id,
@@ -76,13 +76,13 @@ async def serve_add_partitions(context: BrokerContext, request: rpc.AddPartition
         partitions,
         EPOCH_PER_TRANSACTION,
     )
-    return _reply(await answer_for_partitions(context, add, verify_only=request.verify_only))
+    return _to_response(await add_or_verify_partitions(context, add, verify_only=request.verify_only))
 
 
-async def answer_for_partitions(context: BrokerContext, request: AddRequest, *, verify_only: bool) -> Errors:
-    """Let this broker's coordinator make partitions part of a transaction, all of them or none; or only ask it.
+async def add_or_verify_partitions(context: BrokerContext, request: AddRequest, *, verify_only: bool) -> Errors:
+    """Add all partitions to a transaction or none, at this broker's coordinator; or only verify them.
 
-    It must know the partitions itself: it will have to find their leaders.
+    The partitions must be in this broker's metadata, because it has to find their leaders for the markers.
     """
     image = context.image()
     unknown = [partition for partition in request.partitions if image.partition(partition) is None]
@@ -97,19 +97,19 @@ async def answer_for_partitions(context: BrokerContext, request: AddRequest, *, 
         return dict.fromkeys(request.partitions, ErrorCode.INVALID_REQUEST)
     try:
         if verify_only:
-            errors: Errors = await context.transactions.ask(
+            errors: Errors = await context.transactions.submit(
                 request.transactional_id, lambda shard, token, now: shard.verify_partitions(token, request)
             )
             return errors
-        reply = await context.transactions.decide(
+        response = await context.transactions.decide(
             request.transactional_id, lambda shard, token, now: shard.add_partitions(token, request, now)
         )
     except KafkaError as error:
         return dict.fromkeys(request.partitions, error.code)
-    return dict.fromkeys(request.partitions, reply.error)
+    return dict.fromkeys(request.partitions, response.error)
 
 
-def _reply(errors: Errors) -> rpc.PartitionErrors:
+def _to_response(errors: Errors) -> rpc.PartitionErrors:
     return rpc.PartitionErrors(
         errors=[
             rpc.PartitionError(topic=each.topic, partition=each.partition, error_code=error)

@@ -1,9 +1,11 @@
 """AlterClientQuotas (API 49), versions 0 and 1: set and remove client quotas (KIP-546).
 
-`producer_byte_rate` and `consumer_byte_rate`, for users, client ids and both together, named or default; each entity
-gets its own error. The active controller decides. The reply is sent when this broker has applied the new quotas.
-Departures: quotas without an effect here are INVALID_REQUEST (`request_percentage`, `controller_mutation_rate`,
-`connection_creation_rate` and with it addresses).
+Supports `producer_byte_rate` and `consumer_byte_rate` for users, client IDs or both, named or default. Each entity gets
+its own error. The request is forwarded to the controller, and the response waits until this broker has applied the new
+quotas.
+
+Unlike in Kafka, quotas that would have no effect get INVALID_REQUEST: `request_percentage`, `controller_mutation_rate`,
+and `connection_creation_rate` with its IP entities.
 """
 
 from __future__ import annotations
@@ -12,29 +14,28 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2, metadata_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller, until_applied
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity
 
 _APPLIED_TIMEOUT_MS = 1_000
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller for other quotas."""
     request = controller_pb2.AlterClientQuotasRequest(
         entries=[_entry(entry) for entry in message.entries], validate_only=message.validate_only
     )
     try:
-        reply = await ask_controller(context, "AlterClientQuotas", request, DEFAULT_TIMEOUT_MS)
+        response = await call_controller(context, "AlterClientQuotas", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         return {"entries": [_result(entry, error.code, error.message) for entry in message.entries]}
     accepted = {
         quota_entity((part.type, part.name if part.HasField("name") else None) for part in result.entity)
-        for result in reply.entries
+        for result in response.entries
         if result.error_code == ErrorCode.NONE
     }
     if not message.validate_only:
         entries = [entry for entry in message.entries if _entity(entry) in accepted]
-        await until_applied(context, lambda image: _is_applied(image, entries), _APPLIED_TIMEOUT_MS)
+        await wait_until_applied(context, lambda image: _is_applied(image, entries), _APPLIED_TIMEOUT_MS)
     return {
         "entries": [
             {
@@ -45,7 +46,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
                     for part in result.entity
                 ],
             }
-            for result in reply.entries
+            for result in response.entries
         ]
     }
 

@@ -1,7 +1,7 @@
 """AlterConfigs (API 33), versions 0 to 2: replace all dynamic configs of topics, brokers and groups.
 
-What the request does not name goes back to its default; deprecated in Kafka for that reason, in favour of
-IncrementalAlterConfigs (KIP-339), with which it shares everything else.
+Configs that the request omits revert to their defaults. Kafka deprecated this API for that reason, in favor of
+IncrementalAlterConfigs (KIP-339), whose implementation it shares.
 """
 
 from __future__ import annotations
@@ -14,7 +14,6 @@ from fencepost.server.broker.context import BrokerContext
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller to set these configs and no others."""
     resources = [
         controller_pb2.AlterConfigsResource(
             resource_type=resource.resource_type,

@@ -1,10 +1,11 @@
-"""AlterPartitionReassignments (API 45), versions 0 and 1: move replicas to other brokers, or stop doing so (KIP-455).
+"""AlterPartitionReassignments (API 45), versions 0 and 1: start or cancel partition reassignments (KIP-455).
 
-A partition gets its new replicas in order, the preferred leader first; null takes the move that is under way back.
-The reply says that the move has begun: it ends when all new replicas are in the ISR, and ListPartitionReassignments
-does not show it any more. Version 1 can forbid a change of the replication factor. The active controller decides, one
-partition at a time. The reply is sent when this broker has applied the new metadata (departure: Kafka does not wait
-for the broker).
+Each partition has an ordered list of target replicas, with the preferred leader first. Null cancels the reassignment in
+progress. Success means that the reassignment has started. It completes when all new replicas are in the ISR, and then
+disappears from ListPartitionReassignments. Version 1 can forbid a change of the replication factor.
+
+The controller handles each partition separately. Unlike in Kafka, the response waits until this broker has applied the
+new metadata.
 """
 
 from __future__ import annotations
@@ -14,43 +15,42 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2, metadata_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import ask_controller, milliseconds, until_applied
+from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
 from fencepost.server.metadata import MetadataImage
 
 Target = tuple[int, ...] | None
-"""The wished replicas of a partition; None for those it had before."""
+"""A partition's target replicas; None cancels its reassignment."""
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller to move replicas."""
     timeout_ms = milliseconds(message.timeout)
     allows = getattr(message, "allow_replication_factor_change", True)
-    reply_fields: Fields = {"allow_replication_factor_change": allows} if version >= 1 else {}
+    common_fields: Fields = {"allow_replication_factor_change": allows} if version >= 1 else {}
     if not message.topics:
-        return {**reply_fields, "error_message": "", "responses": ()}
-    wanted: list[tuple[TopicPartition, Target]] = [
+        return {**common_fields, "error_message": "", "responses": ()}
+    requested: list[tuple[TopicPartition, Target]] = [
         (TopicPartition(topic.name, part.partition_index), part.replicas)
         for topic in message.topics
         for part in topic.partitions
     ]
     request = controller_pb2.AlterPartitionReassignmentsRequest(
-        partitions=[_reassignment(key, target) for key, target in wanted], allow_replication_factor_change=allows
+        partitions=[_reassignment(key, target) for key, target in requested], allow_replication_factor_change=allows
     )
     try:
-        reply = await ask_controller(context, "AlterPartitionReassignments", request, timeout_ms)
+        response = await call_controller(context, "AlterPartitionReassignments", request, timeout_ms)
     except KafkaError as error:
-        refused = {"error_code": error.code, "error_message": error.message}
+        failure = {"error_code": error.code, "error_message": error.message}
         partitions = [
             {
                 "name": topic.name,
-                "partitions": [{"partition_index": part.partition_index, **refused} for part in topic.partitions],
+                "partitions": [{"partition_index": part.partition_index, **failure} for part in topic.partitions],
             }
             for topic in message.topics
         ]
-        return {**reply_fields, **refused, "responses": partitions}
-    outcomes = {TopicPartition(result.topic, result.partition): result for result in reply.partitions}
-    begun = [(key, target) for key, target in wanted if outcomes[key].error_code == ErrorCode.NONE]
-    await until_applied(context, lambda image: _is_applied(image, begun), timeout_ms)
+        return {**common_fields, **failure, "responses": partitions}
+    outcomes = {TopicPartition(result.topic, result.partition): result for result in response.partitions}
+    started = [(key, target) for key, target in requested if outcomes[key].error_code == ErrorCode.NONE]
+    await wait_until_applied(context, lambda image: _is_applied(image, started), timeout_ms)
     by_topic: dict[str, list[Fields]] = {}
     for key, result in outcomes.items():
         by_topic.setdefault(key.topic, []).append(
@@ -61,7 +61,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
             }
         )
     responses = [{"name": topic, "partitions": partitions} for topic, partitions in by_topic.items()]
-    return {**reply_fields, "error_message": None, "responses": responses}
+    return {**common_fields, "error_message": None, "responses": responses}
 
 
 def _reassignment(key: TopicPartition, target: Target) -> controller_pb2.PartitionReassignment:
@@ -69,9 +69,9 @@ def _reassignment(key: TopicPartition, target: Target) -> controller_pb2.Partiti
     return controller_pb2.PartitionReassignment(topic=key.topic, partition=key.partition, target=replicas)
 
 
-def _is_applied(image: MetadataImage, begun: list[tuple[TopicPartition, Target]]) -> bool:
-    """Whether the image has these moves, begun or already done. A partition that is gone is no reason to wait."""
-    for key, target in begun:
+def _is_applied(image: MetadataImage, started: list[tuple[TopicPartition, Target]]) -> bool:
+    """Whether the image shows these reassignments as started or complete. Deleted partitions are ignored."""
+    for key, target in started:
         state = image.partition(key)
         if state is None:
             continue

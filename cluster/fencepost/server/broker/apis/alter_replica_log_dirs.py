@@ -1,7 +1,7 @@
-"""AlterReplicaLogDirs (API 34), versions 1 and 2: move replicas to another disk of their broker (KIP-113).
+"""AlterReplicaLogDirs (API 34), versions 1 and 2: move replicas to another log directory (KIP-113).
 
-A broker has one directory here: to move a replica into it is done already, any other is LOG_DIR_NOT_FOUND. A partition
-that this broker has no replica of is REPLICA_NOT_AVAILABLE, one that does not exist UNKNOWN_TOPIC_OR_PARTITION.
+A broker has one log directory. A move to it succeeds without effect, and any other path gets LOG_DIR_NOT_FOUND. A
+partition without a local replica gets REPLICA_NOT_AVAILABLE, and an unknown one UNKNOWN_TOPIC_OR_PARTITION.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from fencepost.server.broker.context import BrokerContext
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer for each partition."""
     own_directory = context.replicas.disk_space().path
     results: dict[str, list[Fields]] = {}
     for directory in message.dirs:

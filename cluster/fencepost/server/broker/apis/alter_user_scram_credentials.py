@@ -1,7 +1,7 @@
-"""AlterUserScramCredentials (API 51), version 0: set and remove users' passwords (KIP-554).
+"""AlterUserScramCredentials (API 51), version 0: set and delete SCRAM credentials (KIP-554).
 
-The client sends a salted hash; of that the broker makes the keys that are kept, and passes those on to the active
-controller, which decides. Each user gets its own error. The reply is sent when this broker has applied the change.
+The client sends a salted password. The broker derives the stored key and server key from it, and forwards only those to
+the controller. Each user gets its own error. The response waits until this broker has applied the change.
 """
 
 from __future__ import annotations
@@ -11,32 +11,32 @@ from fencepost.base.security.scram import ScramMechanism, credential_of
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2, metadata_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller, until_applied
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.metadata import MetadataImage, scram_record
 
 _APPLIED_TIMEOUT_MS = 1_000
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller for other credentials."""
     request = controller_pb2.AlterUserScramCredentialsRequest(
         deletions=[
-            controller_pb2.ScramDeletion(name=gone.name, mechanism=gone.mechanism) for gone in message.deletions
+            controller_pb2.ScramDeletion(name=deletion.name, mechanism=deletion.mechanism)
+            for deletion in message.deletions
         ],
-        upsertions=[_kept(each) for each in message.upsertions],
+        upsertions=[_credential_record(each) for each in message.upsertions],
     )
     try:
-        reply = await ask_controller(context, "AlterUserScramCredentials", request, DEFAULT_TIMEOUT_MS)
+        response = await call_controller(context, "AlterUserScramCredentials", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         users = dict.fromkeys(each.name for each in (*message.deletions, *message.upsertions))
         return {"results": [_result(user, error.code, error.message) for user in users]}
-    changed = {result.user for result in reply.results if result.error_code == ErrorCode.NONE}
-    await until_applied(context, lambda image: _is_applied(image, request, changed), _APPLIED_TIMEOUT_MS)
-    return {"results": [_result(each.user, each.error_code, each.error_message) for each in reply.results]}
+    changed = {result.user for result in response.results if result.error_code == ErrorCode.NONE}
+    await wait_until_applied(context, lambda image: _is_applied(image, request, changed), _APPLIED_TIMEOUT_MS)
+    return {"results": [_result(each.user, each.error_code, each.error_message) for each in response.results]}
 
 
-def _kept(given: Message) -> metadata_pb2.UserScramCredentialRecord:
-    if given.mechanism not in list(ScramMechanism):  # the controller refuses it
+def _credential_record(given: Message) -> metadata_pb2.UserScramCredentialRecord:
+    if given.mechanism not in list(ScramMechanism):  # the controller rejects it
         return metadata_pb2.UserScramCredentialRecord(name=given.name, mechanism=given.mechanism)
     mechanism = ScramMechanism(given.mechanism)
     credential = credential_of(mechanism, given.salted_password, given.salt, given.iterations)
@@ -47,9 +47,9 @@ def _is_applied(
     image: MetadataImage, request: controller_pb2.AlterUserScramCredentialsRequest, changed: set[str]
 ) -> bool:
     known = image.scram_credentials
-    is_gone = all((each.name, each.mechanism) not in known for each in request.deletions if each.name in changed)
+    are_deleted = all((each.name, each.mechanism) not in known for each in request.deletions if each.name in changed)
     given = [(each.name, each.mechanism, each.stored_key) for each in request.upsertions if each.name in changed]
-    return is_gone and all(
+    return are_deleted and all(
         (name, number) in known and known[name, ScramMechanism(number)].stored_key == key for name, number, key in given
     )
 

@@ -1,13 +1,14 @@
-"""ApiVersions (API 18), versions 0 to 4: which APIs this broker serves, in which versions.
+"""ApiVersions (API 18), versions 0 to 4: the APIs and versions that this broker supports.
 
-The list is made from the registry, and is shorter when the broker passes for an older release. From version 3 on the
-client gives its name and version, which must be made of letters, digits, dots and dashes (KIP-511), else
-INVALID_REQUEST. The response's header never has tagged fields. An unknown version is answered in version 0 (see
-`router`). Features (KIP-584): those that may be at level 0 are told from version 4 on only, which older Java clients
-could not read; a feature at level 0 is not finalized.
+The list comes from the registry, and is shorter when the broker emulates an older release. From version 3 on, the
+client sends its software name and version. Characters other than letters, digits, dots and dashes get INVALID_REQUEST
+(KIP-511). The response header never has tagged fields. An unsupported version gets a version 0 response (see `router`).
 
-Produce is listed from version 0 on, as Kafka 4 does (KAFKA-18659), though older requests than the registry's are
-refused: older librdkafka (its issue 4956) writes gzip, snappy and lz4 uncompressed to a broker that does not say so.
+Features (KIP-584) whose minimum level is 0 are listed only from version 4 on, because older Java clients cannot parse
+them. A feature at level 0 is not finalized.
+
+As in Kafka 4 (KAFKA-18659), Produce is listed from version 0, although versions below the registry's are rejected.
+Older librdkafka would otherwise disable gzip, snappy and lz4 (librdkafka issue 4956).
 """
 
 from __future__ import annotations
@@ -28,8 +29,8 @@ _PRODUCE_LISTED_FROM = 0
 _SOFTWARE = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?")
 
 
-class Listed(Protocol):
-    """What the registry knows of an API."""
+class ApiVersionRange(Protocol):
+    """The part of a registry entry that this handler uses."""
 
     @property
     def key(self) -> int: ...
@@ -39,8 +40,8 @@ class Listed(Protocol):
     def newest(self) -> int: ...
 
 
-def handler_of(apis: Callable[[str], Sequence[Listed]]) -> Handler:
-    """Return the handler that lists the APIs of a release; they are asked for late, as this API is one of them."""
+def handler_of(apis: Callable[[str], Sequence[ApiVersionRange]]) -> Handler:
+    """Return the handler. `apis` is called lazily, because the registry includes this API."""
 
     def handle(context: BrokerContext, version: int, message: Message) -> Fields:
         if version >= 3 and not (
@@ -71,15 +72,15 @@ def handler_of(apis: Callable[[str], Sequence[Listed]]) -> Handler:
 
 
 def unsupported_version_response(oldest: int, newest: int) -> bytes:
-    """Return the body, in version 0, that tells a client of the future how to ask again."""
-    reply = {
+    """Return a version 0 body with UNSUPPORTED_VERSION and the versions with which the client can retry."""
+    response = {
         "error_code": ErrorCode.UNSUPPORTED_VERSION,
         "api_keys": [_range(API_VERSIONS_KEY, oldest, newest)],
     }
-    return encode_response(API_VERSIONS_KEY, 0, reply)
+    return encode_response(API_VERSIONS_KEY, 0, response)
 
 
-def _listed_from(api: Listed) -> int:
+def _listed_from(api: ApiVersionRange) -> int:
     return _PRODUCE_LISTED_FROM if api.key == ApiKey.PRODUCE else api.oldest
 
 

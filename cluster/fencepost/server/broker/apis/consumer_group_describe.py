@@ -1,7 +1,7 @@
-"""ConsumerGroupDescribe (API 69), versions 0 and 1: groups of the new protocol, their epochs and members (KIP-848).
+"""ConsumerGroupDescribe (API 69), versions 0 and 1: consumer groups, with their epochs and members (KIP-848).
 
-GROUP_ID_NOT_FOUND for a group that does not exist or that is classic: clients then ask DescribeGroups. Version 1 says
-which protocol each member speaks. When the feature `group.version` is at 0: UNSUPPORTED_VERSION.
+A missing or classic group gets GROUP_ID_NOT_FOUND, and clients then fall back to DescribeGroups. Version 1 adds each
+member's protocol. With `group.version` 0, the error is UNSUPPORTED_VERSION.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.consumer_group_heartbeat import topic_partitions
-from fencepost.server.broker.apis.describe_groups import missing, with_operations
+from fencepost.server.broker.apis.describe_groups import not_found_message, with_operations
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.groups import DescribedConsumer, DescribedConsumerGroup, DescribedGroup, Partitions
 from fencepost.server.metadata import GROUP_FEATURE, MetadataImage, feature_level
@@ -20,32 +20,31 @@ CLASSIC_MEMBER, CONSUMER_MEMBER = 0, 1
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Describe each group."""
     groups = [await _describe(context, group_id) for group_id in message.group_ids]
     return {"groups": [with_operations(group, message.include_authorized_operations) for group in groups]}
 
 
 async def _describe(context: BrokerContext, group_id: str) -> Fields:
     if feature_level(context.image(), context.configs, GROUP_FEATURE) == 0:
-        return refused(group_id, ErrorCode.UNSUPPORTED_VERSION, None)
+        return group_error(group_id, ErrorCode.UNSUPPORTED_VERSION, None)
     if not group_id:
-        return refused(group_id, ErrorCode.INVALID_GROUP_ID, None)
+        return group_error(group_id, ErrorCode.INVALID_GROUP_ID, None)
     try:
-        group: DescribedConsumerGroup | DescribedGroup | None = await context.groups.ask(
+        group: DescribedConsumerGroup | DescribedGroup | None = await context.groups.submit(
             group_id, lambda shard, token, now: shard.describe_consumers(token, group_id)
         )
     except KafkaError as error:
-        return refused(group_id, error.code, error.message or None)
+        return group_error(group_id, error.code, error.message or None)
     if group is None:
-        return refused(group_id, ErrorCode.GROUP_ID_NOT_FOUND, missing(context, group_id, "consumer"))
+        return group_error(group_id, ErrorCode.GROUP_ID_NOT_FOUND, not_found_message(context, group_id, "consumer"))
     if isinstance(group, DescribedGroup):
         message = f"Group {group_id} is not a consumer group."
-        return refused(group_id, ErrorCode.GROUP_ID_NOT_FOUND, message)
-    return described(group, [_member(member, context.image()) for member in group.members])
+        return group_error(group_id, ErrorCode.GROUP_ID_NOT_FOUND, message)
+    return group_fields(group, [_member(member, context.image()) for member in group.members])
 
 
-def described(group: DescribedConsumerGroup, members: Sequence[Fields]) -> Fields:
-    """Return what is told of a consumer or share group, but for what its reader may do with it."""
+def group_fields(group: DescribedConsumerGroup, members: Sequence[Fields]) -> Fields:
+    """Return the description of a consumer or share group, without its authorized operations."""
     return {
         "error_code": ErrorCode.NONE,
         "error_message": None,
@@ -58,8 +57,8 @@ def described(group: DescribedConsumerGroup, members: Sequence[Fields]) -> Field
     }
 
 
-def refused(group_id: str, error: ErrorCode, message: str | None) -> Fields:
-    """Return what is told of a group that cannot be described."""
+def group_error(group_id: str, error: ErrorCode, message: str | None) -> Fields:
+    """Return the entry for a group that cannot be described."""
     return {
         "error_code": error,
         "error_message": message,
@@ -89,7 +88,7 @@ def _member(member: DescribedConsumer, image: MetadataImage) -> Fields:
 
 
 def assignment_fields(partitions: Partitions, image: MetadataImage) -> Fields:
-    """Return an assignment; topics that are gone have no name and are left out."""
+    """Return an assignment, without deleted topics."""
     names = image.topic_names
     topics = [{**topic, "topic_name": names.get(topic["topic_id"])} for topic in topic_partitions(partitions)]
     return {"topic_partitions": [topic for topic in topics if topic["topic_name"] is not None]}

@@ -1,13 +1,15 @@
 """ConsumerGroupHeartbeat (API 68), versions 0 and 1: join, stay in or leave a consumer group (KIP-848).
 
-It joins with epoch 0, leaves with -1, or for a while with -2 when it is static; otherwise it says its epoch and what
-has changed. The answer has the assignment when that has changed, or when the request said everything. Errors:
-FENCED_MEMBER_EPOCH and UNKNOWN_MEMBER_ID mean to give everything up and join again, UNRELEASED_INSTANCE_ID and
-FENCED_INSTANCE_ID that another process has the name, UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION, INVALID_REQUEST,
-GROUP_MAX_SIZE_REACHED, and GROUP_ID_NOT_FOUND for a group of the other protocol that must not change it. When the
-feature `group.version` is at 0: UNSUPPORTED_VERSION.
+A member joins with epoch 0 and leaves with -1. A static member leaves temporarily with -2. Other heartbeats carry the
+member epoch and the fields that changed. The response has the assignment if that changed, or if the request was a full
+one. In version 1, the member generates its own ID (KIP-1082) and may subscribe with an RE2 regular expression.
 
-Version 1: the member makes its own id (KIP-1082); regular expressions in RE2's syntax.
+Errors:
+- FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID: the member must give up its partitions and rejoin.
+- UNRELEASED_INSTANCE_ID, FENCED_INSTANCE_ID: another process has the instance ID.
+- GROUP_ID_NOT_FOUND: the group is classic and cannot be upgraded.
+- UNSUPPORTED_VERSION: `group.version` is 0.
+- UNSUPPORTED_ASSIGNOR, INVALID_REGULAR_EXPRESSION, INVALID_REQUEST, GROUP_MAX_SIZE_REACHED.
 """
 
 from __future__ import annotations
@@ -35,13 +37,12 @@ from fencepost.server.groups import (
 )
 from fencepost.server.metadata import GROUP_FEATURE, feature_level
 
-MEMBERS_MAKE_IDS_FROM = 1
+CLIENT_MEMBER_IDS_FROM = 1
 
 _NO_TOPIC = UUID(int=0)
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Take a sign of life, and answer with the next step."""
     group_id: str = message.group_id
     if feature_level(context.image(), context.configs, GROUP_FEATURE) == 0:
         return heartbeat_fields(HeartbeatResponse(ErrorCode.UNSUPPORTED_VERSION, None, message.member_id))
@@ -49,18 +50,18 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         return heartbeat_fields(
             HeartbeatResponse(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id)
         )
-    wanted = _heartbeat_of(context, request, message)
+    heartbeat = _heartbeat_of(context, request, message)
     try:
-        reply: HeartbeatResponse = await context.groups.ask(
-            group_id, lambda shard, token, now: shard.consumer_heartbeat(token, group_id, wanted, now)
+        result: HeartbeatResponse = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.consumer_heartbeat(token, group_id, heartbeat, now)
         )
     except KafkaError as error:
         return heartbeat_fields(HeartbeatResponse(error.code, error.message or None, message.member_id))
-    if context.tracer.enabled and reply.assignment is not None:
-        partitions = tuple(map(str, named(reply.assignment, context.image())))
+    if context.tracer.enabled and result.assignment is not None:
+        partitions = tuple(map(str, named(result.assignment, context.image())))
         client = request.client_id or "", request.connection
-        context.tracer.emit(ConsumerAssigned(group_id, reply.member_id, reply.member_epoch, partitions, *client))
-    return heartbeat_fields(reply)
+        context.tracer.emit(ConsumerAssigned(group_id, result.member_id, result.member_epoch, partitions, *client))
+    return heartbeat_fields(result)
 
 
 def _heartbeat_of(context: BrokerContext, request: Request, message: Message) -> HeartbeatRequest:
@@ -78,13 +79,13 @@ def _heartbeat_of(context: BrokerContext, request: Request, message: Message) ->
         owned=_owned(message.topic_partitions),
         client_id=request.client_id or "",
         client_host=request.client_host,
-        needs_member_id=request.version >= MEMBERS_MAKE_IDS_FROM,
-        may_describe=lambda topic: context.may(Operation.DESCRIBE, Resource.TOPIC, topic),
+        needs_member_id=request.version >= CLIENT_MEMBER_IDS_FROM,
+        may_describe=lambda topic: context.is_authorized(Operation.DESCRIBE, Resource.TOPIC, topic),
     )
 
 
 def new_member_id(context: BrokerContext) -> str:
-    """Return an id for a member that has none, in Kafka's short form of a UUID."""
+    """Generate a member ID: a UUID in Kafka's base64 format."""
     return urlsafe_b64encode(UUID(int=context.runtime.rng.getrandbits(128), version=4).bytes).decode().rstrip("=")
 
 
@@ -101,19 +102,19 @@ def _owned(topics: Any) -> Partitions | None:
     )
 
 
-def heartbeat_fields(reply: HeartbeatResponse) -> Fields:
-    """Return the answer to a heartbeat of a consumer or of a member of a share group."""
+def heartbeat_fields(result: HeartbeatResponse) -> Fields:
+    """Return the response to a consumer group or share group heartbeat."""
     return {
-        "error_code": reply.error,
-        "error_message": reply.error_message,
-        "member_id": reply.member_id if reply.error is ErrorCode.NONE else None,
-        "member_epoch": reply.member_epoch,
-        "heartbeat_interval": timedelta(milliseconds=reply.heartbeat_interval_ms),
-        "assignment": None if reply.assignment is None else {"topic_partitions": topic_partitions(reply.assignment)},
+        "error_code": result.error,
+        "error_message": result.error_message,
+        "member_id": result.member_id if result.error is ErrorCode.NONE else None,
+        "member_epoch": result.member_epoch,
+        "heartbeat_interval": timedelta(milliseconds=result.heartbeat_interval_ms),
+        "assignment": None if result.assignment is None else {"topic_partitions": topic_partitions(result.assignment)},
     }
 
 
 def topic_partitions(partitions: Partitions) -> list[Fields]:
-    """Return partitions as responses list them: by topic id, in order."""
+    """Group partitions by topic ID, in sorted order."""
     topics: dict[TopicId, list[int]] = by_topic(partitions)
     return [{"topic_id": topic_id, "partitions": numbers} for topic_id, numbers in topics.items()]

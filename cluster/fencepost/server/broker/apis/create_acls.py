@@ -1,7 +1,7 @@
-"""CreateAcls (API 30), versions 1 to 3: entries of the access control lists.
+"""CreateAcls (API 30), versions 1 to 3: add ACLs.
 
-The active controller decides about each. The reply is sent when this broker has applied them. Without an authorizer
-(`authorizer.class.name`) everything is SECURITY_DISABLED.
+The controller validates each ACL, and the response waits until this broker has applied them. Without an authorizer
+(`authorizer.class.name`), the error is SECURITY_DISABLED.
 """
 
 from __future__ import annotations
@@ -10,17 +10,16 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2, metadata_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller, until_applied
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.metadata import read_acl
 
 APPLIED_TIMEOUT_MS = 1_000
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller for new entries."""
     if context.access is None:
-        refused = {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": "No Authorizer is configured."}
-        return {"results": [refused for _ in message.creations]}
+        failure = {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": "No Authorizer is configured."}
+        return {"results": [failure for _ in message.creations]}
     entries = [
         metadata_pb2.AccessControlEntry(
             resource_type=each.resource_type,
@@ -34,12 +33,12 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         for each in message.creations
     ]
     try:
-        reply = await ask_controller(
+        response = await call_controller(
             context, "CreateAcls", controller_pb2.CreateAclsRequest(creations=entries), DEFAULT_TIMEOUT_MS
         )
     except KafkaError as error:
         return {"results": [{"error_code": error.code, "error_message": error.message} for _ in entries]}
-    results = [(ErrorCode(each.error_code), each.error_message or None) for each in reply.results]
-    made = [read_acl(entry) for entry, (code, _) in zip(entries, results, strict=True) if code is ErrorCode.NONE]
-    await until_applied(context, lambda image: all(acl in image.acls for acl in made), APPLIED_TIMEOUT_MS)
+    results = [(ErrorCode(each.error_code), each.error_message or None) for each in response.results]
+    created = [read_acl(entry) for entry, (code, _) in zip(entries, results, strict=True) if code is ErrorCode.NONE]
+    await wait_until_applied(context, lambda image: all(acl in image.acls for acl in created), APPLIED_TIMEOUT_MS)
     return {"results": [{"error_code": code, "error_message": text} for code, text in results]}

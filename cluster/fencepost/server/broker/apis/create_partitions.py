@@ -1,8 +1,8 @@
-"""CreatePartitions (API 37), versions 0 to 3: raise the number of a topic's partitions.
+"""CreatePartitions (API 37), versions 0 to 3: increase a topic's partition count.
 
-`count` is the new total. Records stay where they are; keys may map to other partitions afterwards. The active
-controller decides; each topic gets its own error. The reply is sent when this broker has applied the new metadata
-(departure: Kafka does not wait for the broker).
+`count` is the new total. Existing records do not move, so keys may map to other partitions afterwards. The request is
+forwarded to the controller, and each topic gets its own error. Unlike in Kafka, the response waits until this broker
+has applied the new metadata.
 """
 
 from __future__ import annotations
@@ -11,15 +11,16 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import ask_controller, milliseconds, until_applied
+from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
 from fencepost.server.metadata import MetadataImage
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller for more partitions."""
     timeout_ms = milliseconds(message.timeout)
-    unplaced = {topic.name: text for topic in message.topics if (text := _what_lacks(context.image(), topic))}
-    wanted = [
+    invalid = {
+        topic.name: text for topic in message.topics if (text := _empty_assignments_error(context.image(), topic))
+    }
+    requested = [
         controller_pb2.NewPartitions(
             name=topic.name,
             count=topic.count,
@@ -28,43 +29,43 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
             ],
         )
         for topic in message.topics
-        if topic.name not in unplaced
+        if topic.name not in invalid
     ]
-    request = controller_pb2.CreatePartitionsRequest(topics=wanted, validate_only=message.validate_only)
+    request = controller_pb2.CreatePartitionsRequest(topics=requested, validate_only=message.validate_only)
     try:
-        reply = await ask_controller(context, "CreatePartitions", request, timeout_ms)
+        response = await call_controller(context, "CreatePartitions", request, timeout_ms)
     except KafkaError as error:
         failed = {"error_code": error.code, "error_message": error.message}
         return {"results": [{"name": topic.name, **failed} for topic in message.topics]}
-    grown = {result.name: result.partitions for result in reply.topics if result.error_code == ErrorCode.NONE}
+    grown = {result.name: result.partitions for result in response.topics if result.error_code == ErrorCode.NONE}
 
     def is_applied(image: MetadataImage) -> bool:
         topics = image.topics
         return all(name not in topics or len(topics[name].partitions) >= count for name, count in grown.items())
 
     if not message.validate_only:
-        await until_applied(context, is_applied, timeout_ms)
-    refused = [
+        await wait_until_applied(context, is_applied, timeout_ms)
+    rejected = [
         {"name": name, "error_code": ErrorCode.INVALID_REPLICA_ASSIGNMENT, "error_message": text}
-        for name, text in unplaced.items()
+        for name, text in invalid.items()
     ]
     return {
         "results": [
-            *refused,
+            *rejected,
             *(
                 {
                     "name": result.name,
                     "error_code": ErrorCode(result.error_code),
                     "error_message": result.error_message or None,
                 }
-                for result in reply.topics
+                for result in response.topics
             ),
         ]
     }
 
 
-def _what_lacks(image: MetadataImage, topic: Message) -> str:
-    """Return what is wrong with a list of no assignments, which is not the same as no list; nothing otherwise."""
+def _empty_assignments_error(image: MetadataImage, topic: Message) -> str:
+    """Return an error message if the assignments are an empty list, which unlike null is invalid; else empty."""
     known = image.topics.get(topic.name)
     if topic.assignments != () or known is None or topic.count <= len(known.partitions):
         return ""

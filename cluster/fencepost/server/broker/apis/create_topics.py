@@ -1,10 +1,11 @@
-"""CreateTopics (API 19), versions 2 to 7: topics with partitions, replicas and configs.
+"""CreateTopics (API 19), versions 2 to 7: create topics.
 
-The active controller decides; see `fencepost.server.controller.topics` for what it checks. Each topic gets its own
-error. -1 for partitions or replication factor means the cluster's default (version 4, KIP-464); here older versions may
-say so too. Version 5 returns what was made with its configs (KIP-525), version 7 the topic's id. The reply is sent when
-this broker has applied the new metadata, or the timeout is over (departure: Kafka does not wait for the broker). No
-authorizer, no policies.
+The controller validates the request (see `fencepost.server.controller.topics`), and each topic gets its own error. A
+partition count or replication factor of -1 selects the cluster's default (KIP-464). Kafka allows that from version 4,
+and this broker in all versions. Version 5 returns the topic's configs (KIP-525), and version 7 its ID.
+
+Unlike in Kafka, the response waits until this broker has applied the new metadata, or until the timeout. Create-topic
+policies are not supported.
 """
 
 from __future__ import annotations
@@ -17,29 +18,30 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.long_work import LongWork
 from fencepost.protocol.wire import Fields, Message, topic_id_of
 from fencepost.rpc import controller_pb2
-from fencepost.server.broker.apis.describe_configs import RESOURCES_PER_TURN, topic_entries
+from fencepost.server.broker.apis.describe_configs import RESOURCES_PER_SLICE, topic_entries
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import ask_controller, milliseconds, until_applied
+from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
 from fencepost.server.broker.time_slicing import run_time_sliced
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller to create the topics."""
     timeout_ms = milliseconds(message.timeout)
-    refused = {topic.name: error for topic in message.topics if (error := _refusal_of(context, topic)) is not None}
-    wanted = [topic for topic in message.topics if topic.name not in refused]
-    answers = [_refused(name, error.code, error.message) for name, error in refused.items()]
-    if wanted:
-        answers += await _create(context, wanted, message.validate_only, timeout_ms)
-    return {"topics": answers}
+    rejected = {
+        topic.name: error for topic in message.topics if (error := _validate_configs(context, topic)) is not None
+    }
+    requested = [topic for topic in message.topics if topic.name not in rejected]
+    results = [_topic_error(name, error.code, error.message) for name, error in rejected.items()]
+    if requested:
+        results += await _create(context, requested, message.validate_only, timeout_ms)
+    return {"topics": results}
 
 
-def _refused(name: str, error: ErrorCode, text: str) -> Fields:
+def _topic_error(name: str, error: ErrorCode, text: str) -> Fields:
     return {"name": name, "error_code": error, "error_message": text or None, "configs": ()}
 
 
-def _refusal_of(context: BrokerContext, topic: Message) -> KafkaError | None:
-    """Return why a client may not have a topic that the lab could have: one with segments that are smaller."""
+def _validate_configs(context: BrokerContext, topic: Message) -> KafkaError | None:
+    """Apply Kafka's lower bounds to a client's configs. Only the lab may create topics with smaller segments."""
     if topic.name in context.image().topics:
         return None
     for entry in topic.configs:
@@ -53,31 +55,31 @@ def _refusal_of(context: BrokerContext, topic: Message) -> KafkaError | None:
 
 
 async def _create(
-    context: BrokerContext, wanted: Sequence[Message], validate_only: bool, timeout_ms: int
+    context: BrokerContext, requested: Sequence[Message], validate_only: bool, timeout_ms: int
 ) -> list[Fields]:
     try:
-        reply = await ask_controller(context, "CreateTopics", _request_of(wanted, validate_only), timeout_ms)
+        response = await call_controller(context, "CreateTopics", _request_of(requested, validate_only), timeout_ms)
     except KafkaError as error:
-        return [_refused(topic.name, error.code, error.message) for topic in wanted]
-    created = [topic_id_of(result.topic_id) for result in reply.topics if result.error_code == ErrorCode.NONE]
+        return [_topic_error(topic.name, error.code, error.message) for topic in requested]
+    created = [topic_id_of(result.topic_id) for result in response.topics if result.error_code == ErrorCode.NONE]
     if not validate_only:
-        await until_applied(context, lambda image: all(id_ in image.topic_names for id_ in created), timeout_ms)
-    given = {topic.name: {entry.name: entry.value for entry in topic.configs} for topic in wanted}
-    return await run_time_sliced(_results(context, reply.topics, given))
+        await wait_until_applied(context, lambda image: all(id_ in image.topic_names for id_ in created), timeout_ms)
+    given = {topic.name: {entry.name: entry.value for entry in topic.configs} for topic in requested}
+    return await run_time_sliced(_results(context, response.topics, given))
 
 
 def _results(
     context: BrokerContext, results: Sequence[Any], given: Mapping[str, Mapping[str, str]]
 ) -> LongWork[list[Fields]]:
-    told = []
+    entries = []
     for result in results:
-        told.append(_result(context, result, given[result.name]))
-        if len(told) % RESOURCES_PER_TURN == 0:
+        entries.append(_result(context, result, given[result.name]))
+        if len(entries) % RESOURCES_PER_SLICE == 0:
             yield
-    return told
+    return entries
 
 
-def _request_of(wanted: Sequence[Message], validate_only: bool) -> controller_pb2.CreateTopicsRequest:
+def _request_of(requested: Sequence[Message], validate_only: bool) -> controller_pb2.CreateTopicsRequest:
     topics = [
         controller_pb2.NewTopic(
             name=topic.name,
@@ -92,14 +94,14 @@ def _request_of(wanted: Sequence[Message], validate_only: bool) -> controller_pb
                 for entry in topic.configs
             ],
         )
-        for topic in wanted
+        for topic in requested
     ]
     return controller_pb2.CreateTopicsRequest(topics=topics, validate_only=validate_only)
 
 
 def _result(context: BrokerContext, result: Any, given: Mapping[str, str]) -> Fields:
     if result.error_code != ErrorCode.NONE:
-        return _refused(result.name, ErrorCode(result.error_code), result.error_message)
+        return _topic_error(result.name, ErrorCode(result.error_code), result.error_message)
     overrides = {entry.name: entry.value for entry in result.configs}
     return {
         "name": result.name,
@@ -109,7 +111,7 @@ def _result(context: BrokerContext, result: Any, given: Mapping[str, str]) -> Fi
         "configs": [
             {
                 "name": entry["name"],
-                "value": given.get(str(entry["name"]), entry["value"]),  # as the client wrote it
+                "value": given.get(str(entry["name"]), entry["value"]),  # as the client sent it
                 "read_only": entry["read_only"],
                 "config_source": entry["config_source"],
                 "is_sensitive": entry["is_sensitive"],

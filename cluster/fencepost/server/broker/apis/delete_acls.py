@@ -1,6 +1,6 @@
-"""DeleteAcls (API 31), versions 1 to 3: remove and return the ACLs that match filters.
+"""DeleteAcls (API 31), versions 1 to 3: delete and return the ACLs that match filters.
 
-As `create_acls` otherwise.
+Forwarding and SECURITY_DISABLED work as in `create_acls`.
 """
 
 from __future__ import annotations
@@ -11,25 +11,24 @@ from fencepost.rpc import controller_pb2
 from fencepost.server.broker.apis.create_acls import APPLIED_TIMEOUT_MS
 from fencepost.server.broker.apis.describe_acls import filter_of
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller, until_applied
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.metadata import acl_filter_message, read_acl
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller to delete."""
     if context.access is None:
-        refused = {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": "No Authorizer is configured."}
-        return {"filter_results": [{**refused, "matching_acls": ()} for _ in message.filters]}
+        failure = {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": "No Authorizer is configured."}
+        return {"filter_results": [{**failure, "matching_acls": ()} for _ in message.filters]}
     filters = [acl_filter_message(filter_of(each)) for each in message.filters]
     request = controller_pb2.DeleteAclsRequest(filters=filters)
     try:
-        reply = await ask_controller(context, "DeleteAcls", request, DEFAULT_TIMEOUT_MS)
+        response = await call_controller(context, "DeleteAcls", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
-        refused = {"error_code": error.code, "error_message": error.message}
-        return {"filter_results": [{**refused, "matching_acls": ()} for _ in message.filters]}
-    found = [[read_acl(entry) for entry in result.entries] for result in reply.results]
-    gone = {acl for acls in found for acl in acls}
-    await until_applied(context, lambda image: not gone.intersection(image.acls), APPLIED_TIMEOUT_MS)
+        failure = {"error_code": error.code, "error_message": error.message}
+        return {"filter_results": [{**failure, "matching_acls": ()} for _ in message.filters]}
+    found = [[read_acl(entry) for entry in result.entries] for result in response.results]
+    deleted = {acl for acls in found for acl in acls}
+    await wait_until_applied(context, lambda image: not deleted.intersection(image.acls), APPLIED_TIMEOUT_MS)
     return {
         "filter_results": [
             {

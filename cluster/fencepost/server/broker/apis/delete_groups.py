@@ -17,7 +17,6 @@ from fencepost.server.share import SharePartitionKey
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Delete each group."""
     return {
         "results": [
             {"group_id": group_id, "error_code": await _delete(context, group_id)}
@@ -28,22 +27,24 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
 
 async def _delete(context: BrokerContext, group_id: str) -> ErrorCode:
     try:
-        found = await context.groups.ask(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
+        found = await context.groups.submit(group_id, lambda shard, token, now: shard.describe_shares(token, group_id))
         if found is not None:
             group, shared = found
             if group.members:
                 return ErrorCode.NON_EMPTY_GROUP
-            await _forget_shared(context, group_id, shared)
-        error: ErrorCode = await context.groups.ask(group_id, lambda shard, token, now: shard.delete(token, group_id))
+            await _delete_share_state(context, group_id, shared)
+        error: ErrorCode = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.delete(token, group_id)
+        )
     except KafkaError as failed:
         return failed.code
     return error
 
 
-async def _forget_shared(context: BrokerContext, group_id: str, shared: Mapping[TopicId, SharedTopic]) -> None:
-    """Forget how far a group has come. Raises KafkaError when a part of it is left.
+async def _delete_share_state(context: BrokerContext, group_id: str, shared: Mapping[TopicId, SharedTopic]) -> None:
+    """Delete a share group's state. Raises KafkaError if some of it remains.
 
-    Only the group knows what there is: it goes last, so that it can be deleted again.
+    Only the group lists its share partitions, so it is deleted last, and a failed deletion can be retried.
     """
     for topic_id, topic in shared.items():
         for number in topic.partitions:

@@ -1,12 +1,13 @@
-"""DeleteRecords (API 21), versions 0 to 2: delete everything below an offset (KIP-107).
+"""DeleteRecords (API 21), versions 0 to 2: delete the records below an offset (KIP-107).
 
-Behaviour
-- The leader moves its log start offset at once; offset -1 stands for the high watermark, beyond it there is nothing to
-  delete: OFFSET_OUT_OF_RANGE. Segments that hold nothing else are deleted, a record in the middle only hidden.
-- Answered when the log of every live replica starts there, which followers learn with their fetches; with the low
-  watermark, the least log start offset of live replicas. REQUEST_TIMED_OUT after `timeout_ms`: they still do it.
-- INVALID_TOPIC_EXCEPTION for internal topics, POLICY_VIOLATION for one whose `cleanup.policy` does not say delete:
-  there compaction alone decides.
+Behavior:
+- The leader advances its log start offset at once. Offset -1 means the high watermark, and an offset beyond that gets
+  OFFSET_OUT_OF_RANGE. Segments wholly below the offset are deleted. Other records below it are only hidden.
+- Followers learn the new log start offset from their fetches. The response waits for all live replicas, and returns the
+  low watermark: their smallest log start offset. After `timeout_ms`, the error is REQUEST_TIMED_OUT, but the deletion
+  continues.
+- Internal topics get INVALID_TOPIC_EXCEPTION. A topic whose `cleanup.policy` lacks `delete` gets POLICY_VIOLATION,
+  because only compaction removes its records.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_TURN, run_time_sliced
+from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, run_time_sliced
 from fencepost.server.replication import Partition
 
 
@@ -41,7 +42,7 @@ def _delete(context: BrokerContext, message: Message) -> LongWork[list[tuple[str
         for part in topic.partitions:
             deletions.append(_Deletion(context, topic.name, part))
             deleted += 1
-            if deleted % PARTITIONS_PER_TURN == 0:
+            if deleted % PARTITIONS_PER_SLICE == 0:
                 yield
         topics.append((topic.name, deletions))
     return topics
@@ -66,7 +67,7 @@ class _Deletion:
 
     @property
     def is_done(self) -> bool:
-        """Whether nothing is to be waited for; a partition that is led here no more has nothing to say either."""
+        """Whether the deletion has reached all live replicas or failed, which includes losing leadership."""
         if self.error is not ErrorCode.NONE or self.partition is None:
             return True
         if not self.partition.is_leader:
@@ -86,16 +87,16 @@ async def _until_done(context: BrokerContext, deletions: list[_Deletion], timeou
     waiting = [each.partition.topic_partition for each in deletions if not each.is_done and each.partition is not None]
     if not waiting:
         return
-    over = asyncio.Event()
+    finished = asyncio.Event()
 
-    def look() -> None:
+    def check_done() -> None:
         if all(each.is_done for each in deletions):
-            over.set()
+            finished.set()
 
-    watch = context.replicas.watch(waiting, look)
-    deadline = context.deadlines.set(timeout_ms, over.set)
+    watch = context.replicas.watch(waiting, check_done)
+    deadline = context.deadlines.set(timeout_ms, finished.set)
     try:
-        await over.wait()
+        await finished.wait()
     finally:
         deadline.cancel()
         watch.cancel()

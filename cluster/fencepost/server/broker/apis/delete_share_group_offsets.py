@@ -1,8 +1,7 @@
-"""DeleteShareGroupOffsets (API 92), version 0: delete an empty share group's offsets for the given topics
-(KIP-932).
+"""DeleteShareGroupOffsets (API 92), version 0: delete an empty share group's offsets for some topics (KIP-932).
 
-NON_EMPTY_GROUP while there are members; UNKNOWN_TOPIC_OR_PARTITION for a topic that does not exist, or that the group
-has not read.
+A group with members gets NON_EMPTY_GROUP. A topic that does not exist, or that the group has not consumed, gets
+UNKNOWN_TOPIC_OR_PARTITION.
 """
 
 from __future__ import annotations
@@ -20,18 +19,21 @@ from fencepost.server.share import SharePartitionKey
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Forget each topic."""
     try:
         await check_empty(context, message.group_id)
         shared = await shared_topics(context, message.group_id)
     except KafkaError as error:
         return {"error_code": error.code, "error_message": error.message or None, "responses": ()}
     return {
-        "responses": [await _forget(context, message.group_id, shared, topic.topic_name) for topic in message.topics]
+        "responses": [
+            await _delete_topic_offsets(context, message.group_id, shared, topic.topic_name) for topic in message.topics
+        ]
     }
 
 
-async def _forget(context: BrokerContext, group_id: str, shared: Mapping[TopicId, SharedTopic], name: str) -> Fields:
+async def _delete_topic_offsets(
+    context: BrokerContext, group_id: str, shared: Mapping[TopicId, SharedTopic], name: str
+) -> Fields:
     topic = context.image().topics.get(name)
     if topic is None or topic.topic_id not in shared:
         text = NOT_HOSTED if topic is None else "There is no offset information to delete."
@@ -43,6 +45,6 @@ async def _forget(context: BrokerContext, group_id: str, shared: Mapping[TopicId
         for number in range(len(topic.partitions)):
             await delete_state(context, SharePartitionKey(group_id, topic.topic_id, number))
         await change_shared_topics(context, group_id, {}, removed=(topic.topic_id,))
-    except KafkaError as refused:
-        failed, reason = refused.code, refused.message or None
+    except KafkaError as rejection:
+        failed, reason = rejection.code, rejection.message or None
     return {"topic_name": name, "topic_id": topic.topic_id, "error_code": failed, "error_message": reason}

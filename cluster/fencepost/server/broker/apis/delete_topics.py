@@ -1,9 +1,10 @@
-"""DeleteTopics (API 20), versions 1 to 6: by name, or from version 6 on by id (KIP-516).
+"""DeleteTopics (API 20), versions 1 to 6: delete topics by name, or from version 6 on by ID (KIP-516).
 
-The active controller decides. Each topic gets its own error: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, or
-INVALID_REQUEST when it is named twice or by both. Brokers drop their replicas as they learn of it. The reply is sent
-when this broker has (departure: Kafka does not wait for the broker). With `delete.topic.enable=false` no topic is
-deleted: TOPIC_DELETION_DISABLED, which was INVALID_REQUEST before version 3.
+The request is forwarded to the controller. Each topic gets its own error: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID,
+or INVALID_REQUEST if it is a duplicate or has both a name and an ID. Brokers delete their replicas when they apply the
+change. Unlike in Kafka, the response waits until this broker has.
+
+With `delete.topic.enable=false`, the error is TOPIC_DELETION_DISABLED, or INVALID_REQUEST before version 3.
 """
 
 from __future__ import annotations
@@ -14,17 +15,16 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.protocol.wire import Fields, Message, topic_id_of
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import ask_controller, milliseconds, until_applied
+from fencepost.server.broker.controller_calls import call_controller, milliseconds, wait_until_applied
 
 BY_ID_FROM = 6
 DISABLED_FROM = 3
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller to delete the topics."""
     timeout_ms = milliseconds(message.timeout)
     topics = (
-        [_wanted(topic) for topic in message.topics]
+        [_to_proto(topic) for topic in message.topics]
         if version >= BY_ID_FROM
         else [controller_pb2.DeleteTopic(name=name) for name in message.topic_names]
     )
@@ -33,12 +33,12 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         if not context.configs.flag("delete.topic.enable"):
             code = ErrorCode.TOPIC_DELETION_DISABLED if version >= DISABLED_FROM else ErrorCode.INVALID_REQUEST
             raise KafkaError(code, "Topic deletion is disabled.")
-        reply = await ask_controller(context, "DeleteTopics", request, timeout_ms)
+        response = await call_controller(context, "DeleteTopics", request, timeout_ms)
     except KafkaError as error:
         failed = {"error_code": error.code, "error_message": error.message}
         return {"responses": [{**_names(topic), **failed} for topic in topics]}
-    gone = [topic_id_of(result.topic_id) for result in reply.topics if result.error_code == ErrorCode.NONE]
-    await until_applied(context, lambda image: all(id_ not in image.topic_names for id_ in gone), timeout_ms)
+    deleted = [topic_id_of(result.topic_id) for result in response.topics if result.error_code == ErrorCode.NONE]
+    await wait_until_applied(context, lambda image: all(id_ not in image.topic_names for id_ in deleted), timeout_ms)
     return {
         "responses": [
             {
@@ -46,17 +46,17 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
                 "error_code": ErrorCode(result.error_code),
                 "error_message": result.error_message or None,
             }
-            for result in reply.topics
+            for result in response.topics
         ]
     }
 
 
-def _wanted(topic: Message) -> controller_pb2.DeleteTopic:
+def _to_proto(topic: Message) -> controller_pb2.DeleteTopic:
     return controller_pb2.DeleteTopic(
         name=topic.name or "", topic_id=b"" if topic.topic_id is None else topic.topic_id.bytes
     )
 
 
 def _names(topic: Any) -> dict[str, object]:
-    """Return name and id; a topic that was asked for by an unknown id, or by nothing, has no name."""
+    """Return a topic's name and ID. The name is null if the request had an unknown ID, or neither."""
     return {"name": topic.name or None, "topic_id": topic_id_of(topic.topic_id) if topic.topic_id else None}

@@ -1,6 +1,6 @@
-"""DescribeAcls (API 29), versions 1 to 3: the entries that a filter finds, by resource.
+"""DescribeAcls (API 29), versions 1 to 3: the ACLs that match a filter, grouped by resource.
 
-SECURITY_DISABLED without an authorizer (`authorizer.class.name`).
+Without an authorizer (`authorizer.class.name`), the error is SECURITY_DISABLED.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from fencepost.server.broker.context import BrokerContext
 
 
 def filter_of(message: Message) -> AclFilter:
-    """Read a filter, which DeleteAcls has as well."""
+    """Parse the ACL filter of a DescribeAcls or DeleteAcls request."""
     return AclFilter(
         message.resource_type_filter,
         message.pattern_type_filter,
@@ -25,14 +25,13 @@ def filter_of(message: Message) -> AclFilter:
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer from the latest metadata."""
     if context.access is None:
         text = "No Authorizer is configured on the broker"
         return {"error_code": ErrorCode.SECURITY_DISABLED, "error_message": text, "resources": ()}
-    wanted = filter_of(message)
+    acl_filter = filter_of(message)
     found: dict[tuple[Resource, Pattern, str], list[Fields]] = {}
     for acl in context.image().acls:
-        if wanted.matches(acl):
+        if acl_filter.matches(acl):
             found.setdefault((acl.resource, acl.pattern, acl.name), []).append(
                 {
                     "principal": acl.principal,

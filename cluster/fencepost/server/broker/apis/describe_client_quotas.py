@@ -1,8 +1,9 @@
 """DescribeClientQuotas (API 48), versions 0 and 1: list client quotas, filtered by entity (KIP-546).
 
-Each component asks for one type of entity: with a name, as the default, or with either. A strict filter wants entities
-of exactly these types; one that is not also takes entities that have others besides. No components mean all.
-Departure: answered from this broker's own metadata, some milliseconds old.
+Each filter component matches one entity type: an exact name, the default, or either. A strict filter excludes entities
+that have other types too. A filter without components matches all entities.
+
+Unlike in Kafka, the response comes from this broker's metadata, which may be a few milliseconds old.
 """
 
 from __future__ import annotations
@@ -17,7 +18,6 @@ EXACT, DEFAULT, ANY = 0, 1, 2
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """List the quotas that the filter takes."""
     try:
         _check(message)
     except KafkaError as error:
@@ -29,13 +29,13 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
             "values": [{"key": key, "value": value} for key, value in values.items()],
         }
         for entity, values in quotas.items()
-        if _is_wanted(entity, message)
+        if _matches(entity, message)
     ]
     return {"error_message": "", "entries": entries}
 
 
 def _check(message: Message) -> None:
-    """Raise KafkaError for a filter that makes no sense."""
+    """Raise KafkaError if the filter is invalid."""
     types = [component.entity_type for component in message.components]
     for component in message.components:
         type_ = component.entity_type
@@ -57,7 +57,7 @@ def _check(message: Message) -> None:
         raise KafkaError(ErrorCode.INVALID_REQUEST, "Invalid entity filter component combination.")
 
 
-def _is_wanted(entity: QuotaEntity, message: Message) -> bool:
+def _matches(entity: QuotaEntity, message: Message) -> bool:
     names = dict(entity)
     if message.strict and len(names) != len(message.components):
         return False

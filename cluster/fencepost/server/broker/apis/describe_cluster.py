@@ -1,24 +1,24 @@
-"""DescribeCluster (API 60), versions 0 to 2: the cluster's id, its controller and its brokers.
+"""DescribeCluster (API 60), versions 0 to 2: the cluster ID, the controller and the brokers.
 
-`controller_id` is a live broker, not the active controller: under KRaft clients cannot reach the controllers, and
-whichever broker they ask passes requests on. Kafka picks one at random; here it is the one with the lowest id, so that
-answers repeat. Version 1 asks for brokers or controllers (KIP-919): controllers must be asked at their own listener,
-MISMATCHED_ENDPOINT_TYPE. Version 2 includes fenced brokers on demand (KIP-1073).
-There is no authorizer, so everything is permitted when the operations are asked for.
+`controller_id` is a live broker, not the active controller: in KRaft, clients cannot reach controllers, and any broker
+forwards their requests. Kafka picks a random broker. This picks the lowest ID, so that responses are deterministic.
+
+Version 1 adds the endpoint type (KIP-919). A request for controllers gets MISMATCHED_ENDPOINT_TYPE, because it belongs
+on a controller listener. Version 2 can include fenced brokers (KIP-1073). The authorized operations are all operations,
+which `security.visibility` narrows if there is an authorizer.
 """
 
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import Fields, Message
-from fencepost.server.broker.apis.metadata import CLUSTER_OPERATIONS, NOT_ASKED_FOR, any_live_broker
+from fencepost.server.broker.apis.metadata import CLUSTER_OPERATIONS, OPERATIONS_OMITTED, any_live_broker
 from fencepost.server.broker.context import BrokerContext
 
 BROKERS, CONTROLLERS = 1, 2
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Describe what the latest metadata says."""
     image = context.image()
     endpoint_type = getattr(message, "endpoint_type", BROKERS)
     if endpoint_type != BROKERS:
@@ -42,6 +42,6 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
             if (with_fenced or not broker.fenced) and (endpoint := broker.endpoint(context.caller.listener))
         ],
         "cluster_authorized_operations": (
-            CLUSTER_OPERATIONS if message.include_cluster_authorized_operations else NOT_ASKED_FOR
+            CLUSTER_OPERATIONS if message.include_cluster_authorized_operations else OPERATIONS_OMITTED
         ),
     }

@@ -1,10 +1,13 @@
 """DescribeConfigs (API 32), versions 1 to 4: effective configs and their sources.
 
-Topics: what was set on them, else the broker's synonym. Groups and subscriptions to clients' metrics: what was set on
-them, else the default. Brokers: only about themselves, INVALID_REQUEST for another id; the empty name means what was
-set at run time for all brokers. Loggers of a broker have their level as value (KIP-412).
-A broker tells all configs that Kafka has, also those that have no effect here; their documentation says why. Passwords
-are never told. Synonyms (KIP-226) on demand; types and documentation from version 3 on (KIP-569).
+By resource type:
+- Topic: its overrides, or else the broker's synonym.
+- Group or client metrics subscription: its overrides, or else the default.
+- Broker: only this one; another ID gets INVALID_REQUEST. The empty name selects the dynamic cluster-wide defaults.
+- Broker logger: the level of each logger (KIP-412).
+
+A broker lists all of Kafka's configs, including those without effect here, whose documentation explains why. Passwords
+are never returned. Synonyms are optional (KIP-226). Version 3 adds types and documentation (KIP-569).
 """
 
 from __future__ import annotations
@@ -38,7 +41,7 @@ from fencepost.server.metadata import (
 
 
 class ConfigSource(IntEnum):
-    """Where a value comes from; the numbers are Kafka's (`DescribeConfigsResponse.ConfigSource`)."""
+    """The source of a value, numbered as in Kafka's `DescribeConfigsResponse.ConfigSource`."""
 
     TOPIC = 1
     DYNAMIC_BROKER = 2
@@ -51,19 +54,18 @@ class ConfigSource(IntEnum):
 
 
 Origin = tuple[str, str, ConfigSource]
-"""A name, its value, and where that was set."""
+"""A config's name, value and source."""
 
 
-RESOURCES_PER_TURN = 20
-"""How many resources' configs are looked up before other clients have their turn: those of one take 0.3 ms."""
+RESOURCES_PER_SLICE = 20
+"""How many resources to describe before yielding to the event loop. Each takes about 0.3 ms."""
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> LongWork[Fields]:
-    """Describe each resource that is asked for."""
     results: list[Fields] = []
     for resource in message.resources:
         results.append(_describe(context, resource, message))
-        if len(results) % RESOURCES_PER_TURN == 0:
+        if len(results) % RESOURCES_PER_SLICE == 0:
             yield
     return {"results": results}
 
@@ -97,7 +99,7 @@ def _entries_of(context: BrokerContext, resource_type: int, name: str) -> list[d
             return _broker_entries(context)
         return [
             _entry(_KNOWN[key], key, value, origins) if key in _KNOWN else _unknown_entry(key, origins)
-            for key, value in _of_all_brokers(context).items()
+            for key, value in _cluster_defaults(context).items()
             for origins in [[(key, value, ConfigSource.DYNAMIC_DEFAULT_BROKER)]]
         ]
     if resource_type == BROKER_LOGGER_RESOURCE:
@@ -121,13 +123,13 @@ def _entries_of(context: BrokerContext, resource_type: int, name: str) -> list[d
 
 
 def topic_entries(context: BrokerContext, overrides: Mapping[str, str]) -> list[dict[str, object]]:
-    """Return all configs of a topic on which `overrides` are set."""
-    in_force = context.replicas.configs.for_topic(overrides)
+    """Return all configs of a topic with the given overrides."""
+    effective = context.replicas.configs.for_topic(overrides)
     entries = []
     for name, definition in sorted(TOPIC_DEFINITIONS.items()):
         if definition.is_hidden and name not in overrides:
             continue
-        value = overrides.get(name, in_force.text(definition.name))
+        value = overrides.get(name, effective.text(definition.name))
         origins = [] if definition.is_topic_only else list(_broker_origins(context, definition.name))
         if name in overrides:
             origins.insert(0, (name, value, ConfigSource.TOPIC))
@@ -138,13 +140,13 @@ def topic_entries(context: BrokerContext, overrides: Mapping[str, str]) -> list[
 def _own_entries(
     table: Mapping[str, ConfigDefinition], brokers: Configs, given: Mapping[str, str], source: ConfigSource
 ) -> list[dict[str, object]]:
-    """Return the configs of a resource that has none of a broker for a synonym: what holds else is the default."""
+    """Return the configs of a resource type without broker synonyms. Unset values have the source DEFAULT."""
     entries = []
     for name, definition in sorted(table.items()):
         value = given.get(name, brokers.values.get(definition.name, definition.default))
         origin = (name, value, source if name in given else ConfigSource.DEFAULT)
-        is_told = name in given or source is ConfigSource.GROUP
-        entries.append(_entry(definition, name, value, [origin] if is_told else []))
+        has_synonym = name in given or source is ConfigSource.GROUP
+        entries.append(_entry(definition, name, value, [origin] if has_synonym else []))
     return entries
 
 
@@ -155,7 +157,7 @@ def _broker_entries(context: BrokerContext) -> list[dict[str, object]]:
         is_set = bool(origins) and origins[0][2] is not ConfigSource.DEFAULT
         if is_set or not (definition.is_hidden or name in OWN_NAMES):
             value = origins[0][1] if origins else None
-            is_read_only = definition.is_hidden or not definition.is_dynamic  # Kafka says so of throttles, too
+            is_read_only = definition.is_hidden or not definition.is_dynamic  # Kafka reports throttles as read-only too
             entries.append(_entry(definition, name, value, origins, is_read_only))
     image = context.image()
     given = {**context.configs.values, **image.broker_configs(None), **image.broker_configs(context.node_id)}
@@ -163,37 +165,37 @@ def _broker_entries(context: BrokerContext) -> list[dict[str, object]]:
     return [*entries, *(_unknown_entry(name, list(_broker_origins(context, name))) for name in unknown)]
 
 
-def _broker_origins(context: BrokerContext, wanted: str) -> Iterator[Origin]:
-    """Go through where a broker-level value is set, the one that counts first.
+def _broker_origins(context: BrokerContext, config_name: str) -> Iterator[Origin]:
+    """Yield the sources of a broker config, highest precedence first.
 
-    Configs that say the same in other units are told where they count less.
+    Synonyms in other units, such as `log.retention.hours`, are included only where their precedence is lower.
     """
     image = context.image()
     layers = (
         (image.broker_configs(context.node_id), ConfigSource.DYNAMIC_BROKER),
-        (_of_all_brokers(context), ConfigSource.DYNAMIC_DEFAULT_BROKER),
-        ({**context.configs.values, **_told_at_start(context)}, ConfigSource.STATIC_BROKER),
+        (_cluster_defaults(context), ConfigSource.DYNAMIC_DEFAULT_BROKER),
+        ({**context.configs.values, **_identity_configs(context)}, ConfigSource.STATIC_BROKER),
         (_DEFAULTS, ConfigSource.DEFAULT),
     )
-    names = synonyms_of(wanted)
+    names = synonyms_of(config_name)
     is_reached = False
     for values, source in layers:
         for name in names:
-            is_reached |= name == wanted and name in values
+            is_reached |= name == config_name and name in values
             if is_reached and name in values:
                 yield name, values[name], source
 
 
 _KNOWN = {name: definition for name, definition in DEFINITIONS.items() if not definition.is_unchecked}
-"""What Kafka's brokers know the meaning of. The rest they tell without its value."""
+"""The configs that Kafka's brokers define. Others are listed without their values."""
 
 _DEFAULTS = {name: definition.default for name, definition in _KNOWN.items() if definition.has_default}
 
 
-def _of_all_brokers(context: BrokerContext) -> Mapping[str, str]:
-    """Return what was set at run time for all brokers.
+def _cluster_defaults(context: BrokerContext) -> Mapping[str, str]:
+    """Return the dynamic cluster-wide defaults.
 
-    While the ELR is on there is always one `min.insync.replicas` for all (KIP-966): the one that they started with.
+    With ELR enabled, these always include `min.insync.replicas` (KIP-966), initially the static value.
     """
     image = context.image()
     if not elr_is_enabled(image, context.configs):
@@ -204,24 +206,24 @@ def _of_all_brokers(context: BrokerContext) -> Mapping[str, str]:
 _MIN_ISR = "min.insync.replicas"
 
 
-def _told_at_start(context: BrokerContext) -> Mapping[str, str]:
-    """Return who this broker is, by the names of the configs with which Kafka is told so."""
+def _identity_configs(context: BrokerContext) -> Mapping[str, str]:
+    """Return this broker's ID, log directory, listeners and rack under Kafka's config names."""
     own = context.image().brokers.get(context.node_id)
-    told = {
+    configs = {
         "node.id": str(context.node_id),
         "broker.id": str(context.node_id),
         "log.dirs": context.replicas.disk_space().path,
     }
     if own is not None:
         if "listeners" not in context.configs.values:
-            told["listeners"] = told["advertised.listeners"] = f"PLAINTEXT://{own.kafka.host}:{own.kafka.port}"
+            configs["listeners"] = configs["advertised.listeners"] = f"PLAINTEXT://{own.kafka.host}:{own.kafka.port}"
         if own.rack:
-            told["broker.rack"] = own.rack
-    return told
+            configs["broker.rack"] = own.rack
+    return configs
 
 
 def _unknown_entry(name: str, origins: list[Origin]) -> dict[str, object]:
-    """Return a config of brokers that only a class added to them could read. Its value may be a password."""
+    """Describe a broker config that only a plugin could read. Its value is hidden, because it may be a password."""
     return {
         "name": name,
         "value": None,
@@ -235,15 +237,15 @@ def _unknown_entry(name: str, origins: list[Origin]) -> dict[str, object]:
 def _entry(
     definition: ConfigDefinition, name: str, value: str | None, origins: list[Origin], read_only: bool = False
 ) -> dict[str, object]:
-    hides = definition.is_sensitive
+    is_sensitive = definition.is_sensitive
     return {
         "name": name,
-        "value": None if hides else value,
+        "value": None if is_sensitive else value,
         "read_only": read_only,
         "config_source": origins[0][2] if origins else ConfigSource.DEFAULT,
-        "is_sensitive": hides,
+        "is_sensitive": is_sensitive,
         "synonyms": [
-            {"name": key, "value": None if hides else text, "source": source} for key, text, source in origins
+            {"name": key, "value": None if is_sensitive else text, "source": source} for key, text, source in origins
         ],
         "config_type": definition.type.value,
         "documentation": definition.documentation,

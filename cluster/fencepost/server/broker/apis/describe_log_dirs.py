@@ -1,9 +1,8 @@
 """DescribeLogDirs (API 35), versions 1 to 4: the replicas on this broker's disk and their sizes (KIP-113, KIP-827).
 
-One directory holds all logs, so there is one result. A null list of topics asks for all partitions; those that this
-broker has no replica of are left out, and a topic without any as well. A replica's size is that of its segments without
-their indexes; its lag is how far its log end is behind its high watermark, after a loss of records.
-Version 4 adds the size of the disk and what is free on it.
+There is one log directory, and so one result. A null topic list selects all partitions. Partitions and topics without a
+local replica are omitted. A replica's size counts its segments but not their indexes. Its lag is how far its log end
+offset is below its high watermark, which happens only after data loss. Version 4 adds total and usable bytes.
 """
 
 from __future__ import annotations
@@ -15,13 +14,12 @@ from fencepost.server.replication import Partition
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer for the one directory."""
-    asked = None
+    requested = None
     if message.topics is not None:
-        asked = {(topic.topic, number) for topic in message.topics for number in topic.partitions}
+        requested = {(topic.topic, number) for topic in message.topics for number in topic.partitions}
     topics: dict[str, list[Fields]] = {}
     for replica in context.replicas:
-        if replica.is_online and (asked is None or replica.topic_partition in asked):
+        if replica.is_online and (requested is None or replica.topic_partition in requested):
             topics.setdefault(replica.topic_partition.topic, []).append(_partition(replica))
     space = context.replicas.disk_space()
     return {

@@ -1,7 +1,8 @@
-"""DescribeProducers (API 61), version 0: which producers a replica remembers, and their transactions.
+"""DescribeProducers (API 61), version 0: a replica's active producers and their open transactions.
 
-For finding transactions that hang (KIP-664). Any replica answers from its own log, so that a broker can be asked about
-all that it holds; NOT_LEADER_OR_FOLLOWER where there is none, INVALID_TOPIC_EXCEPTION for what can be no topic's name.
+This is used to find hanging transactions (KIP-664). Followers also respond, from their own logs, so that all replicas
+on a broker can be inspected. A partition without a local replica gets NOT_LEADER_OR_FOLLOWER, and an illegal topic name
+INVALID_TOPIC_EXCEPTION.
 """
 
 from __future__ import annotations
@@ -15,7 +16,6 @@ from fencepost.server.storage import ProducerState
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer for each partition."""
     return {"topics": [_topic(context, topic) for topic in message.topics]}
 
 
@@ -25,12 +25,12 @@ def _topic(context: BrokerContext, topic: Message) -> Fields:
         if topic.name not in context.image().topics:
             raise KafkaError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition.")
     except KafkaError as error:
-        refusal = {"error_code": error.code, "error_message": error.message}
-        return {"name": topic.name, "partitions": [{"partition_index": n, **refusal} for n in topic.partition_indexes]}
-    return {"name": topic.name, "partitions": [_one(context, topic.name, n) for n in topic.partition_indexes]}
+        failure = {"error_code": error.code, "error_message": error.message}
+        return {"name": topic.name, "partitions": [{"partition_index": n, **failure} for n in topic.partition_indexes]}
+    return {"name": topic.name, "partitions": [_partition(context, topic.name, n) for n in topic.partition_indexes]}
 
 
-def _one(context: BrokerContext, topic: str, number: int) -> Fields:
+def _partition(context: BrokerContext, topic: str, number: int) -> Fields:
     partition = find_partition(context, topic, number)
     if isinstance(partition, ErrorCode):
         return {"partition_index": number, "error_code": partition}

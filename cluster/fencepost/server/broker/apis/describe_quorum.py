@@ -1,8 +1,8 @@
 """DescribeQuorum (API 55), versions 0 to 2: the metadata log positions of voters and observers (KIP-836).
 
-The active controller answers, with what it knows as the leader of Raft. Offsets are Kafka's way, one after the last.
-There is one topic to ask about, `__cluster_metadata`, with partition 0; others are UNKNOWN_TOPIC_OR_PARTITION.
-Version 2 tells the voters' disks (KIP-853) and where they listen: for gRPC, as they have no Kafka listener (departure).
+The request is forwarded to the active controller, which is the Raft leader. As in Kafka, end offsets are exclusive. Any
+partition but `__cluster_metadata-0` gets UNKNOWN_TOPIC_OR_PARTITION. Version 2 adds the voters' directory IDs (KIP-853)
+and endpoints. Unlike in Kafka, these are gRPC endpoints, because controllers have no Kafka listener.
 """
 
 from __future__ import annotations
@@ -15,28 +15,27 @@ from fencepost.base.ids import METADATA_TOPIC
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller
 
 _LISTENER = "CONTROLLER"
 _METADATA = (METADATA_TOPIC, 0)
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the active controller."""
     try:
         request = controller_pb2.DescribeQuorumRequest()
-        reply = await ask_controller(context, "DescribeQuorum", request, DEFAULT_TIMEOUT_MS)
+        response = await call_controller(context, "DescribeQuorum", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         return {"error_code": error.code, **({"error_message": error.message} if version >= 2 else {})}
     nodes = [
         {"node_id": node.node_id, "listeners": [{"name": _LISTENER, "host": node.rpc.host, "port": node.rpc.port}]}
-        for node in reply.nodes
+        for node in response.nodes
     ]
     topics = [
         {
             "topic_name": topic.topic_name,
             "partitions": [
-                _partition(version, topic.topic_name, part.partition_index, reply) for part in topic.partitions
+                _partition(version, topic.topic_name, part.partition_index, response) for part in topic.partitions
             ],
         }
         for topic in message.topics
@@ -48,7 +47,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     return {"topics": topics, **({"nodes": nodes, "error_message": ""} if version >= 2 else {})}
 
 
-def _partition(version: int, topic: str, number: int, reply: Any) -> Fields:
+def _partition(version: int, topic: str, number: int, response: Any) -> Fields:
     if (topic, number) != _METADATA:
         text = {"error_message": f"There is no {topic}-{number}, only {METADATA_TOPIC}-0."} if version >= 2 else {}
         return {"partition_index": number, "error_code": ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, **text}
@@ -56,11 +55,11 @@ def _partition(version: int, topic: str, number: int, reply: Any) -> Fields:
         "partition_index": number,
         "error_code": ErrorCode.NONE,
         **({"error_message": ""} if version >= 2 else {}),
-        "leader_id": reply.status.leader_id,
-        "leader_epoch": reply.status.controller_epoch,
-        "high_watermark": reply.high_watermark,
-        "current_voters": [_replica(version, replica) for replica in reply.voters],
-        "observers": [_replica(version, replica) for replica in reply.observers],
+        "leader_id": response.status.leader_id,
+        "leader_epoch": response.status.controller_epoch,
+        "high_watermark": response.high_watermark,
+        "current_voters": [_replica(version, replica) for replica in response.voters],
+        "observers": [_replica(version, replica) for replica in response.observers],
     }
 
 

@@ -1,8 +1,8 @@
 """DescribeShareGroupOffsets (API 90), versions 0 and 1: the start offsets of share groups (KIP-932).
 
-The start offset of each partition, as its share coordinator keeps it; -1 for one that the group has not read, also when
-there is no such group or partition. Null for the topics means all that it has read. Version 1 has a lag (KIP-1226),
-which is not known here: always -1 (departure).
+Offsets come from the share coordinator. The offset is -1 if the group has not consumed the partition, or if either does
+not exist. A null topic list selects all topics that the group has consumed. Version 1 adds the lag (KIP-1226), which
+unlike in Kafka is always -1.
 """
 
 from __future__ import annotations
@@ -18,28 +18,27 @@ from fencepost.server.broker.share_states import read_state
 from fencepost.server.metadata import TopicState
 from fencepost.server.share import SharePartitionKey
 
-_LOOKS = -1
+_READ_ONLY_EPOCH = -1
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Describe each group."""
     return {"groups": [await _describe(context, group) for group in message.groups]}
 
 
-async def _describe(context: BrokerContext, asked: Any) -> Fields:
+async def _describe(context: BrokerContext, group: Any) -> Fields:
     try:
-        shared = await shared_topics(context, asked.group_id)
+        shared = await shared_topics(context, group.group_id)
     except KafkaError as error:
         message = error.message or None
-        return {"group_id": asked.group_id, "topics": (), "error_code": error.code, "error_message": message}
+        return {"group_id": group.group_id, "topics": (), "error_code": error.code, "error_message": message}
     topics = context.image().topics
-    if asked.topics is None:
-        wanted = {topic.name: list(topic.partitions) for topic in shared.values() if topic.name in topics}
+    if group.topics is None:
+        requested = {topic.name: list(topic.partitions) for topic in shared.values() if topic.name in topics}
     else:
-        wanted = {str(topic.topic_name): list(topic.partitions) for topic in asked.topics}
+        requested = {str(topic.topic_name): list(topic.partitions) for topic in group.topics}
     return {
-        "group_id": asked.group_id,
-        "topics": [await _topic(context, asked.group_id, name, numbers) for name, numbers in wanted.items()],
+        "group_id": group.group_id,
+        "topics": [await _topic(context, group.group_id, name, numbers) for name, numbers in requested.items()],
     }
 
 
@@ -54,7 +53,7 @@ async def _partition(context: BrokerContext, group_id: str, topic: TopicState | 
     if topic is None or not 0 <= number < len(topic.partitions):
         return part
     try:
-        state = await read_state(context, SharePartitionKey(group_id, topic.topic_id, number), _LOOKS)
+        state = await read_state(context, SharePartitionKey(group_id, topic.topic_id, number), _READ_ONLY_EPOCH)
     except KafkaError as error:
         return {**part, "error_code": error.code, "error_message": error.message or None}
     return {**part, "start_offset": state.start_offset, "leader_epoch": max(state.leader_epoch, 0)}

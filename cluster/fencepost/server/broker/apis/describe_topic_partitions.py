@@ -1,10 +1,9 @@
-"""DescribeTopicPartitions (API 75), version 0: topics page by page, with eligible leader replicas (KIP-966).
+"""DescribeTopicPartitions (API 75), version 0: paginated topic metadata, with eligible leader replicas (KIP-966).
 
-Topics come in the order of their names; no topics means all. An answer has as many partitions as the request allows
-(`max.request.partition.size.limit` at most, at least one); the cursor that comes with it says where the next page
-begins. Topics that do not exist are mentioned only when they were asked for by name. A cursor to a topic that was not
-asked for, or to a negative partition, makes the whole request INVALID_REQUEST. A partition without a leader is no
-error.
+Topics are sorted by name, and an empty list selects all. A page has as many partitions as the request allows: at least
+one, and at most `max.request.partition.size.limit`. Its cursor points to the next page. Unknown topics are listed only
+if they were requested by name. A cursor with an unrequested topic or a negative partition fails the whole request with
+INVALID_REQUEST. A leaderless partition is not an error.
 """
 
 from __future__ import annotations
@@ -12,13 +11,18 @@ from __future__ import annotations
 from fencepost.base.errors import ErrorCode
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.protocol.wire import Fields, Message
-from fencepost.server.broker.apis.metadata import NOT_ASKED_FOR, TOPIC_OPERATIONS, is_legal_topic_name, partition_fields
+from fencepost.server.broker.apis.metadata import (
+    OPERATIONS_OMITTED,
+    TOPIC_OPERATIONS,
+    is_legal_topic_name,
+    partition_fields,
+)
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 from fencepost.server.metadata import MetadataImage, TopicState
 
 _LATEST_METADATA_VERSION = 13
-"""Partitions are told as in this version of Metadata, plus who is eligible."""
+"""Partitions have the fields of this Metadata version, plus the ELR."""
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
@@ -27,15 +31,17 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
     cursor = message.cursor
     named = dict.fromkeys(topic.name for topic in message.topics)
     if cursor is not None and (cursor.partition_index < 0 or (named and cursor.topic_name not in named)):
-        refused = {"error_code": ErrorCode.INVALID_REQUEST, "topic_authorized_operations": NOT_ASKED_FOR}
-        return {"topics": [{"name": name, **refused} for name in named], "next_cursor": None}
+        failure = {"error_code": ErrorCode.INVALID_REQUEST, "topic_authorized_operations": OPERATIONS_OMITTED}
+        return {"topics": [{"name": name, **failure} for name in named], "next_cursor": None}
     limit = context.configs.integer("max.request.partition.size.limit")
     left = max(min(limit, message.response_partition_limit), 1)
     topics: list[Fields] = []
     for name in sorted(named) or image.topics:
         if cursor is not None and name < cursor.topic_name:
             continue
-        if not context.may(Operation.DESCRIBE, Resource.TOPIC, name):  # it must not fill the page or be the cursor
+        if not context.is_authorized(
+            Operation.DESCRIBE, Resource.TOPIC, name
+        ):  # it must not fill the page or be the cursor
             continue
         if left == 0:
             return {"topics": topics, "next_cursor": {"topic_name": name, "partition_index": 0}}
@@ -76,5 +82,5 @@ def _unknown(name: str) -> Fields:
         "name": name,
         "error_code": ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if legal else ErrorCode.INVALID_TOPIC_EXCEPTION,
         "is_internal": name in INTERNAL_TOPICS,
-        "topic_authorized_operations": TOPIC_OPERATIONS if name else NOT_ASKED_FOR,
+        "topic_authorized_operations": TOPIC_OPERATIONS if name else OPERATIONS_OMITTED,
     }

@@ -1,6 +1,6 @@
-"""DescribeTransactions (API 65), version 0: the state of transactional ids, by their coordinator (KIP-664).
+"""DescribeTransactions (API 65), version 0: the coordinator's state of transactional IDs (KIP-664).
 
-TRANSACTIONAL_ID_NOT_FOUND for one that nobody uses, NOT_COORDINATOR for one that is coordinated elsewhere.
+An unknown ID gets TRANSACTIONAL_ID_NOT_FOUND, and an ID with another coordinator NOT_COORDINATOR.
 """
 
 from __future__ import annotations
@@ -16,11 +16,12 @@ EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer for each transactional id."""
-    return {"transaction_states": [_one(context, transactional_id) for transactional_id in message.transactional_ids]}
+    return {
+        "transaction_states": [_describe(context, transactional_id) for transactional_id in message.transactional_ids]
+    }
 
 
-def _one(context: BrokerContext, transactional_id: str) -> Fields:
+def _describe(context: BrokerContext, transactional_id: str) -> Fields:
     named = {"transactional_id": transactional_id, "transaction_start_time": EPOCH}
     if not transactional_id:
         return {"error_code": ErrorCode.INVALID_REQUEST, **named}

@@ -1,7 +1,7 @@
-"""DescribeUserScramCredentials (API 50), version 0: which users may authenticate by SCRAM, and how (KIP-554).
+"""DescribeUserScramCredentials (API 50), version 0: the users that have SCRAM credentials (KIP-554).
 
-Null or no users: all of them. Of a credential the mechanism and the number of iterations are told, no key. A user
-without any is RESOURCE_NOT_FOUND, one that is named twice DUPLICATE_RESOURCE.
+A null or empty list selects all users. The response has each credential's mechanism and iteration count, but no keys. A
+user without credentials gets RESOURCE_NOT_FOUND, and a duplicate user DUPLICATE_RESOURCE.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ from fencepost.server.broker.context import BrokerContext
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Describe users in the order of the question, or all of them by name."""
+    """Describe users in request order, or all users sorted by name."""
     known: dict[str, list[Fields]] = {}
     for (user, mechanism), credential in sorted(context.image().scram_credentials.items(), key=lambda item: item[0]):
         known.setdefault(user, []).append({"mechanism": mechanism, "iterations": credential.iterations})
-    times = Counter([user.name for user in message.users or ()] or list(known))
+    counts = Counter([user.name for user in message.users or ()] or list(known))
     results = []
-    for name, count in times.items():
+    for name, count in counts.items():
         error, text = ErrorCode.NONE, None
         if count > 1:
             error = ErrorCode.DUPLICATE_RESOURCE

@@ -1,7 +1,8 @@
 """ElectLeaders (API 43), versions 0 to 2: run preferred or unclean leader elections (KIP-183, KIP-460).
 
-Version 0 knows preferred elections only. Null partitions mean all of them, and those that need no election are then
-not mentioned. The active controller decides. The reply may come before this broker knows the new leaders.
+Version 0 supports only preferred elections. A null list selects all partitions, and the response then omits those that
+need no election. The request is forwarded to the controller. The response may arrive before this broker has applied the
+new leaders.
 """
 
 from __future__ import annotations
@@ -11,13 +12,12 @@ from fencepost.base.trace.events import ElectionRequested
 from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import ask_controller, milliseconds
+from fencepost.server.broker.controller_calls import call_controller, milliseconds
 
 PREFERRED, UNCLEAN = 0, 1
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Ask the controller for elections."""
     named = message.topic_partitions
     if named == ():
         return {"replica_election_results": ()}
@@ -34,23 +34,25 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         if request.election_type not in (PREFERRED, UNCLEAN):
             raise KafkaError(ErrorCode.INVALID_REQUEST, f"Unknown election type {request.election_type}.")
         if context.tracer.enabled:
-            for place in [("", -1)] if named is None else [(each.topic, each.partition) for each in request.partitions]:
-                context.tracer.emit(ElectionRequested(*place, unclean=request.election_type == UNCLEAN))
-        reply = await ask_controller(context, "ElectLeaders", request, milliseconds(message.timeout))
+            for partition in (
+                [("", -1)] if named is None else [(each.topic, each.partition) for each in request.partitions]
+            ):
+                context.tracer.emit(ElectionRequested(*partition, unclean=request.election_type == UNCLEAN))
+        response = await call_controller(context, "ElectLeaders", request, milliseconds(message.timeout))
     except KafkaError as error:
-        refused = {"error_code": error.code, "error_message": error.message}
-        return {  # each partition says so, too: version 0 has no error of the whole request
+        failure = {"error_code": error.code, "error_message": error.message}
+        return {  # set on each partition too: version 0 has no top-level error
             "error_code": error.code,
             "replica_election_results": [
                 {
                     "topic": topic.topic,
-                    "partition_result": [{"partition_id": number, **refused} for number in topic.partitions],
+                    "partition_result": [{"partition_id": number, **failure} for number in topic.partitions],
                 }
                 for topic in named or ()
             ],
         }
     by_topic: dict[str, list[Fields]] = {}
-    for result in reply.partitions:
+    for result in response.partitions:
         by_topic.setdefault(result.topic, []).append(
             {
                 "partition_id": result.partition,

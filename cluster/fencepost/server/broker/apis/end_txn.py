@@ -1,11 +1,13 @@
 """EndTxn (API 26), versions 0 to 5: commit or abort a transaction.
 
-Answered when the decision is committed to `__transaction_state`: from then on it holds, whoever fails. The markers are
-written after the answer; until they are, requests of the next transaction get CONCURRENT_TRANSACTIONS.
-A request that is repeated gets the answer of the first one: CONCURRENT_TRANSACTIONS while markers are written, then
-NONE. What does not fit the transaction's state is INVALID_TXN_STATE.
-Version 2 says PRODUCER_FENCED where older ones say INVALID_PRODUCER_EPOCH. With version 5 the epoch is raised and told
-to the producer, or another producer id when the epochs of its own are used up (KIP-890).
+The response is sent once the decision is committed to `__transaction_state`, where it survives any failover. Markers
+are written afterwards. Until they are, requests for the next transaction get CONCURRENT_TRANSACTIONS.
+
+A retry gets CONCURRENT_TRANSACTIONS while the markers are being written, and then NONE. A request that conflicts with
+the transaction's state gets INVALID_TXN_STATE.
+
+Version 2 returns PRODUCER_FENCED instead of INVALID_PRODUCER_EPOCH. Version 5 bumps the producer epoch and returns it,
+with a new producer ID if the epoch is exhausted (KIP-890).
 """
 
 from __future__ import annotations
@@ -21,7 +23,6 @@ EPOCH_RAISED_SINCE = 5
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Decide how the transaction ends."""
     if not message.transactional_id:
         return {"error_code": ErrorCode.INVALID_REQUEST}
     bumps_epoch = version >= EPOCH_RAISED_SINCE
@@ -37,12 +38,12 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
         -1 if spare is None else spare,
     )
     try:
-        reply = await context.transactions.decide(
+        response = await context.transactions.decide(
             message.transactional_id, lambda shard, token, now: shard.end(token, request, now)
         )
     except KafkaError as error:
         return {"error_code": error.code}
-    error_code = reply.error
+    error_code = response.error
     if error_code is ErrorCode.PRODUCER_FENCED and version < FENCED_SINCE:
         error_code = ErrorCode.INVALID_PRODUCER_EPOCH
-    return {"error_code": error_code, "producer_id": reply.producer_id, "producer_epoch": reply.epoch}
+    return {"error_code": error_code, "producer_id": response.producer_id, "producer_epoch": response.epoch}

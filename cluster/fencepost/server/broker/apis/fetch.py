@@ -1,20 +1,20 @@
-"""Fetch (API 1), versions 4 to 18: whole record batches below the high watermark, with a long poll.
+"""Fetch (API 1), versions 4 to 18: read whole record batches below the high watermark, with a long poll.
 
-Behaviour
-- Answered at once when there are `min_bytes` (the answer may hold less: it ends with a segment), when a partition has
-  an error or a diverging log, when nothing is asked for that exists or `max_wait_ms` is 0. Otherwise held until
-  something moves on one of the partitions, without polling.
-- `max_bytes` and each partition's maximum are honoured with whole batches, except that the first batch is returned
-  whatever its size, so that a consumer is never stuck (KIP-74).
-- A consumer sees nothing above the high watermark (read_uncommitted) or the last stable offset (read_committed). The
-  latter is told which transactions were aborted, and passes over their records by itself (KIP-98).
-- With a session (KIP-227, version 7) only partitions with news are told; see `fetch_sessions`.
-- A consumer that names its rack (version 11) may be sent to a follower there by the leader, and is served by followers:
-  below their own high watermark, and OFFSET_NOT_AVAILABLE beyond their log's end; see `replica_selector` (KIP-392).
-- NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH name the current leader and its endpoint from version 16 on (KIP-951).
+Behavior:
+- The response is immediate if `min_bytes` are available (it may have fewer, because a read stops at the end of a
+  segment), if a partition has an error or a diverging epoch, if no requested partition exists, or if `max_wait_ms` is
+  0. Otherwise the fetch is delayed, and checked again whenever one of its partitions changes.
+- `max_bytes` and the partition limits are applied in whole batches. The first batch is returned even if it exceeds
+  them, so that a consumer always makes progress (KIP-74).
+- A consumer reads up to the high watermark (read_uncommitted) or the last stable offset (read_committed). The latter
+  also gets the aborted transactions, and filters out their records itself (KIP-98).
+- In a session (KIP-227, version 7), the response lists only partitions that changed. See `fetch_sessions`.
+- The leader may redirect a consumer with a rack ID (version 11) to a follower in that rack. A follower serves up to its
+  own high watermark, and returns OFFSET_NOT_AVAILABLE beyond its log end. See `replica_selector` (KIP-392).
+- From version 16 on, NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH come with the leader and its endpoint (KIP-951).
 
-Departures: replicas fetch over gRPC, so whoever calls itself a replica here is treated as a consumer. A follower sends
-consumers that name no rack to the leader: of those, some never say which leader they believe in, and would not notice.
+Unlike in Kafka, replicas fetch over gRPC, so a request with a replica ID is treated as a consumer's. Followers also
+reject consumers without a rack ID: some of those never send a leader epoch, and would not notice a leader change.
 """
 
 from __future__ import annotations
@@ -42,11 +42,17 @@ from fencepost.protocol.wire.fetch import empty_result
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.deadlines import Deadline
-from fencepost.server.broker.fetch_sessions import INITIAL_EPOCH, NO_SESSION, Asked, FetchSession
-from fencepost.server.broker.partitions import MOVED, UNKNOWN, current_leader, endpoints_of, find_partition
-from fencepost.server.broker.quotas import FETCH, Meter
+from fencepost.server.broker.fetch_sessions import INITIAL_EPOCH, NO_SESSION, FetchSession, RequestedTopics
+from fencepost.server.broker.partitions import (
+    LEADER_HINT_ERRORS,
+    UNKNOWN_PARTITION_ERRORS,
+    current_leader,
+    endpoints_of,
+    find_partition,
+)
+from fencepost.server.broker.quotas import FETCH, QuotaSensor
 from fencepost.server.broker.replica_selector import preferred_replica, selects_by_rack
-from fencepost.server.broker.request import Request, Slot
+from fencepost.server.broker.request import Request, ResponseSlot
 from fencepost.server.replication import Partition, PartitionRole, Watch
 
 LEADER_HINTS_FROM = 16
@@ -55,49 +61,49 @@ DEBUGGING_CONSUMER = -2  # the replica ID with which kafka-replica-verification 
 
 READ_UNCOMMITTED, READ_COMMITTED = 0, 1
 
-Place = tuple[Partition, FetchPartition]
-"""What may have more to give later, and what is wanted of it."""
+ReadTarget = tuple[Partition, FetchPartition]
+"""A partition that a delayed fetch watches, with its fetch position and limit."""
 
 
-def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
-    """Answer with what there is, or wait for more."""
+def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Respond with the available records, or delay the fetch until there are enough."""
     message = decode_fetch_request(request.version, request.body)
     now_ms = context.clock.monotonic_ms()
     session = context.fetch_sessions.find(message, request.version >= TOPIC_IDS_FROM, now_ms)
     if isinstance(session, ErrorCode):
-        slot.answer(encode_fetch_response(request.version, session, NO_SESSION, []))
+        slot.respond(encode_fetch_response(request.version, session, NO_SESSION, []))
         return
     if message.isolation_level not in (READ_UNCOMMITTED, READ_COMMITTED):
-        slot.answer(_refused(request.version, message, ErrorCode.UNKNOWN_SERVER_ERROR))  # as Kafka answers
+        slot.respond(_error_response(request.version, message, ErrorCode.UNKNOWN_SERVER_ERROR))  # as in Kafka
         return
-    meter = context.quotas.meter(FETCH, context.caller.principal, request.client_id)
-    if meter is not None:
-        message = message._replace(max_bytes=min(message.max_bytes, meter.burst_bytes))
-    _PendingFetch(context, request.version, message, slot, meter=meter, session=session).begin()
+    sensor = context.quotas.sensor(FETCH, context.caller.principal, request.client_id)
+    if sensor is not None:
+        message = message._replace(max_bytes=min(message.max_bytes, sensor.burst_bytes))
+    _DelayedFetch(context, request.version, message, slot, sensor=sensor, session=session).start()
 
 
-def _refused(version: int, message: FetchRequest, error: ErrorCode) -> Sequence[Buffer]:
-    """Refuse a request as a whole; before version 13 each partition says so, too."""
+def _error_response(version: int, message: FetchRequest, error: ErrorCode) -> Sequence[Buffer]:
+    """Return a top-level error. Before version 13, it is also set on each partition."""
     topics = [
         (key, [FetchResult(part.partition, error, aborted=()) for part in parts]) for key, parts in message.topics
     ]
     return encode_fetch_response(version, error, message.session_id, topics if version < TOPIC_IDS_FROM else [])
 
 
-class _PendingFetch:
-    """A fetch that may be waiting (Kafka: `DelayedFetch`)."""
+class _DelayedFetch:
+    """A fetch that waits for `min_bytes` or its timeout (Kafka: `DelayedFetch`)."""
 
     __slots__ = (
         "_check_scheduled",
         "_context",
         "_deadline",
-        "_is_over",
+        "_is_completed",
         "_message",
-        "_meter",
-        "_places",
         "_roles",
+        "_sensor",
         "_session",
         "_slot",
+        "_targets",
         "_topics",
         "_version",
         "_watch",
@@ -108,13 +114,13 @@ class _PendingFetch:
         context: BrokerContext,
         version: int,
         message: FetchRequest,
-        slot: Slot,
+        slot: ResponseSlot,
         *,
-        meter: Meter | None,
+        sensor: QuotaSensor | None,
         session: FetchSession | None,
     ) -> None:
         self._context = context
-        self._meter = meter
+        self._sensor = sensor
         self._session = session
         self._version = version
         self._message = message
@@ -122,82 +128,84 @@ class _PendingFetch:
         self._slot = slot
         self._deadline: Deadline | None = None
         self._watch: Watch | None = None
-        self._places: list[Place] = []
+        self._targets: list[ReadTarget] = []
         self._roles: list[tuple[int, PartitionRole]] = []
         self._check_scheduled = False
-        self._is_over = False
+        self._is_completed = False
 
-    def begin(self) -> None:
-        """Read once; wait when that was not enough."""
-        reading = _Reading(self._context, self._version, self._message, self._topics)
-        if reading.is_enough or self._message.max_wait_ms <= 0:
-            self._answer(reading)
+    def start(self) -> None:
+        """Read once, and either respond or start watching the partitions."""
+        attempt = _FetchAttempt(self._context, self._version, self._message, self._topics)
+        if attempt.can_complete or self._message.max_wait_ms <= 0:
+            self._complete(attempt)
             return
         if self._message.min_bytes > 1:
-            self._places, self._roles = reading.places, _roles_of(reading.places)
+            self._targets, self._roles = attempt.targets, _roles_of(attempt.targets)
         if self._slot.trace is not None:
             self._slot.trace.waiting()
         self._slot.on_abandoned = self._stop_waiting
-        names = [partition.topic_partition for partition, _ in reading.places]
-        self._watch = self._context.replicas.watch(names, self._something_moved)
-        self._deadline = self._context.deadlines.set(self._message.max_wait_ms, self._time_is_up)
+        names = [partition.topic_partition for partition, _ in attempt.targets]
+        self._watch = self._context.replicas.watch(names, self._on_partition_changed)
+        self._deadline = self._context.deadlines.set(self._message.max_wait_ms, self._on_timeout)
 
-    def _something_moved(self) -> None:
-        # Once for all that moves in this turn of the loop, and not in the middle of an append.
+    def _on_partition_changed(self) -> None:
+        # Defer the check, so that it runs once per loop iteration and never in the middle of an append.
         if not self._check_scheduled:
             self._check_scheduled = True
-            asyncio.get_running_loop().call_soon(self._check)
+            asyncio.get_running_loop().call_soon(self._try_complete)
 
-    def _check(self) -> None:
+    def _try_complete(self) -> None:
         self._check_scheduled = False
-        if self._is_over or self._cannot_be_enough():
+        if self._is_completed or self._is_below_min_bytes():
             return
-        reading = _Reading(self._context, self._version, self._message, self._topics)
-        if reading.is_enough:
-            self._answer(reading)
+        attempt = _FetchAttempt(self._context, self._version, self._message, self._topics)
+        if attempt.can_complete:
+            self._complete(attempt)
 
-    def _cannot_be_enough(self) -> bool:
-        """Whether there is less to read than what is wanted, so that there is no need to read it.
+    def _is_below_min_bytes(self) -> bool:
+        """Whether the fetch certainly cannot complete yet, computed from sizes without reading the log.
 
-        A consumer that wants a megabyte must not have it read again with every record that comes.
+        Otherwise, a consumer that waits for a megabyte would cause a full read after every append.
         """
         if self._message.min_bytes <= 1:
             return False
-        return _roles_of(self._places) == self._roles and not _have_enough(self._places, self._message)
+        return _roles_of(self._targets) == self._roles and not _has_min_bytes(self._targets, self._message)
 
-    def _time_is_up(self) -> None:
-        self._answer(_Reading(self._context, self._version, self._message, self._topics))
+    def _on_timeout(self) -> None:
+        self._complete(_FetchAttempt(self._context, self._version, self._message, self._topics))
 
-    def _answer(self, reading: _Reading) -> None:
+    def _complete(self, attempt: _FetchAttempt) -> None:
         self._stop_waiting()
         session = self._session
         if session is not None and session.epoch != self._message.session_epoch:
-            error = ErrorCode.INVALID_FETCH_SESSION_EPOCH  # the client went on without this answer
-            self._slot.answer(encode_fetch_response(self._version, error, NO_SESSION, []))
+            error = ErrorCode.INVALID_FETCH_SESSION_EPOCH  # the client has since sent a newer request
+            self._slot.respond(encode_fetch_response(self._version, error, NO_SESSION, []))
             return
         session_id = NO_SESSION if session is None or len(session) == 0 else session.session_id
-        throttle_ms = 0 if self._meter is None else self._throttle(self._meter, reading.bytes_read)
-        if throttle_ms > 0 and self._meter is not None:
+        throttle_ms = 0 if self._sensor is None else self._throttle(self._sensor, attempt.bytes_read)
+        if throttle_ms > 0 and self._sensor is not None:
             self._slot.mute(throttle_ms)
             body = encode_fetch_response(self._version, NO_ERROR, session_id, [], throttle_ms=throttle_ms)
-            self._slot.answer(body)
+            self._slot.respond(body)
             return
-        topics = reading.topics
+        topics = attempt.topics
         if session is not None:
-            topics = session.news(topics)
+            topics = session.filter_changed(topics)
         elif self._message.session_epoch == INITIAL_EPOCH:
-            session = self._begin_session(reading)
+            session = self._create_session(attempt)
             session_id = NO_SESSION if session is None else session.session_id
-        if session is not None and reading.is_full:
-            session.served(reading.topics)
+        if session is not None and attempt.is_full:
+            session.rotate(attempt.topics)
         moved = [part.current_leader for _, parts in topics for part in parts if part.current_leader is not None]
         endpoints = endpoints_of(self._context, moved) if moved else []
         if (trace := self._slot.trace) is not None:
             trace.errors = [part.error for _, parts in topics for part in parts if part.error is not NO_ERROR]
-            trace.events += [self._fetched(trace, *read) for read in reading.with_records]
-        self._slot.answer(encode_fetch_response(self._version, NO_ERROR, session_id, topics, endpoints))
+            trace.events += [self._trace_event(trace, *read) for read in attempt.with_records]
+        self._slot.respond(encode_fetch_response(self._version, NO_ERROR, session_id, topics, endpoints))
 
-    def _fetched(self, trace: RequestTrace, partition: Partition, offset: int, result: FetchResult) -> RecordsFetched:
+    def _trace_event(
+        self, trace: RequestTrace, partition: Partition, offset: int, result: FetchResult
+    ) -> RecordsFetched:
         count, last = visible_records(result.records, offset, result.aborted or ())
         return RecordsFetched(
             trace.client,
@@ -213,36 +221,37 @@ class _PendingFetch:
             trace.connection.number,
         )
 
-    def _begin_session(self, reading: _Reading) -> FetchSession | None:
+    def _create_session(self, attempt: _FetchAttempt) -> FetchSession | None:
         now_ms = self._context.clock.monotonic_ms()
-        session = self._context.fetch_sessions.begin(self._message, self._version >= TOPIC_IDS_FROM, now_ms)
+        session = self._context.fetch_sessions.create(self._message, self._version >= TOPIC_IDS_FROM, now_ms)
         if session is not None:
-            session.news(reading.topics)  # all of it is told
+            session.filter_changed(attempt.topics)  # record the full response as sent
         return session
 
-    def _throttle(self, meter: Meter, size_bytes: int) -> int:
-        """Count what was read; return for how long a client that is too fast gets nothing instead.
+    def _throttle(self, sensor: QuotaSensor, size_bytes: int) -> int:
+        """Charge the bytes read, and return the throttle time. A throttled fetch gets no records.
 
-        Whoever got nothing for a while gets the batch that it asks for, however large: it would be stuck otherwise.
+        A client with no recorded bytes is never throttled. It could otherwise never fetch a batch larger than its
+        quota.
         """
         now_ms = self._context.clock.monotonic_ms()
-        is_first = meter.is_idle(now_ms)
-        throttle_ms = meter.charge(size_bytes, now_ms)
+        is_first = sensor.is_idle(now_ms)
+        throttle_ms = sensor.charge(size_bytes, now_ms)
         if throttle_ms <= 0 or is_first:
             return 0
-        meter.refund(size_bytes, now_ms)
+        sensor.refund(size_bytes, now_ms)
         return throttle_ms
 
     def _stop_waiting(self) -> None:
-        self._is_over = True
+        self._is_completed = True
         if self._watch is not None:
             self._watch.cancel()
         if self._deadline is not None:
             self._deadline.cancel()
 
 
-class _Reading:
-    """One attempt: what all partitions have to give at this moment."""
+class _FetchAttempt:
+    """One read of all partitions of a fetch."""
 
     __slots__ = (
         "_bytes_left",
@@ -253,82 +262,82 @@ class _Reading:
         "_version",
         "bytes_read",
         "is_full",
-        "is_settled",
-        "places",
+        "must_complete",
+        "targets",
         "topics",
         "with_records",
     )
 
-    def __init__(self, context: BrokerContext, version: int, message: FetchRequest, topics: Asked) -> None:
+    def __init__(self, context: BrokerContext, version: int, message: FetchRequest, topics: RequestedTopics) -> None:
         self._context = context
         self._version = version
         self._message = message
         self._bytes_left = min(message.max_bytes, context.fetch_bytes_max)
         self._rack = message.rack_id if message.rack_id and selects_by_rack(context) else ""
         self.bytes_read = 0
-        self.is_settled = False
-        """Whether waiting would bring nothing, because of an error or a divergence."""
+        self.must_complete = False
+        """Whether an error, a diverging epoch or a redirect makes waiting pointless."""
         self._has_found_any = False
         self.is_full = False
-        """Whether a partition had less room than it may fill: it must come before the others next time."""
-        self.places: list[Place] = []
+        """Whether `max_bytes` limited a partition's read, so that the session must rotate its partitions."""
+        self.targets: list[ReadTarget] = []
         self.with_records: list[tuple[Partition, int, FetchResult]] = []
         self.topics: list[tuple[TopicKey, list[FetchResult]]] = [
             (key, self._read_topic(key, parts)) for key, parts in topics
         ]
 
     @property
-    def is_enough(self) -> bool:
-        """Whether the client should be answered now: also with less than it wants, when the rest is another segment."""
+    def can_complete(self) -> bool:
+        """Whether to respond now. The response may be below `min_bytes` if the rest is in the next segment."""
         return (
-            self.is_settled
+            self.must_complete
             or not self._has_found_any
             or self.bytes_read >= self._message.min_bytes
-            or (self._message.min_bytes > 1 and _have_enough(self.places, self._message))
+            or (self._message.min_bytes > 1 and _has_min_bytes(self.targets, self._message))
         )
 
     def _read_topic(self, key: TopicKey, parts: Sequence[FetchPartition]) -> list[FetchResult]:
         """Skip the read wherever the consumer is at the end of the leader's log, as it is for most partitions."""
         if self._rack or self._context.access is not None:
-            return [self._read(key, asked) for asked in parts]
-        replicas, places = self._context.replicas.of_topic(key), self.places
+            return [self._read(key, requested) for requested in parts]
+        replicas, targets = self._context.replicas.of_topic(key), self.targets
         form = self._version, self._message.isolation_level == READ_COMMITTED
         results = []
-        for asked in parts:
-            partition = replicas.get(asked[0])
+        for requested in parts:
+            partition = replicas.get(requested[0])
             idle: _IdleFetch | None = None if partition is None else partition.idle_fetch
-            if partition is not None and (idle is None or idle.asked is not asked or idle.form != form):
-                idle = _idle_fetch(partition, asked, form)
+            if partition is not None and (idle is None or idle.requested is not requested or idle.form != form):
+                idle = _idle_fetch(partition, requested, form)
             if idle is not None and idle.max_bytes <= self._bytes_left:
                 self._has_found_any = True
-                places.append(idle.place)
+                targets.append(idle.target)
                 results.append(idle.result)
             else:
-                results.append(self._read(key, asked))
+                results.append(self._read(key, requested))
         return results
 
-    def _read(self, key: TopicKey, asked: FetchPartition) -> FetchResult:
-        partition = find_partition(self._context, key, asked.partition, Operation.READ)
+    def _read(self, key: TopicKey, requested: FetchPartition) -> FetchResult:
+        partition = find_partition(self._context, key, requested.partition, Operation.READ)
         if isinstance(partition, ErrorCode):
-            if partition in UNKNOWN:  # it does not keep the others from waiting
-                return FetchResult(asked.partition, partition, aborted=())
-            return self._failed(key, asked, FetchResult(asked.partition, partition))
+            if partition in UNKNOWN_PARTITION_ERRORS:  # unknown partitions do not complete the fetch early
+                return FetchResult(requested.partition, partition, aborted=())
+            return self._failed(key, requested, FetchResult(requested.partition, partition))
         self._has_found_any = True
         if self._rack and partition.is_leader:
-            preferred = preferred_replica(self._context, partition, asked.fetch_offset, self._rack)
+            preferred = preferred_replica(self._context, partition, requested.fetch_offset, self._rack)
             if preferred != NO_NODE:
-                return self._sent_to(preferred, partition, asked)
+                return self._redirect(preferred, partition, requested)
         outcome = partition.read(
-            offset=asked.fetch_offset,
-            max_bytes=min(asked.max_bytes, self._bytes_left),
+            offset=requested.fetch_offset,
+            max_bytes=min(requested.max_bytes, self._bytes_left),
             isolation_level=self._message.isolation_level,
-            current_leader_epoch=asked.current_leader_epoch,
-            last_fetched_epoch=asked.last_fetched_epoch,
+            current_leader_epoch=requested.current_leader_epoch,
+            last_fetched_epoch=requested.last_fetched_epoch,
             at_least_one=self.bytes_read == 0,
             from_follower=self._message.rack_id != "" or self._message.replica_id == DEBUGGING_CONSUMER,
         )
         result = FetchResult(
-            asked.partition,
+            requested.partition,
             outcome.error,
             outcome.high_watermark,
             outcome.last_stable_offset,
@@ -337,46 +346,46 @@ class _Reading:
             aborted=outcome.aborted,
         )
         if outcome.error is not NO_ERROR:
-            return self._failed(key, asked, FetchResult(asked.partition, outcome.error))
+            return self._failed(key, requested, FetchResult(requested.partition, outcome.error))
         if outcome.diverging is not None:
-            self.is_settled = True
+            self.must_complete = True
             result.diverging = (outcome.diverging.epoch, outcome.diverging.end_offset)
-        self.places.append((partition, asked))
+        self.targets.append((partition, requested))
         if outcome.records:
-            self.with_records.append((partition, asked.fetch_offset, result))
-        self.is_full |= self._bytes_left < asked.max_bytes
+            self.with_records.append((partition, requested.fetch_offset, result))
+        self.is_full |= self._bytes_left < requested.max_bytes
         self.bytes_read += len(outcome.records)
         self._bytes_left = max(self._bytes_left - len(outcome.records), 0)
         return result
 
-    def _sent_to(self, preferred: NodeId, partition: Partition, asked: FetchPartition) -> FetchResult:
-        """Send the consumer to a follower, with what it may need and without records (KIP-392)."""
-        self.is_settled = True
+    def _redirect(self, preferred: NodeId, partition: Partition, requested: FetchPartition) -> FetchResult:
+        """Return the preferred read replica and the partition's offsets, without records (KIP-392)."""
+        self.must_complete = True
         log_start_offset, stable = partition.log.log_start_offset, partition.last_stable_offset
-        result = FetchResult(asked.partition, NO_ERROR, partition.high_watermark, stable, log_start_offset)
+        result = FetchResult(requested.partition, NO_ERROR, partition.high_watermark, stable, log_start_offset)
         result.preferred_read_replica = preferred
         return result
 
-    def _failed(self, key: TopicKey, asked: FetchPartition, result: FetchResult) -> FetchResult:
-        self.is_settled = True
-        if result.error in MOVED and self._version >= LEADER_HINTS_FROM:
-            result.current_leader = current_leader(self._context, key, asked.partition)
+    def _failed(self, key: TopicKey, requested: FetchPartition, result: FetchResult) -> FetchResult:
+        self.must_complete = True
+        if result.error in LEADER_HINT_ERRORS and self._version >= LEADER_HINTS_FROM:
+            result.current_leader = current_leader(self._context, key, requested.partition)
         return result
 
 
 class _IdleFetch(Struct, frozen=True):
-    """A fetch at the end of a log. `form` is its version, and whether it reads only committed records."""
+    """The cached result of a fetch at the log end. `form` is the version, and whether it is read_committed."""
 
-    asked: FetchPartition
+    requested: FetchPartition
     max_bytes: int
     form: tuple[int, bool]
-    place: Place
+    target: ReadTarget
     result: FetchResult
 
 
-def _idle_fetch(partition: Partition, asked: FetchPartition, form: tuple[int, bool]) -> _IdleFetch | None:
+def _idle_fetch(partition: Partition, requested: FetchPartition, form: tuple[int, bool]) -> _IdleFetch | None:
     """Return and cache the result if the consumer is at the end of a leader's log that is wholly stable."""
-    number, offset, max_bytes, leader_epoch, fetched_epoch, _ = asked
+    number, offset, max_bytes, leader_epoch, fetched_epoch, _ = requested
     log = partition.log
     if not (
         offset == partition.high_watermark == log.log_end_offset
@@ -387,18 +396,19 @@ def _idle_fetch(partition: Partition, asked: FetchPartition, form: tuple[int, bo
     ):
         return None
     result = empty_result(form[0], number, offset, log.log_start_offset, form[1])
-    idle = partition.idle_fetch = _IdleFetch(asked, max_bytes, form, (partition, asked), result)
+    idle = partition.idle_fetch = _IdleFetch(requested, max_bytes, form, (partition, requested), result)
     return idle
 
 
-def _roles_of(places: Sequence[Place]) -> list[tuple[int, PartitionRole]]:
-    return [(partition.leader_epoch, partition.role) for partition, _ in places]
+def _roles_of(targets: Sequence[ReadTarget]) -> list[tuple[int, PartitionRole]]:
+    return [(partition.leader_epoch, partition.role) for partition, _ in targets]
 
 
-def _have_enough(places: Sequence[Place], message: FetchRequest) -> bool:
-    """Whether there is as much to read as is wanted, in however many answers, or as much as one may hold."""
+def _has_min_bytes(targets: Sequence[ReadTarget], message: FetchRequest) -> bool:
+    """Whether `min_bytes`, capped at `max_bytes`, are readable across all segments."""
     level = message.isolation_level
-    there = sum(
-        min(partition.readable_bytes(wanted.fetch_offset, level), wanted.max_bytes) for partition, wanted in places
+    available_bytes = sum(
+        min(partition.readable_bytes(requested.fetch_offset, level), requested.max_bytes)
+        for partition, requested in targets
     )
-    return there >= min(message.min_bytes, message.max_bytes)
+    return available_bytes >= min(message.min_bytes, message.max_bytes)

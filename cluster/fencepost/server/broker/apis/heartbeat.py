@@ -1,7 +1,7 @@
-"""Heartbeat (API 12), versions 0 to 4: renew a member's session, and report a rebalance in progress.
+"""Heartbeat (API 12), versions 0 to 4: renew a member's session, or return REBALANCE_IN_PROGRESS.
 
-REBALANCE_IN_PROGRESS says so. While the coordinator is being loaded the answer is NONE, as in Kafka: nobody is thrown
-out meanwhile. Version 3 adds static members.
+As in Kafka, a coordinator that is loading returns NONE, so that members stay in the group. Version 3 adds static
+members.
 """
 
 from __future__ import annotations
@@ -13,13 +13,12 @@ from fencepost.server.groups import MemberIdentity
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Take a sign of life."""
     group_id: str = message.group_id
     identity = MemberIdentity(message.member_id, getattr(message, "group_instance_id", None), message.generation_id)
     if not group_id:
         return {"error_code": ErrorCode.INVALID_GROUP_ID}
     try:
-        error = await context.groups.ask(
+        error = await context.groups.submit(
             group_id, lambda shard, token, now: shard.heartbeat(token, group_id, identity, now)
         )
     except KafkaError as failed:

@@ -1,10 +1,11 @@
 """IncrementalAlterConfigs (API 44), versions 0 and 1: set, delete, append to or subtract from configs (KIP-339).
 
-Topics, groups, subscriptions to clients' metrics, all brokers together, and the broker that is asked: another is
-INVALID_REQUEST, as in Kafka. So are values that a broker's config does not take; those of others are INVALID_CONFIG,
-which names the config that might have been meant. The active controller decides, for each resource all changes or none.
-The levels of loggers (KIP-412) change on this broker alone.
-The reply is sent when this broker has applied the changes (departure: Kafka does not wait for the broker).
+The resources are topics, groups, client metrics subscriptions, the cluster-wide broker defaults, and this broker. As in
+Kafka, another broker's ID or an invalid broker config gets INVALID_REQUEST. Other invalid configs get INVALID_CONFIG,
+with a suggestion for a misspelled name.
+
+Logger levels (KIP-412) change only on this broker. The controller applies the other changes, atomically per resource.
+Unlike in Kafka, the response waits until this broker has applied them.
 """
 
 from __future__ import annotations
@@ -18,12 +19,12 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.rpc import controller_pb2
 from fencepost.rpc.controller_pb2 import AlterConfigsResource
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, ask_controller, until_applied
+from fencepost.server.broker.controller_calls import DEFAULT_TIMEOUT_MS, call_controller, wait_until_applied
 from fencepost.server.broker.loggers import BROKER_LOGGER_RESOURCE, check_level, check_own_name, set_level
 from fencepost.server.metadata import BROKER_RESOURCE, MetadataImage
 
 SET, DELETE = 0, 1
-"""Kafka's `AlterConfigOp.OpType`: the two whose outcome can be told from the request."""
+"""The two values of Kafka's `AlterConfigOp.OpType` whose result is known from the request alone."""
 
 _APPLIED_TIMEOUT_MS = 1_000
 
@@ -31,7 +32,6 @@ Outcome = tuple[ErrorCode, str | None]
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Have the configs changed."""
     resources = [
         controller_pb2.AlterConfigsResource(
             resource_type=resource.resource_type,
@@ -49,18 +49,18 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
 
 
 async def alter(context: BrokerContext, resources: Sequence[AlterConfigsResource], validate_only: bool) -> Fields:
-    """Have configs changed and return the response, which AlterConfigs has too."""
-    times = Counter((resource.resource_type, resource.resource_name) for resource in resources)
+    """Alter configs and return the response. AlterConfigs uses this too."""
+    counts = Counter((resource.resource_type, resource.resource_name) for resource in resources)
     outcomes: list[Outcome | None] = []
     for resource in resources:
         try:
-            if times[resource.resource_type, resource.resource_name] > 1:
+            if counts[resource.resource_type, resource.resource_name] > 1:
                 raise KafkaError(ErrorCode.INVALID_REQUEST, "Each resource must appear at most once.")
-            outcomes.append(_decided_here(context, resource, validate_only))
+            outcomes.append(_handle_locally(context, resource, validate_only))
         except KafkaError as error:
             outcomes.append((error.code, error.message))
     rest = [resource for resource, outcome in zip(resources, outcomes, strict=True) if outcome is None]
-    decided = iter(await _ask(context, rest, validate_only) if rest else ())
+    forwarded = iter(await _forward(context, rest, validate_only) if rest else ())
     return {
         "responses": [
             {
@@ -70,13 +70,13 @@ async def alter(context: BrokerContext, resources: Sequence[AlterConfigsResource
                 "resource_name": resource.resource_name,
             }
             for resource, outcome in zip(resources, outcomes, strict=True)
-            for error, text in (outcome or next(decided),)
+            for error, text in (outcome or next(forwarded),)
         ]
     }
 
 
-def _decided_here(context: BrokerContext, resource: AlterConfigsResource, validate_only: bool) -> Outcome | None:
-    """Do what concerns this broker alone; None for what the controller decides. Raises KafkaError."""
+def _handle_locally(context: BrokerContext, resource: AlterConfigsResource, validate_only: bool) -> Outcome | None:
+    """Validate a broker resource, or alter logger levels. Return None to forward the resource. Raises KafkaError."""
     if resource.resource_type == BROKER_RESOURCE and resource.resource_name:
         check_own_name(context, resource.resource_name, "broker")
     if resource.resource_type != BROKER_LOGGER_RESOURCE:
@@ -95,18 +95,18 @@ def _decided_here(context: BrokerContext, resource: AlterConfigsResource, valida
     return ErrorCode.NONE, None
 
 
-async def _ask(
+async def _forward(
     context: BrokerContext, resources: Sequence[AlterConfigsResource], validate_only: bool
 ) -> Sequence[Outcome]:
     request = controller_pb2.IncrementalAlterConfigsRequest(resources=resources, validate_only=validate_only)
     try:
-        reply = await ask_controller(context, "IncrementalAlterConfigs", request, DEFAULT_TIMEOUT_MS)
+        response = await call_controller(context, "IncrementalAlterConfigs", request, DEFAULT_TIMEOUT_MS)
     except KafkaError as error:
         return [(error.code, error.message)] * len(resources)
-    accepted = [one for one, result in zip(resources, reply.resources, strict=True) if result.error_code == 0]
+    accepted = [one for one, result in zip(resources, response.resources, strict=True) if result.error_code == 0]
     if accepted and not validate_only:
-        await until_applied(context, lambda image: _is_applied(image, accepted), _APPLIED_TIMEOUT_MS)
-    return [(ErrorCode(result.error_code), result.error_message) for result in reply.resources]
+        await wait_until_applied(context, lambda image: _is_applied(image, accepted), _APPLIED_TIMEOUT_MS)
+    return [(ErrorCode(result.error_code), result.error_message) for result in response.resources]
 
 
 def _is_applied(image: MetadataImage, resources: Sequence[AlterConfigsResource]) -> bool:

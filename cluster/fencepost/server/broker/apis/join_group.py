@@ -1,12 +1,17 @@
-"""JoinGroup (API 11), versions 0 to 9: become a member, or take part in a rebalance.
+"""JoinGroup (API 11), versions 0 to 9: join a classic group, or rejoin it in a rebalance.
 
-Answered when all members have joined, or the rebalance timeout is over; an empty group waits
-`group.initial.rebalance.delay.ms` for more. The leader is told who the members are and assigns.
+The response waits until all members have joined, or until the rebalance timeout. An empty group waits
+`group.initial.rebalance.delay.ms` for more members. The leader gets the member list, and computes the assignment.
 
-Version 0 has no rebalance timeout: the session timeout counts. 4: whoever has no member id is given one and told
-MEMBER_ID_REQUIRED (KIP-394). 5: static members (KIP-345). 7: the protocol's type and a null name. 8: a reason, which
-is ignored. 9: a leader may be told to skip the assignment (KIP-814).
-Departure: among protocols with equal votes the first member's preference decides; Kafka leaves it to a hash map.
+Versions:
+- 0 has no rebalance timeout, and uses the session timeout.
+- 4 gives a new member its ID with MEMBER_ID_REQUIRED (KIP-394).
+- 5 adds static members (KIP-345).
+- 7 adds the protocol type, and a nullable protocol name.
+- 8 adds a reason, which is ignored.
+- 9 lets the leader skip the assignment (KIP-814).
+
+The first member's preference breaks a tie between protocols. In Kafka, hash map order does.
 """
 
 from __future__ import annotations
@@ -23,19 +28,18 @@ from fencepost.server.groups import JoinRequest, JoinResponse, MemberIdentity
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Join; the answer may take as long as a rebalance."""
     group_id: str = message.group_id
     if not group_id:
         return _response(request.version, JoinResponse(ErrorCode.INVALID_GROUP_ID, message.member_id))
-    wanted = _join_request(context, request, message)
+    join = _join_request(context, request, message)
     if context.tracer.enabled:
-        timeouts = wanted.session_timeout_ms, wanted.rebalance_timeout_ms
-        context.tracer.emit(JoinRequested(group_id, wanted.client_id, *timeouts))
+        timeouts = join.session_timeout_ms, join.rebalance_timeout_ms
+        context.tracer.emit(JoinRequested(group_id, join.client_id, *timeouts))
     try:
-        reply = await context.groups.ask(group_id, lambda shard, token, now: shard.join(token, group_id, wanted, now))
+        result = await context.groups.submit(group_id, lambda shard, token, now: shard.join(token, group_id, join, now))
     except KafkaError as error:
-        reply = JoinResponse(error.code, "")
-    return _response(request.version, reply)
+        result = JoinResponse(error.code, "")
+    return _response(request.version, result)
 
 
 def _join_request(context: BrokerContext, request: Request, message: Message) -> JoinRequest:
@@ -58,17 +62,17 @@ def _join_request(context: BrokerContext, request: Request, message: Message) ->
     )
 
 
-def _response(version: int, reply: JoinResponse) -> Fields:
+def _response(version: int, result: JoinResponse) -> Fields:
     return {
-        "error_code": reply.error,
-        "generation_id": reply.generation,
-        "protocol_type": reply.protocol_type,
-        "protocol_name": reply.protocol if version >= 7 else reply.protocol or "",
-        "leader": reply.leader,
-        "skip_assignment": reply.skip_assignment,
-        "member_id": reply.member_id,
+        "error_code": result.error,
+        "generation_id": result.generation,
+        "protocol_type": result.protocol_type,
+        "protocol_name": result.protocol if version >= 7 else result.protocol or "",
+        "leader": result.leader,
+        "skip_assignment": result.skip_assignment,
+        "member_id": result.member_id,
         "members": [
             {"member_id": member.member_id, "group_instance_id": member.instance_id, "metadata": member.metadata}
-            for member in reply.members
+            for member in result.members
         ],
     }

@@ -1,7 +1,7 @@
-"""LeaveGroup (API 13), versions 0 to 5: members leave, and the others rebalance at once.
+"""LeaveGroup (API 13), versions 0 to 5: remove members, and start a rebalance at once.
 
-Versions up to 2 name one member, from 3 on several, each with its own error; an admin names static members by their
-instance id alone (KIP-345). Version 5 adds a reason, which is ignored.
+Versions 0 to 2 have one member. Later versions have several, each with its own error, and an admin can identify static
+members by instance ID alone (KIP-345). Version 5 adds a reason, which is ignored.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ from fencepost.server.groups import MemberIdentity
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Let members go."""
     group_id: str = message.group_id
     if not group_id:
         return {"error_code": ErrorCode.INVALID_GROUP_ID}
@@ -22,7 +21,7 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     else:
         identities = [MemberIdentity(member.member_id, member.group_instance_id) for member in message.members]
     try:
-        errors = await context.groups.ask(
+        errors = await context.groups.submit(
             group_id, lambda shard, token, now: shard.leave(token, group_id, identities, now)
         )
     except KafkaError as error:

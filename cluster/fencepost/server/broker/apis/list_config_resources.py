@@ -1,7 +1,7 @@
-"""ListConfigResources (API 74), versions 0 and 1: what has configs that can be described (KIP-714, KIP-1142).
+"""ListConfigResources (API 74), versions 0 and 1: list the resources that have configs (KIP-714, KIP-1142).
 
-Version 0 lists subscriptions to clients' metrics. Version 1 asks for kinds of resources; none means all. Groups and
-subscriptions are listed when something was set on them. A kind that is not served is UNSUPPORTED_VERSION.
+Version 0 lists client metrics subscriptions. Version 1 takes resource types, and an empty list selects all. Groups and
+subscriptions are listed only if they have overrides. An unsupported type gets UNSUPPORTED_VERSION.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ def _brokers(image: MetadataImage) -> list[str]:
     return [str(broker.broker_id) for broker in image.brokers.values() if not broker.fenced]
 
 
-def _configured(image: MetadataImage, wanted: int) -> list[str]:
-    return sorted(name for kind, name in image.configs if kind == wanted)
+def _configured(image: MetadataImage, requested: int) -> list[str]:
+    return sorted(name for kind, name in image.configs if kind == requested)
 
 
 _NAMES: Mapping[int, Callable[[MetadataImage], list[str]]] = {
@@ -39,11 +39,12 @@ _NAMES: Mapping[int, Callable[[MetadataImage], list[str]]] = {
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """List the resources of the wanted kinds."""
-    wanted = [CLIENT_METRICS_RESOURCE] if version == 0 else list(dict.fromkeys(message.resource_types)) or list(_NAMES)
-    if any(kind not in _NAMES for kind in wanted):
+    requested = (
+        [CLIENT_METRICS_RESOURCE] if version == 0 else list(dict.fromkeys(message.resource_types)) or list(_NAMES)
+    )
+    if any(kind not in _NAMES for kind in requested):
         return {"error_code": ErrorCode.UNSUPPORTED_VERSION}
-    found = [(kind, name) for kind in wanted for name in _NAMES[kind](context.image())]
+    found = [(kind, name) for kind in requested for name in _NAMES[kind](context.image())]
     return {
         "config_resources": [
             {"resource_name": name, **({"resource_type": kind} if version >= 1 else {})} for kind, name in found

@@ -1,7 +1,7 @@
-"""ListGroups (API 16), versions 0 to 5: the groups that this broker coordinates; clients ask every broker.
+"""ListGroups (API 16), versions 0 to 5: the groups that this broker coordinates. Clients query every broker.
 
-Version 4 adds states and a filter by them (KIP-518), 5 types and a filter by those (KIP-848). While any partition is
-being loaded the answer is COORDINATOR_LOAD_IN_PROGRESS: the list would have holes.
+Version 4 adds states and a state filter (KIP-518), and version 5 types and a type filter (KIP-848). While any shard is
+loading, the error is COORDINATOR_LOAD_IN_PROGRESS, because the list would be incomplete.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from fencepost.server.broker.context import BrokerContext
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """List them by id."""
+    """List the matching groups, sorted by ID."""
     states = [state.strip().lower() for state in getattr(message, "states_filter", ())]
     types = [kind.lower() for kind in getattr(message, "types_filter", ())]
     try:

@@ -1,14 +1,19 @@
-"""ListOffsets (API 2), versions 1 to 11: the offset at a time, or at an end of the log.
+"""ListOffsets (API 2), versions 1 to 11: look up an offset by timestamp, or at either end of the log.
 
-Special timestamps: -1 latest (the high watermark, or the last stable offset for read_committed), -2 earliest,
--3 the record with the greatest timestamp (version 7, KIP-734), -4 earliest on local disk (version 8), -5 latest in
-tiered storage (version 9), -6 earliest not yet uploaded to it (version 11).
+Special timestamps:
 
-Consumers are given offsets of committed records only. Without tiered storage -4 is the earliest offset and -5 and -6
-find nothing, as in Kafka. A timestamp that the version does not have is UNSUPPORTED_VERSION for its partition; a
-partition that is asked for twice is INVALID_REQUEST.
-A debugging consumer (replica id -2) may ask followers, too, and hears of offsets that are not committed.
-Departure: `timeout_ms` (version 10) is not needed.
+    -1  latest: the high watermark, or the last stable offset for read_committed
+    -2  earliest
+    -3  the record with the largest timestamp (version 7, KIP-734)
+    -4  earliest on local disk (version 8)
+    -5  latest in tiered storage (version 9)
+    -6  earliest not yet uploaded to tiered storage (version 11)
+
+There is no tiered storage, so as in Kafka without it, -4 equals -2, and -5 and -6 find nothing. A special timestamp
+that is too new for the version gets UNSUPPORTED_VERSION, and a duplicate partition INVALID_REQUEST.
+
+Consumers see only committed offsets. A debugging consumer (replica ID -2) also sees uncommitted ones, and may query
+followers. Unlike in Kafka, `timeout_ms` (version 10) is unused.
 """
 
 from __future__ import annotations
@@ -24,37 +29,36 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import find_partition
-from fencepost.server.broker.request import Request, Slot
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_TURN, answer_in_turns
+from fencepost.server.broker.request import Request, ResponseSlot
+from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, serve_time_sliced
 from fencepost.server.replication import READ_ALL, OffsetOutcome, Partition
 
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = -1, -2, -3, -4, -5, -6
 
-DEBUGGER = -2
-"""The replica id of a consumer that looks for differences between replicas."""
+DEBUGGING_CONSUMER = -2
+"""The replica ID of a consumer that compares replicas."""
 
 SINCE_VERSION = {MAX_TIMESTAMP: 7, EARLIEST_LOCAL: 8, LATEST_TIERED: 9, EARLIEST_PENDING_UPLOAD: 11}
 """The version in which a special timestamp appeared."""
 
 
-def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
-    """Respond in several turns if there are many partitions."""
-    answer_in_turns(partial(_handle, slot.trace))(context, request, slot)
+def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Respond, in time slices if there are many partitions."""
+    serve_time_sliced(partial(_handle, slot.trace))(context, request, slot)
 
 
 def _handle(trace: RequestTrace | None, context: BrokerContext, version: int, message: Message) -> LongWork[Fields]:
-    """Answer for each partition."""
-    isolation_level = READ_ALL if message.replica_id == DEBUGGER else getattr(message, "isolation_level", 0)
+    isolation_level = READ_ALL if message.replica_id == DEBUGGING_CONSUMER else getattr(message, "isolation_level", 0)
     named = [(topic.name, part.partition_index) for topic in message.topics for part in topic.partitions]
-    times = Counter(named)
+    counts = Counter(named)
 
-    def answer(topic: str, part: Message) -> LongWork[Fields]:
-        if times[topic, part.partition_index] > 1:
+    def partition_response(topic: str, part: Message) -> LongWork[Fields]:
+        if counts[topic, part.partition_index] > 1:
             outcome = OffsetOutcome(ErrorCode.INVALID_REQUEST)
         else:
             outcome = yield from _look_up(context, version, topic, part, isolation_level)
         if outcome.error is ErrorCode.OFFSET_NOT_AVAILABLE and version < 5:
-            outcome = OffsetOutcome(ErrorCode.LEADER_NOT_AVAILABLE)  # what older clients know how to retry
+            outcome = OffsetOutcome(ErrorCode.LEADER_NOT_AVAILABLE)  # older clients can retry this error
         if trace is not None and outcome.error is ErrorCode.NONE:
             lookup = topic, part.partition_index, part.timestamp, outcome.offset
             trace.events.append(OffsetListed(trace.client, *lookup, trace.connection.number))
@@ -66,19 +70,19 @@ def _handle(trace: RequestTrace | None, context: BrokerContext, version: int, me
             "leader_epoch": outcome.leader_epoch,
         }
 
-    topics, asked = [], 0
+    topics, processed = [], 0
     for topic in message.topics:
         partitions: list[Fields] = []
-        for part in _once_each(topic.partitions):
-            partitions.append((yield from answer(topic.name, part)))
-            asked += 1
-            if asked % PARTITIONS_PER_TURN == 0:
+        for part in _deduplicated(topic.partitions):
+            partitions.append((yield from partition_response(topic.name, part)))
+            processed += 1
+            if processed % PARTITIONS_PER_SLICE == 0:
                 yield
         topics.append({"name": topic.name, "partitions": partitions})
     return {"topics": topics}
 
 
-def _once_each(partitions: Sequence[Message]) -> Iterable[Message]:
+def _deduplicated(partitions: Sequence[Message]) -> Iterable[Message]:
     return {part.partition_index: part for part in partitions}.values()
 
 

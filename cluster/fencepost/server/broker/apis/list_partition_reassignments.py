@@ -1,7 +1,7 @@
 """ListPartitionReassignments (API 46), version 0: list the reassignments in progress (KIP-455).
 
-Null topics mean all. Partitions that do not move, or do not exist, are not mentioned.
-Departure: Kafka asks the active controller; here this broker tells what its own metadata says, some milliseconds old.
+A null topic list selects all. Partitions that are unknown or not being reassigned are omitted. Kafka forwards this
+request to the controller. Here, the response comes from this broker's metadata, which may be a few milliseconds old.
 """
 
 from __future__ import annotations
@@ -12,7 +12,6 @@ from fencepost.server.broker.context import BrokerContext
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """List the moves that are under way."""
     image = context.image()
     if message.topics is None:
         keys = [key for key, _ in image.partitions()]

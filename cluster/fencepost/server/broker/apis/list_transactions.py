@@ -1,9 +1,9 @@
-"""ListTransactions (API 66), versions 0 to 2: the transactional ids that this broker coordinates (KIP-664).
+"""ListTransactions (API 66), versions 0 to 2: the transactional IDs that this broker coordinates (KIP-664).
 
-Filters: states, producer ids, how long a transaction has been going on (version 1, KIP-994), a regular expression that
-the whole id must match (version 2, KIP-1152; INVALID_REGULAR_EXPRESSION when it is none). Names of states that do not
-exist are sent back. COORDINATOR_LOAD_IN_PROGRESS while some of them are not loaded: a part of the list would be taken
-for all.
+Filters select by state, producer ID, duration (version 1, KIP-994), and a regular expression that must match the whole
+ID (version 2, KIP-1152). An invalid expression gets INVALID_REGULAR_EXPRESSION, and unknown state names are echoed in
+the response. While any shard is loading, the error is COORDINATOR_LOAD_IN_PROGRESS, because the list would be
+incomplete.
 """
 
 from __future__ import annotations
@@ -22,7 +22,6 @@ _STATES = [state.value for state in TransactionState]
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """List what passes the filters."""
     unknown = [name for name in message.state_filters if name not in _STATES]
     try:
         pattern: str | None = getattr(message, "transactional_id_pattern", None)
@@ -49,7 +48,7 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
 
 
 def _filter(context: BrokerContext, message: Message) -> Callable[[Transaction], bool]:
-    """Return whether a transaction is asked for by anything but its name, as a function."""
+    """Return a predicate for the state, producer ID and duration filters."""
     duration_ms: int = getattr(message, "duration_filter", NO_DURATION)
     begun_before_ms = context.clock.wall_ms() - duration_ms
 
@@ -58,6 +57,7 @@ def _filter(context: BrokerContext, message: Message) -> Callable[[Transaction],
             return False
         if message.producer_id_filters and each.producer_id not in message.producer_id_filters:
             return False
-        return duration_ms < 0 or each.start_ms < begun_before_ms  # also one that never began, as in Kafka
+        # As in Kafka, this includes IDs that never started one.
+        return duration_ms < 0 or each.start_ms < begun_before_ms
 
     return passes

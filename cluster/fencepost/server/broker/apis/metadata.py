@@ -1,21 +1,21 @@
 """Metadata (API 3), versions 0 to 13: brokers, topics and partition leaders.
 
-Behaviour
-- No topics named: all of them (version 0 says so with an empty list, later ones with null; an empty list is none).
-- A topic that is named twice is told once. When ids are given, names are passed over (version 12); before version 12 a
-  request with an id or without a name is INVALID_REQUEST as a whole.
-- A topic that does not exist is UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID when it is asked for by id. When the
-  client allows it (before version 4 always) and `auto.create.topics.enable` is set, its creation is begun meanwhile;
-  the client asks again, as it does with Kafka.
-- A partition whose leader is unknown or fenced is LEADER_NOT_AVAILABLE. Fenced and unregistered replicas are in
-  `offline_replicas` (version 5); version 0 says REPLICA_NOT_AVAILABLE then. Fenced brokers are not listed. When all are
-  fenced, the one that answers is (departure).
-- `controller_id` is some live broker, as under KRaft; see `describe_cluster`.
+Behavior:
+- A null topic list selects all topics, and an empty list none. In version 0, an empty list selects all.
+- A duplicate topic is listed once. If any topic has an ID (version 12), names are ignored. Before version 12, an ID or
+  a null name fails the whole request with INVALID_REQUEST.
+- An unknown topic gets UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID if requested by ID. With
+  `auto.create.topics.enable`, it is created in the background if the client allows that (always before version 4). The
+  client then retries, as with Kafka.
+- A partition whose leader is unknown or fenced gets LEADER_NOT_AVAILABLE. Fenced and unregistered replicas are in
+  `offline_replicas` (version 5), and cause REPLICA_NOT_AVAILABLE in version 0.
+- Fenced brokers are not listed. Unlike in Kafka, this broker lists itself if all are fenced.
+- `controller_id` is a live broker, as in KRaft. See `describe_cluster`.
 
-Version 1 adds racks and the controller, 2 the cluster id, 7 leader epochs, 8 authorized operations, 10 topic ids in
-responses, 12 in requests.
-Departures: the topic's configs at auto-creation are the broker's defaults only.
-Encoded replies are remembered until the metadata changes.
+Version 1 adds racks and the controller, 2 the cluster ID, 7 leader epochs, 8 authorized operations, 10 topic IDs in
+responses, and 12 topic IDs in requests.
+
+Auto-created topics get only the broker's default configs. Encoded responses are cached until the metadata changes.
 """
 
 from __future__ import annotations
@@ -30,51 +30,54 @@ from fencepost.protocol.wire import Fields, Message, decode_request, encode_resp
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
-from fencepost.server.broker.request import Request, Slot
+from fencepost.server.broker.request import Request, ResponseSlot
 from fencepost.server.broker.topic_creation import create_topics
 from fencepost.server.metadata import BrokerRegistration, MetadataImage, PartitionState, TopicState
 
 TOPIC_IDS_FROM = 12
-WHOLE_ERROR_FROM = 13
+TOP_LEVEL_ERROR_FROM = 13
 
-NOT_ASKED_FOR = -(2**31)
-"""Kafka's "the authorized operations were not asked for"."""
+OPERATIONS_OMITTED = -(2**31)
+"""Kafka's `AUTHORIZED_OPERATIONS_OMITTED`."""
 
 TOPIC_OPERATIONS = 0b1101_1111_1000
-"""Read, write, create, delete, alter, describe, describe configs, alter configs: bits by `AclOperation`."""
+"""READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, DESCRIBE_CONFIGS and ALTER_CONFIGS, as a bit field of `AclOperation`.
+"""
 
 CLUSTER_OPERATIONS = 0b1_1111_1010_0000
-"""Create, alter, describe, cluster action, describe configs, alter configs, idempotent write."""
+"""CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS and IDEMPOTENT_WRITE."""
 
 _LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 
-def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
-    """Answer from memory, or from the image."""
+def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Respond from the cache, or else from the metadata image."""
     image = context.image()
     body = bytes(request.body)
-    question = (request.version, body)
-    reply = context.metadata_replies.get(image.offset, question)
-    if reply is None:
+    cache_key = (request.version, body)
+    encoded = context.response_cache.get(image.offset, cache_key)
+    if encoded is None:
         message = decode_request(request.api_key, request.version, body)
-        response, is_repeatable = handle(context, request.version, message)
-        reply = encode_response(request.api_key, request.version, response)
-        if is_repeatable:
-            context.metadata_replies.put(image.offset, question, reply)
-    slot.answer([reply])
+        response, is_cacheable = handle(context, request.version, message)
+        encoded = encode_response(request.api_key, request.version, response)
+        if is_cacheable:
+            context.response_cache.put(image.offset, cache_key, encoded)
+    slot.respond([encoded])
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> tuple[Fields, bool]:
-    """Return the response, and whether the same question has the same answer until the metadata changes."""
+    """Return the response, and whether it can be cached until the metadata changes."""
     image = context.image()
-    error = _refusal_of(version, message)
+    error = _validate(version, message)
     if error is not ErrorCode.NONE:
-        return _refused(version, message, error), True
-    topics, missing = _topics_asked_for(image, version, message)
+        return _error_response(version, message, error), True
+    topics, missing = _requested_topics(image, version, message)
     may_create = getattr(message, "allow_auto_topic_creation", True)
     if may_create and context.configs.flag("auto.create.topics.enable"):
         _begin_creation(context, missing)
-    operations = TOPIC_OPERATIONS if getattr(message, "include_topic_authorized_operations", False) else NOT_ASKED_FOR
+    operations = (
+        TOPIC_OPERATIONS if getattr(message, "include_topic_authorized_operations", False) else OPERATIONS_OMITTED
+    )
     for topic in topics:
         topic["topic_authorized_operations"] = operations
     response: dict[str, object] = {
@@ -92,34 +95,34 @@ def handle(context: BrokerContext, version: int, message: Message) -> tuple[Fiel
     return response, not missing
 
 
-def _refusal_of(version: int, message: Message) -> ErrorCode:
-    """Return what is wrong with a request as a whole: a topic with an id too early, or with neither name nor id."""
-    for asked in message.topics or ():
-        has_id = getattr(asked, "topic_id", None) is not None
-        if version < TOPIC_IDS_FROM and (has_id or asked.name is None):
+def _validate(version: int, message: Message) -> ErrorCode:
+    """Return the top-level error for a topic ID before version 12, or for a topic with neither name nor ID."""
+    for requested in message.topics or ():
+        has_id = getattr(requested, "topic_id", None) is not None
+        if version < TOPIC_IDS_FROM and (has_id or requested.name is None):
             return ErrorCode.INVALID_REQUEST
-        if asked.name is None and not has_id:
-            return ErrorCode.UNKNOWN_SERVER_ERROR  # as Kafka answers
+        if requested.name is None and not has_id:
+            return ErrorCode.UNKNOWN_SERVER_ERROR  # as in Kafka
     return ErrorCode.NONE
 
 
-def _refused(version: int, message: Message, error: ErrorCode) -> Fields:
+def _error_response(version: int, message: Message, error: ErrorCode) -> Fields:
     topics = [
         {
             "error_code": error,
-            "name": asked.name or "",
-            "topic_id": asked.topic_id,
+            "name": requested.name or "",
+            "topic_id": requested.topic_id,
         }
-        for asked in message.topics
+        for requested in message.topics
     ]
-    whole = {"error_code": error} if version >= WHOLE_ERROR_FROM else {}
-    return {"brokers": (), "cluster_id": None, "controller_id": NO_NODE, "topics": topics, **whole}
+    top_level = {"error_code": error} if version >= TOP_LEVEL_ERROR_FROM else {}
+    return {"brokers": (), "cluster_id": None, "controller_id": NO_NODE, "topics": topics, **top_level}
 
 
 def _listed_brokers(context: BrokerContext, image: MetadataImage) -> Sequence[BrokerRegistration]:
-    """Return the brokers that are not fenced; when all are, the one that answers.
+    """Return the unfenced brokers, or this broker if all are fenced.
 
-    librdkafka forgets every address when no broker is listed, and stands still for minutes.
+    Given an empty list, librdkafka drops all broker addresses and stalls for minutes.
     """
     live = [broker for broker in image.brokers.values() if not broker.fenced]
     own = image.brokers.get(context.node_id)
@@ -127,11 +130,11 @@ def _listed_brokers(context: BrokerContext, image: MetadataImage) -> Sequence[Br
 
 
 def any_live_broker(image: MetadataImage) -> int:
-    """Return the lowest id of a broker that is not fenced, -1 when there is none."""
+    """Return the lowest ID of an unfenced broker; -1 if there is none."""
     return min((broker.broker_id for broker in image.brokers.values() if not broker.fenced), default=NO_NODE)
 
 
-def _topics_asked_for(
+def _requested_topics(
     image: MetadataImage, version: int, message: Message
 ) -> tuple[list[dict[str, object]], list[str]]:
     """Return the topics of the response and the names of those that could be created."""
@@ -139,14 +142,16 @@ def _topics_asked_for(
         return [_topic(image, topic, version) for topic in image.topics.values()], []
     found: list[dict[str, object]] = []
     missing: list[str] = []
-    ids = dict.fromkeys(asked.topic_id for asked in message.topics if getattr(asked, "topic_id", None) is not None)
+    ids = dict.fromkeys(
+        requested.topic_id for requested in message.topics if getattr(requested, "topic_id", None) is not None
+    )
     for topic_id in ids:
         topic = image.topic_by_id(topic_id)
         if topic is not None:
             found.append(_topic(image, topic, version))
         else:
             found.append({"error_code": ErrorCode.UNKNOWN_TOPIC_ID, "name": None, "topic_id": topic_id})
-    for name in dict.fromkeys(asked.name for asked in message.topics) if not ids else ():
+    for name in dict.fromkeys(requested.name for requested in message.topics) if not ids else ():
         topic = image.topics.get(name)
         if topic is not None:
             found.append(_topic(image, topic, version))
@@ -172,7 +177,7 @@ def _topic(image: MetadataImage, topic: TopicState, version: int) -> dict[str, o
 
 
 def partition_fields(image: MetadataImage, number: int, state: PartitionState, version: int) -> dict[str, object]:
-    """Return what a client of that version is told of a partition."""
+    """Return a partition's metadata for a response of this version."""
 
     def is_live(node: int) -> bool:
         broker = image.brokers.get(node)
@@ -181,7 +186,7 @@ def partition_fields(image: MetadataImage, number: int, state: PartitionState, v
     has_leader = state.has_leader and is_live(state.leader)
     error = ErrorCode.NONE
     replicas, isr = state.replicas, state.isr
-    if version == 0:  # such clients cannot cope with replicas that are not in the list of brokers
+    if version == 0:  # version 0 clients fail on replicas that are not in the broker list
         replicas, isr = (tuple(filter(is_live, nodes)) for nodes in (replicas, isr))
         if len(replicas) < len(state.replicas):
             error = ErrorCode.REPLICA_NOT_AVAILABLE
@@ -197,12 +202,12 @@ def partition_fields(image: MetadataImage, number: int, state: PartitionState, v
 
 
 def _begin_creation(context: BrokerContext, names: Sequence[str]) -> None:
-    """Have topics created beside the requests, unless that is being done already."""
+    """Create topics in the background, except those that are already being created."""
     topics = []
     for name in names:
         if name in context.topics_in_creation:
             continue
-        context.topics_in_creation[name] = None  # at once: others may ask before the work begins
+        context.topics_in_creation[name] = None  # set now: another request may arrive before the task starts
         internal = INTERNAL_TOPICS.get(name)
         if internal is None:
             topics.append(controller_pb2.NewTopic(name=name, partitions=-1, replication_factor=-1))

@@ -1,13 +1,11 @@
 """OffsetCommit (API 8), versions 2 to 10: commit a group's offsets.
 
-Acknowledged when the offsets are committed to `__consumer_offsets` by all in-sync replicas: a coordinator that was
-fenced cannot acknowledge. A topic that does not exist is UNKNOWN_TOPIC_OR_PARTITION (from version 10 on, where topics
-have ids, UNKNOWN_TOPIC_ID); a note longer than `offset.metadata.max.bytes` is OFFSET_METADATA_TOO_LARGE. The other
-offsets of the request are remembered all the same.
+The response waits until all in-sync replicas of `__consumer_offsets` have the offsets, so a fenced coordinator cannot
+acknowledge them. An unknown topic gets UNKNOWN_TOPIC_OR_PARTITION, or UNKNOWN_TOPIC_ID from version 10 on. Metadata
+longer than `offset.metadata.max.bytes` gets OFFSET_METADATA_TOO_LARGE. The request's other offsets are still committed.
 
-Versions 2 to 4 may ask for a retention. 6 adds the leader epoch, 7 static members. From version 9 on the generation may
-be a member epoch of the new protocol: STALE_MEMBER_EPOCH when it is not the member's present one, GROUP_ID_NOT_FOUND
-when there is no such group (KIP-848).
+Versions 2 to 4 have a retention time. Version 6 adds the leader epoch, and 7 static members. From version 9 on, the
+generation may be a member epoch (KIP-848): an old one gets STALE_MEMBER_EPOCH, and a missing group GROUP_ID_NOT_FOUND.
 """
 
 from __future__ import annotations
@@ -29,9 +27,9 @@ MEMBER_EPOCHS_FROM = 9
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Commit what can be committed, and answer for each partition."""
+    """Commit the valid offsets, and return an error code for each partition."""
     version = request.version
-    commits, errors = _sort_out(context, version, message)
+    commits, errors = _validate_partitions(context, version, message)
     identity = MemberIdentity(
         message.member_id, getattr(message, "group_instance_id", None), message.generation_id_or_member_epoch
     )
@@ -60,7 +58,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     }
 
 
-def _sort_out(
+def _validate_partitions(
     context: BrokerContext, version: int, message: Message
 ) -> tuple[dict[TopicPartition, CommitOffset], dict[TopicPartition, ErrorCode]]:
     """Return the offsets of partitions that exist, and the errors of the others."""
@@ -79,8 +77,8 @@ def _sort_out(
                 errors[key] = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
                 continue
             leader_epoch = getattr(part, "committed_leader_epoch", NO_EPOCH)
-            note = part.committed_metadata or ""
-            commits[key] = CommitOffset(part.committed_offset, leader_epoch, note, wall_ms, expires_ms)
+            metadata = part.committed_metadata or ""
+            commits[key] = CommitOffset(part.committed_offset, leader_epoch, metadata, wall_ms, expires_ms)
     return commits, errors
 
 
@@ -102,7 +100,7 @@ async def _commit(
             context.tracer.emit(OffsetCommitAsked(group_id, *key, commit.offset, client))
     epoch = context.groups.epoch_of(group_id)
     try:
-        errors: dict[TopicPartition, ErrorCode] = await context.groups.ask(
+        errors: dict[TopicPartition, ErrorCode] = await context.groups.submit(
             group_id,
             lambda shard, token, now: shard.commit(
                 token, group_id, identity, commits, now, supports_member_epoch=version >= MEMBER_EPOCHS_FROM
@@ -111,8 +109,8 @@ async def _commit(
     except KafkaError as error:
         return dict.fromkeys(commits, error.code)
     if context.tracer.enabled:
-        for key, answer in errors.items():
-            if answer is ErrorCode.NONE:
+        for key, code in errors.items():
+            if code is ErrorCode.NONE:
                 offset = commits[key].offset
                 context.tracer.emit(OffsetCommitted(group_id, identity.generation, *key, offset, epoch, client))
     return errors

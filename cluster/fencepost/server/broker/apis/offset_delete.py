@@ -1,7 +1,7 @@
 """OffsetDelete (API 47), version 0: delete a group's committed offsets (KIP-496).
 
-GROUP_SUBSCRIBED_TO_TOPIC for topics that members are subscribed to; NON_EMPTY_GROUP for a group with members that are
-no consumers; UNKNOWN_TOPIC_OR_PARTITION for partitions that do not exist. An offset that is not there is deleted.
+A subscribed topic gets GROUP_SUBSCRIBED_TO_TOPIC, a group with members that are not consumers NON_EMPTY_GROUP, and an
+unknown partition UNKNOWN_TOPIC_OR_PARTITION. Deleting an offset that does not exist succeeds.
 """
 
 from __future__ import annotations
@@ -13,15 +13,16 @@ from fencepost.server.broker.context import BrokerContext
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Delete, and answer for each partition."""
     group_id: str = message.group_id
     if not group_id:
         return {"error_code": ErrorCode.INVALID_GROUP_ID}
     image = context.image()
-    asked = [TopicPartition(topic.name, part.partition_index) for topic in message.topics for part in topic.partitions]
-    known = [key for key in asked if image.partition(key) is not None]
+    requested = [
+        TopicPartition(topic.name, part.partition_index) for topic in message.topics for part in topic.partitions
+    ]
+    known = [key for key in requested if image.partition(key) is not None]
     try:
-        errors: ErrorCode | dict[TopicPartition, ErrorCode] = await context.groups.ask(
+        errors: ErrorCode | dict[TopicPartition, ErrorCode] = await context.groups.submit(
             group_id, lambda shard, token, now: shard.delete_offsets(token, group_id, known)
         )
     except KafkaError as error:

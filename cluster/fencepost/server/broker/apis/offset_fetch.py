@@ -1,17 +1,23 @@
 """OffsetFetch (API 9), versions 1 to 10: return a group's committed offsets.
 
-Only what is committed to `__consumer_offsets` is told. A partition without an offset is -1 without an error, also
-when there is no such group. Null for the topics means all that have one (version 2).
+Only offsets that are committed to `__consumer_offsets` are returned. A partition without one gets -1 and no error, even
+if the group does not exist. A null topic list selects all partitions with an offset (version 2).
 
-Version 5 adds leader epochs, 7 `require_stable` (KIP-447): an offset that an open transaction may change is then
-UNSTABLE_OFFSET_COMMIT, and consumers ask again. 8 adds several groups at once, 10 topic ids; an id that is not known is
-UNKNOWN_TOPIC_ID. From 9 on a member of the new protocol says who it is (KIP-848): UNKNOWN_MEMBER_ID,
-STALE_MEMBER_EPOCH.
-Departures: a coordinator whose records are held back by a lack of in-sync replicas lets readers wait with writers. One
-whose heartbeats the controller does not answer may have been replaced: it tells nothing until it is heard again, and
-says NOT_COORDINATOR when that takes `offsets.commit.timeout.ms`. In Kafka it tells what it knew until it hears of its
-successor, and a copier that believes it copies twice, transactions or not. It waits because a heartbeat may only be
-late, and librdkafka does not ask again for offsets that were refused unless it has to rejoin.
+Versions:
+- 5 adds leader epochs.
+- 7 adds `require_stable` (KIP-447). An offset that an open transaction may change then gets UNSTABLE_OFFSET_COMMIT,
+  which consumers retry.
+- 8 batches groups.
+- 9 adds the member ID and epoch (KIP-848), with the errors UNKNOWN_MEMBER_ID and STALE_MEMBER_EPOCH.
+- 10 adds topic IDs, with the error UNKNOWN_TOPIC_ID.
+
+Differences from Kafka:
+- While a coordinator's writes cannot be committed for lack of in-sync replicas, reads wait too.
+- A coordinator whose heartbeats the controller does not acknowledge may have been replaced. It delays the response
+  until a heartbeat succeeds, and returns NOT_COORDINATOR after `offsets.commit.timeout.ms`. Kafka returns stale offsets
+  until it learns of its successor, so that even a transactional application processes records twice. The delay comes
+  first because the heartbeat may only be late, and librdkafka does not retry a failed OffsetFetch unless it has to
+  rejoin.
 """
 
 from __future__ import annotations
@@ -29,39 +35,39 @@ from fencepost.server.broker.topic_names import BY_ID_FROM, topic_key, topic_nam
 from fencepost.server.groups import NO_COMMIT, UNSTABLE, CommitOffset, MemberIdentity
 
 GROUP_ERROR_FROM = 2
-"""Before, an error of the group had no place but each partition."""
+"""The first version with a group-level error code. Before it, the error is set on each partition."""
 
-SEVERAL_GROUPS_FROM = 8
+BATCHED_FROM = 8
 
-Found = Mapping[TopicPartition, CommitOffset] | ErrorCode
+FetchedOffsets = Mapping[TopicPartition, CommitOffset] | ErrorCode
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Answer for one group, or for each of several."""
-    if request.version < SEVERAL_GROUPS_FROM:
-        return await _answer(context, request, message, message)
+    if request.version < BATCHED_FROM:
+        return await _group_response(context, request, message, message)
     return {
         "groups": [
-            {"group_id": group.group_id, **await _answer(context, request, message, group)} for group in message.groups
+            {"group_id": group.group_id, **await _group_response(context, request, message, group)}
+            for group in message.groups
         ]
     }
 
 
-async def _answer(context: BrokerContext, request: Request, message: Message, asked: Any) -> Fields:
+async def _group_response(context: BrokerContext, request: Request, message: Message, group: Any) -> Fields:
     version = request.version
-    must_be_stable = getattr(message, "require_stable", False)
-    identity = MemberIdentity(getattr(asked, "member_id", None) or "", None, getattr(asked, "member_epoch", -1))
-    # Looked up once: this broker may hear of a topic, or of its end, while it waits.
-    names = [topic_name(context, version, topic) for topic in asked.topics or ()]
-    partitions = None if asked.topics is None else _partitions(asked.topics, names)
-    found = await _fetch(context, asked.group_id, partitions, identity, must_be_stable, client=request.client_id or "")
+    require_stable = getattr(message, "require_stable", False)
+    identity = MemberIdentity(getattr(group, "member_id", None) or "", None, getattr(group, "member_epoch", -1))
+    # Resolve topic IDs once: a topic may be created or deleted while the request waits.
+    names = [topic_name(context, version, topic) for topic in group.topics or ()]
+    partitions = None if group.topics is None else _partitions(group.topics, names)
+    found = await _fetch(context, group.group_id, partitions, identity, require_stable, client=request.client_id or "")
     if isinstance(found, ErrorCode):
         if version >= GROUP_ERROR_FROM:
             return {"error_code": found, "topics": ()}
-        return {"topics": [_refused_topic(version, topic, found) for topic in asked.topics]}
-    if asked.topics is None:
+        return {"topics": [_topic_error(version, topic, found) for topic in group.topics]}
+    if group.topics is None:
         return {"topics": _all_topics(context, version, found)}
-    return {"topics": [_topic(version, topic, name, found) for topic, name in zip(asked.topics, names, strict=True)]}
+    return {"topics": [_topic(version, topic, name, found) for topic, name in zip(group.topics, names, strict=True)]}
 
 
 def _partitions(topics: Sequence[Any], names: Sequence[str | None]) -> list[TopicPartition]:
@@ -78,16 +84,16 @@ async def _fetch(
     group_id: str,
     partitions: Sequence[TopicPartition] | None,
     identity: MemberIdentity,
-    must_be_stable: bool,
+    require_stable: bool,
     *,
     client: str,
-) -> Found:
+) -> FetchedOffsets:
     epoch = context.groups.epoch_of(group_id)
     timeout_ms = context.configs.integer("offsets.commit.timeout.ms")
     while True:
         try:
-            found: Found = await context.groups.ask(
-                group_id, lambda shard, token, now: shard.fetch(token, group_id, partitions, identity, must_be_stable)
+            found: FetchedOffsets = await context.groups.submit(
+                group_id, lambda shard, token, now: shard.fetch(token, group_id, partitions, identity, require_stable)
             )
         except KafkaError as error:
             return error.code
@@ -103,12 +109,12 @@ async def _fetch(
 
 def _topic(version: int, topic: Any, name: str | None, found: Mapping[TopicPartition, CommitOffset]) -> Fields:
     if name is None:
-        return _refused_topic(version, topic, ErrorCode.UNKNOWN_TOPIC_ID)
+        return _topic_error(version, topic, ErrorCode.UNKNOWN_TOPIC_ID)
     parts = [_part(number, found[TopicPartition(name, number)]) for number in topic.partition_indexes]
     return {**topic_key(version, topic), "partitions": parts}
 
 
-def _refused_topic(version: int, topic: Any, error: ErrorCode) -> Fields:
+def _topic_error(version: int, topic: Any, error: ErrorCode) -> Fields:
     parts = [{**_part(number, NO_COMMIT), "error_code": error} for number in topic.partition_indexes]
     return {**topic_key(version, topic), "partitions": parts}
 

@@ -1,8 +1,9 @@
-"""OffsetForLeaderEpoch (API 23), versions 2 to 4: where a leader epoch ended (KIP-101, KIP-320).
+"""OffsetForLeaderEpoch (API 23), versions 2 to 4: the end offset of a leader epoch (KIP-101, KIP-320).
 
-A consumer asks after a leader change whether what it read is still in the log. The answer is the largest epoch not
-above the one asked for, and the offset after its last record; -1 for both when the leader knows of none.
-Departure: replicas ask over gRPC, so the replica id (version 3) is ignored.
+After a leader change, a consumer uses this to detect log truncation. The response has the largest epoch not above the
+requested one, and the offset after its last record. Both are -1 if the leader has no such epoch.
+
+Unlike in Kafka, replicas use gRPC, so the replica ID (version 3) is ignored.
 """
 
 from __future__ import annotations
@@ -15,9 +16,8 @@ from fencepost.server.replication import EpochOutcome
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Answer for each partition."""
 
-    def answer(topic: str, part: Message) -> Fields:
+    def partition_response(topic: str, part: Message) -> Fields:
         partition = find_partition(context, topic, part.partition)
         if isinstance(partition, ErrorCode):
             outcome = EpochOutcome(partition)
@@ -32,7 +32,7 @@ def handle(context: BrokerContext, version: int, message: Message) -> Fields:
 
     return {
         "topics": [
-            {"topic": topic.topic, "partitions": [answer(topic.topic, part) for part in topic.partitions]}
+            {"topic": topic.topic, "partitions": [partition_response(topic.topic, part) for part in topic.partitions]}
             for topic in message.topics
         ]
     }

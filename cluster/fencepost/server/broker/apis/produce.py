@@ -1,22 +1,23 @@
-"""Produce (API 0), versions 3 to 13: append record batches, and acknowledge them when `acks` says so.
+"""Produce (API 0), versions 3 to 13: append record batches, and acknowledge them as `acks` requires.
 
-Behaviour
-- acks=0: appended, never answered; an error closes the connection, which is all that such a client can notice.
-- acks=1: answered once the leader has appended.
-- acks=all (-1): answered once the high watermark has passed the batches. NOT_ENOUGH_REPLICAS before the append and
-  NOT_ENOUGH_REPLICAS_AFTER_APPEND after it, REQUEST_TIMED_OUT when `timeout_ms` is over, counted from the append: the
-  records stay in the log.
-- A sync that `flush.messages` or `flush.ms` asks for comes before the answer: acks=1 waits for it, and acks=all for the
-  high watermark, which does (departure: Kafka syncs while it appends).
-- Idempotent batches: a duplicate gets the offset of the first one, a gap OUT_OF_ORDER_SEQUENCE_NUMBER.
-- Internal topics are refused with INVALID_TOPIC_EXCEPTION: their coordinators would not know of the records.
-- Each partition gets its own error; NOT_LEADER_OR_FOLLOWER names the leader from version 10 on (KIP-951), and records
-  that are the reason of a refusal are named from version 8 on (KIP-467).
-- A partition gets one batch, of message format v2; zstd is UNSUPPORTED_COMPRESSION_TYPE before version 7.
-- Batches of a transaction wait until its coordinator has said that it is open (`transactional_produce`). Without a
-  transactional id the whole request is TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+Behavior:
+- acks=0: there is no response. An error closes the connection, which is the only signal that such a client notices.
+- acks=1: the response follows the leader's append.
+- acks=all (-1): the response waits until the high watermark has passed the batches. A small ISR causes
+  NOT_ENOUGH_REPLICAS before the append, and NOT_ENOUGH_REPLICAS_AFTER_APPEND after it. REQUEST_TIMED_OUT comes
+  `timeout_ms` after the append. In the last two cases, the records stay in the log.
+- A flush that `flush.messages` or `flush.ms` requires precedes the response. acks=1 waits for it directly, and acks=all
+  through the high watermark. Kafka instead flushes inside the append.
+- A duplicate idempotent batch gets the original's offset, and a sequence gap gets OUT_OF_ORDER_SEQUENCE_NUMBER.
+- Internal topics get INVALID_TOPIC_EXCEPTION, because their coordinators would not see the records.
+- Each partition gets its own error. NOT_LEADER_OR_FOLLOWER comes with the current leader from version 10 on (KIP-951),
+  and invalid records are identified from version 8 on (KIP-467).
+- Each partition takes one batch in message format v2. Before version 7, zstd gets UNSUPPORTED_COMPRESSION_TYPE.
+- Transactional batches wait until the coordinator has verified the transaction (`transactional_produce`). Without a
+  transactional ID, the whole request gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
 
-Records are views of the receive buffer: the append stamps them in place. Others go on while many records are checked.
+Records are views of the receive buffer, and the append assigns offsets in place. Validating many records is
+time-sliced.
 """
 
 from __future__ import annotations
@@ -44,10 +45,10 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 from fencepost.server.broker.deadlines import Deadline
 from fencepost.server.broker.partitions import current_leader, endpoints_of, find_partition
-from fencepost.server.broker.quotas import PRODUCE, Meter
-from fencepost.server.broker.request import Request, Slot
-from fencepost.server.broker.time_slicing import PARTITIONS_PER_TURN, serve_in_turns
-from fencepost.server.broker.transactional_produce import Refusals, must_wait, produce_later
+from fencepost.server.broker.quotas import PRODUCE, QuotaSensor
+from fencepost.server.broker.request import Request, ResponseSlot
+from fencepost.server.broker.time_slicing import PARTITIONS_PER_SLICE, start_time_sliced
+from fencepost.server.broker.transactional_produce import VerificationErrors, must_wait, produce_later
 from fencepost.server.replication import AppendOutcome, Partition, Waiter
 
 API_KEY = 0
@@ -56,62 +57,66 @@ LEADER_HINTS_FROM = 10
 ZSTD_FROM = 7
 
 _MAGIC_OFFSET, _FLAGS_OFFSET = 16, 22
-"""Where a batch has its format, and of its attributes the byte with flags and codec."""
+"""The positions in a batch of the magic byte, and of the attributes byte that has the flags and codec."""
 
-_UNTOLD = (
+_ERRORS_WITHOUT_LOG_START = (
     ErrorCode.CORRUPT_MESSAGE,
     ErrorCode.KAFKA_STORAGE_ERROR,
     ErrorCode.MESSAGE_TOO_LARGE,
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
     ErrorCode.RECORD_LIST_TOO_LARGE,
 )
-"""Errors with which Kafka does not tell the log start offset."""
+"""Errors with which Kafka does not return the log start offset."""
 
 
 Topics = Sequence[tuple[TopicKey, Sequence[tuple[int, memoryview | None]]]]
 
 
-def serve(context: BrokerContext, request: Request, slot: Slot) -> None:
-    """Append everything, then answer now or when it is committed."""
+def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Append all batches, then respond at once or when they are committed."""
     message = decode_produce_request(request.version, request.body)
     if message.transactional_id is not None and _may_use(context, message.transactional_id):
         producer_id = must_wait(context, message)
         if producer_id is not None:
-            # The receive buffer is used again while the coordinator is asked.
+            # Copy the request: the receive buffer is reused while it waits for the coordinator.
             request = request._replace(body=slot.keep(request.body))
             context.spawn(
                 produce_later(
                     context,
                     request.version,
-                    context.producer_queues.enter(producer_id),  # now: the next request may have come already
+                    context.producer_queues.enter(producer_id),  # enqueue now: the next request may already be buffered
                     lambda: decode_produce_request(request.version, request.body),
-                    lambda message, refusals: _append(context, request, message, slot, refusals),
+                    lambda message, verification_errors: _append(context, request, message, slot, verification_errors),
                     slot=slot,
                 )
             )
             return
-    serve_in_turns(context, slot, _append(context, request, message, slot, {}), lambda _: None)
+    start_time_sliced(context, slot, _append(context, request, message, slot, {}), lambda _: None)
 
 
 def _append(
-    context: BrokerContext, request: Request, message: ProduceRequest, slot: Slot, refusals: Refusals
+    context: BrokerContext,
+    request: Request,
+    message: ProduceRequest,
+    slot: ResponseSlot,
+    verification_errors: VerificationErrors,
 ) -> LongWork[None]:
-    refusal = _refusal_of(context, message)
-    pending = _PendingProduce(context, request.version, message.acks, slot, refusals)
-    pending.meter = context.quotas.meter(PRODUCE, context.caller.principal, request.client_id)
+    request_error = _validate(context, message)
+    pending = _DelayedProduce(context, request.version, message.acks, slot, verification_errors)
+    pending.sensor = context.quotas.sensor(PRODUCE, context.caller.principal, request.client_id)
     pending.size_bytes = len(request.body)
     pending.transactional_id = message.transactional_id or ""
-    tried = 0
-    for key, parts in _once_each(message.topics):
+    processed = 0
+    for key, parts in _deduplicated(message.topics):
         results: list[ProduceResult] = []
         pending.topics.append((key, results))
         for number, records in parts:
-            tried += 1
-            if tried % PARTITIONS_PER_TURN == 0:
+            processed += 1
+            if processed % PARTITIONS_PER_SLICE == 0:
                 yield
-            result = ProduceResult(number, refusal)
+            result = ProduceResult(number, request_error)
             results.append(result)
-            if refusal is NO_ERROR:
+            if request_error is NO_ERROR:
                 yield from pending.append(key, records, result)
             if slot.trace is not None and result.base_offset < 0:
                 slot.trace.produced(_rejected(context, key, records, result, message.acks))
@@ -122,7 +127,7 @@ def _append(
 def trace_rejected(context: BrokerContext, request: Request, trace: RequestTrace, error: ErrorCode) -> None:
     """Trace the batches of a request that is rejected without being served."""
     message = decode_produce_request(request.version, request.body)
-    for key, parts in _once_each(message.topics):
+    for key, parts in _deduplicated(message.topics):
         for number, records in parts:
             trace.produced(_rejected(context, key, records, ProduceResult(number, error), message.acks))
 
@@ -135,9 +140,9 @@ def _rejected(
     return ProducedBatch(topic, header, result, acks, first_record=first_record_checksum(records or b"", header))
 
 
-def _once_each(topics: Topics) -> Topics:
-    """Return the topics that have partitions, each once; of a partition that is named twice the last batch counts."""
-    if len(topics) == 1 and len(topics[0][1]) == 1:  # as nearly always
+def _deduplicated(topics: Topics) -> Topics:
+    """Merge duplicate topics and drop empty ones. For a duplicate partition, the last batch wins."""
+    if len(topics) == 1 and len(topics[0][1]) == 1:  # the common case
         return topics
     once: dict[TopicKey, dict[int, memoryview | None]] = {}
     for key, parts in topics:
@@ -146,8 +151,8 @@ def _once_each(topics: Topics) -> Topics:
     return [(key, list(parts.items())) for key, parts in once.items()]
 
 
-def _refusal_of(context: BrokerContext, message: ProduceRequest) -> ErrorCode:
-    """Return why nothing of the request is appended, or NONE."""
+def _validate(context: BrokerContext, message: ProduceRequest) -> ErrorCode:
+    """Return the error that rejects the whole request, or NONE."""
     if message.transactional_id is None:
         for _, parts in message.topics:
             for _, records in parts:
@@ -161,7 +166,7 @@ def _refusal_of(context: BrokerContext, message: ProduceRequest) -> ErrorCode:
 
 
 def _may_use(context: BrokerContext, transactional_id: str) -> bool:
-    return context.may(Operation.WRITE, Resource.TRANSACTIONAL_ID, transactional_id)
+    return context.is_authorized(Operation.WRITE, Resource.TRANSACTIONAL_ID, transactional_id)
 
 
 def _is_transactional(records: memoryview) -> bool:
@@ -169,45 +174,52 @@ def _is_transactional(records: memoryview) -> bool:
     return is_batch and records[_FLAGS_OFFSET] & TRANSACTIONAL_FLAG != 0
 
 
-class _PendingProduce:
-    """A request whose batches were appended and that may not be acknowledged yet (Kafka: `DelayedProduce`)."""
+class _DelayedProduce:
+    """A Produce request that waits for its batches to be flushed or committed (Kafka: `DelayedProduce`)."""
 
     __slots__ = (
         "_awaited",
         "_context",
         "_deadline",
         "_has_failed",
-        "_is_complete",
-        "_next_number",
-        "_refusals",
+        "_is_all_appended",
+        "_last_wait_id",
         "_slot",
+        "_verification_errors",
         "_version",
         "acks",
-        "meter",
+        "sensor",
         "size_bytes",
         "topics",
         "transactional_id",
     )
 
-    def __init__(self, context: BrokerContext, version: int, acks: int, slot: Slot, refusals: Refusals) -> None:
+    def __init__(
+        self,
+        context: BrokerContext,
+        version: int,
+        acks: int,
+        slot: ResponseSlot,
+        verification_errors: VerificationErrors,
+    ) -> None:
         self._context = context
-        self._refusals = refusals
+        self._verification_errors = verification_errors
         self._version = version
         self._slot = slot
         self._deadline: Deadline | None = None
-        # Commits and flushes that are still awaited, and whether all that must be awaited is known.
+        # The commits and flushes that the response still waits for, by wait ID.
         self._awaited: dict[int, tuple[ProduceResult, Waiter | None]] = {}
-        self._next_number = 0
-        self._is_complete = False
+        self._last_wait_id = 0
+        self._is_all_appended = False
         self._has_failed = False
         self.acks = acks
-        self.meter: Meter | None = None
+        self.sensor: QuotaSensor | None = None
         self.size_bytes = 0
         self.transactional_id = ""
         self.topics: list[tuple[TopicKey, list[ProduceResult]]] = []
 
     def append(self, key: TopicKey, records: memoryview | None, result: ProduceResult) -> LongWork[None]:
-        """Append one partition's batches and note what has to be awaited before they are acknowledged."""
+        """Append one partition's batch, and register the commit or flush that its acknowledgement needs."""
         partition = find_partition(self._context, key, result.partition, Operation.WRITE)
         if isinstance(partition, ErrorCode):
             result.error, self._has_failed = partition, True
@@ -219,8 +231,8 @@ class _PendingProduce:
             result.error = ErrorCode.INVALID_TOPIC_EXCEPTION
             result.error_message = "clients cannot produce to an internal topic"
             return
-        if self._refusals and partition.topic_partition in self._refusals:
-            result.error, result.error_message = self._refusals[partition.topic_partition]
+        if self._verification_errors and partition.topic_partition in self._verification_errors:
+            result.error, result.error_message = self._verification_errors[partition.topic_partition]
             return
         try:
             records = only_batch(records)
@@ -243,14 +255,14 @@ class _PendingProduce:
         result.log_append_time_ms = outcome.log_append_time_ms
         if outcome.error is not NO_ERROR:
             self._has_failed = True
-            if outcome.error in _UNTOLD:
+            if outcome.error in _ERRORS_WITHOUT_LOG_START:
                 return
         result.log_start_offset = outcome.log_start_offset
         if outcome.error is not NO_ERROR:
             return
         if header is not None:
             self._trace_append(partition, records, header, outcome, result)
-        self._wait_as_required(partition, outcome, result)
+        self._wait_for_acks(partition, outcome, result)
 
     def _trace_append(
         self,
@@ -294,7 +306,7 @@ class _PendingProduce:
             )
         trace.produced(ProducedBatch(topic, header, result, self.acks, epoch, outcome.duplicate))
 
-    def _wait_as_required(self, partition: Partition, outcome: AppendOutcome, result: ProduceResult) -> None:
+    def _wait_for_acks(self, partition: Partition, outcome: AppendOutcome, result: ProduceResult) -> None:
         if self.acks == 1 and partition.flush_needed():
             self._wait_for_flush(partition, result)
             return
@@ -303,22 +315,22 @@ class _PendingProduce:
             self._wait_for_commit(partition, outcome.required_offset, result)
 
     def _wait_for_commit(self, partition: Partition, required_offset: int, result: ProduceResult) -> None:
-        """Answer only when the partition's high watermark has come so far."""
-        number = self._number()
+        """Delay the response until the partition's high watermark reaches `required_offset`."""
+        number = self._new_wait_id()
 
-        def called(error: ErrorCode) -> None:
+        def on_committed(error: ErrorCode) -> None:
             if error is not NO_ERROR:
                 result.error = error
                 self._has_failed = True
-            self._happened(number)
+            self._on_wait_done(number)
 
-        waiter = partition.when_committed(required_offset, called)
+        waiter = partition.when_committed(required_offset, on_committed)
         if waiter.is_waiting:
             self._awaited[number] = (result, waiter)
 
     def _wait_for_flush(self, partition: Partition, result: ProduceResult) -> None:
-        """Answer only when the partition's log is synced."""
-        number = self._number()
+        """Delay the response until the partition's log is flushed."""
+        number = self._new_wait_id()
         self._awaited[number] = (result, None)
 
         async def flush() -> None:
@@ -326,13 +338,13 @@ class _PendingProduce:
                 await self._context.flush(partition)
             except DiskError as error:
                 result.error, result.error_message = ErrorCode.KAFKA_STORAGE_ERROR, str(error)
-            self._happened(number)
+            self._on_wait_done(number)
 
         self._context.spawn(flush())
 
     def appended(self, timeout_ms: int) -> None:
-        """All partitions were tried: answer, or begin to wait."""
-        self._is_complete = True
+        """Respond, or start the timeout. Called after the last partition's append."""
+        self._is_all_appended = True
         if self.acks == 0:
             self._finish_unacknowledged()
         elif not self._awaited:
@@ -345,12 +357,17 @@ class _PendingProduce:
             self._slot.on_abandoned = self._stop_waiting
             self._deadline = self._context.deadlines.set(timeout_ms, self._timed_out)
 
-    def _number(self) -> int:
-        self._next_number += 1
-        return self._next_number
+    def _new_wait_id(self) -> int:
+        self._last_wait_id += 1
+        return self._last_wait_id
 
-    def _happened(self, number: int) -> None:
-        if self._awaited.pop(number, None) is not None and self._is_complete and not self._awaited and self.acks != 0:
+    def _on_wait_done(self, number: int) -> None:
+        if (
+            self._awaited.pop(number, None) is not None
+            and self._is_all_appended
+            and not self._awaited
+            and self.acks != 0
+        ):
             self._finish()
 
     def _timed_out(self) -> None:
@@ -372,23 +389,23 @@ class _PendingProduce:
             self._deadline.cancel()
         endpoints: list[NodeEndpoint] = []
         if self._has_failed and self._version >= LEADER_HINTS_FROM:
-            endpoints = self._name_leaders()
-        throttle_ms = 0 if self.meter is None else self._throttle(self.meter)
+            endpoints = self._add_leader_hints()
+        throttle_ms = 0 if self.sensor is None else self._throttle(self.sensor)
         if self._slot.trace is not None:
             self._slot.trace.errors = [
                 part.error for _, parts in self.topics for part in parts if part.error is not NO_ERROR
             ]
-        self._slot.answer([encode_produce_response(self._version, self.topics, endpoints, throttle_ms)])
+        self._slot.respond([encode_produce_response(self._version, self.topics, endpoints, throttle_ms)])
 
-    def _throttle(self, meter: Meter) -> int:
-        """Count the request, and hear no more of a client that is too fast: it is told for how long."""
-        throttle_ms = meter.charge(self.size_bytes, self._context.clock.monotonic_ms())
+    def _throttle(self, sensor: QuotaSensor) -> int:
+        """Charge the request to the client's quota, and mute its connection if needed. Return the throttle time."""
+        throttle_ms = sensor.charge(self.size_bytes, self._context.clock.monotonic_ms())
         if throttle_ms > 0:
             self._slot.mute(throttle_ms)
         return throttle_ms
 
-    def _name_leaders(self) -> list[NodeEndpoint]:
-        """Say who leads the partitions that have moved away, and where to find it."""
+    def _add_leader_hints(self) -> list[NodeEndpoint]:
+        """Set the current leader on partitions with NOT_LEADER_OR_FOLLOWER, and return the leaders' endpoints."""
         moved = [
             (key, result)
             for key, results in self.topics
@@ -400,11 +417,11 @@ class _PendingProduce:
         return endpoints_of(self._context, [result.current_leader for _, result in moved]) if moved else []
 
     def _finish_unacknowledged(self) -> None:
-        if self.meter is not None:
-            self._throttle(self.meter)
+        if self.sensor is not None:
+            self._throttle(self.sensor)
         failed = [result for _, results in self.topics for result in results if result.error is not NO_ERROR]
         if failed:
             names = ", ".join(f"{result.error.name} for partition {result.partition}" for result in failed)
-            self._slot.refuse(f"a produce request with acks=0 failed: {names}")
+            self._slot.close_on_error(f"a produce request with acks=0 failed: {names}")
         else:
-            self._slot.answer_nothing()
+            self._slot.skip_response()

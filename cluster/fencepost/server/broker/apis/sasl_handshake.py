@@ -1,8 +1,8 @@
 """SaslHandshake (API 17), versions 0 and 1: select the SASL mechanism.
 
-UNSUPPORTED_SASL_MECHANISM, with those there are, for another; ILLEGAL_SASL_STATE on a listener without SASL, and in the
-middle of a conversation. After version 0 the client sends bare tokens, after version 1 SaslAuthenticate. A client that
-is known already renews its login so (KIP-368), by the same mechanism.
+A mechanism that is not enabled gets UNSUPPORTED_SASL_MECHANISM and the enabled ones. On a listener without SASL, or
+during an exchange, the error is ILLEGAL_SASL_STATE. The client continues with raw tokens after version 0, and with
+SaslAuthenticate after version 1. Re-authentication (KIP-368) starts the same way, and must use the same mechanism.
 """
 
 from __future__ import annotations
@@ -15,7 +15,6 @@ _NONCE_BITS = 160
 
 
 def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Begin a conversation."""
     login = context.caller.login
     if login is None:
         return {"error_code": ErrorCode.ILLEGAL_SASL_STATE, "mechanisms": ()}

@@ -1,8 +1,9 @@
 """ShareAcknowledge (API 79), versions 1 and 2: accept, release or reject acquired records.
 
-Accept, release, reject, or a gap where there was no record, for each offset; renew prolongs the lock (version 2,
-KIP-1222). All of a partition's acknowledgements are taken in or none: INVALID_RECORD_STATE when one is not the member's
-any more. Answered when the share coordinator has kept it. Epoch -1 ends the session and releases the rest.
+Each offset is accepted, released, rejected, or marked as a gap. Version 2 can also renew its lock (KIP-1222). A
+partition's acknowledgements are atomic: if the member no longer holds one of the records, all fail with
+INVALID_RECORD_STATE. The response waits until the share coordinator has persisted them. Epoch -1 closes the session,
+and releases the remaining records.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import Any
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.share_fetch import (
-    REASONS,
+    ERROR_MESSAGES,
     acknowledge,
     acknowledgements_of,
     endpoint_fields,
@@ -21,33 +22,34 @@ from fencepost.server.broker.apis.share_fetch import (
     release,
 )
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.partitions import MOVED, current_leader
+from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader
 from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Take acknowledgements in."""
     if not message.member_id:
-        return _refused(ErrorCode.INVALID_REQUEST)
+        return _error_response(ErrorCode.INVALID_REQUEST)
     if message.share_session_epoch == INITIAL_EPOCH:
-        return _refused(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
+        return _error_response(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
     if not message.group_id:
-        return _refused(ErrorCode.INVALID_REQUEST)
+        return _error_response(ErrorCode.INVALID_REQUEST)
     session = context.share_sessions.find(message.group_id, message.member_id, message.share_session_epoch)
     if isinstance(session, ErrorCode):
-        return _refused(session)
+        return _error_response(session)
     may_renew = getattr(message, "is_renew_ack", False)
     errors = await acknowledge(context, session, acknowledgements_of(message), may_renew=may_renew)
     if message.share_session_epoch == FINAL_EPOCH:
         await release(context, session)
-    leaders = {each: current_leader(context, *each) if error in MOVED else None for each, error in errors.items()}
+    leaders = {
+        each: current_leader(context, *each) if error in LEADER_HINT_ERRORS else None for each, error in errors.items()
+    }
     topics: dict[Any, list[Fields]] = {}
     for partition, error in errors.items():
         topics.setdefault(partition[0], []).append(
             {
                 "partition_index": partition[1],
                 "error_code": error,
-                "error_message": REASONS.get(error),
+                "error_message": ERROR_MESSAGES.get(error),
                 "current_leader": leader_fields(leaders[partition]),
             }
         )
@@ -59,5 +61,5 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     }
 
 
-def _refused(error: ErrorCode) -> Fields:
+def _error_response(error: ErrorCode) -> Fields:
     return {"error_code": error, "responses": (), "node_endpoints": ()}

@@ -22,50 +22,56 @@ from fencepost.base.trace.clients import ShareRecordsFetched
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
-from fencepost.server.broker.partitions import MOVED, current_leader, endpoints_of
-from fencepost.server.broker.share_partitions import NOTHING, Delivered, FetchLimits, HostedSharePartition, share_limits
+from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader, endpoints_of
+from fencepost.server.broker.share_partitions import (
+    NO_BATCHES,
+    AcquiredBatches,
+    FetchLimits,
+    HostedSharePartition,
+    share_limits,
+)
 from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH, SharedPartition, ShareSession
 from fencepost.server.share import RENEW, Acknowledgement, SharePartitionKey
 
 _RECORD_LIMIT = 1
 
-Acknowledged = dict[SharedPartition, ErrorCode]
+AcknowledgeResults = dict[SharedPartition, ErrorCode]
 
-REASONS: Mapping[ErrorCode, str] = {
+ERROR_MESSAGES: Mapping[ErrorCode, str] = {
     ErrorCode.TOPIC_AUTHORIZATION_FAILED: "Topic authorization failed.",
     ErrorCode.INVALID_RECORD_STATE: "Some of these records are not currently acquired by the member.",
     ErrorCode.INVALID_REQUEST: "The ranges are malformed, out of order, or end after the last delivered record.",
 }
-"""Why acknowledgements are refused."""
+"""The messages for rejected acknowledgements."""
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Take acknowledgements in, then give what there is, or wait for it."""
+    """Apply the acknowledgements, then acquire records, waiting for them if necessary."""
     group_id, member_id = message.group_id, message.member_id
     renews = getattr(message, "is_renew_ack", False)
-    if not group_id or not member_id or (renews and _asks_for_records(message)):
+    if not group_id or not member_id or (renews and _has_fetch_limits(message)):
         return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
     session = context.share_sessions.find(group_id, member_id, message.share_session_epoch)
     if session is ErrorCode.SHARE_SESSION_LIMIT_REACHED:  # delayed, so that the client does not retry in a tight loop
         await asyncio.sleep(message.max_wait.total_seconds())
     if isinstance(session, ErrorCode):
         return {"error_code": session, "responses": (), "node_endpoints": ()}
-    said = acknowledgements_of(message)
-    if message.share_session_epoch == INITIAL_EPOCH and said:
+    by_partition = acknowledgements_of(message)
+    if message.share_session_epoch == INITIAL_EPOCH and by_partition:
         return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
-    acknowledged = await acknowledge(context, session, said, may_renew=renews)
+    acknowledged = await acknowledge(context, session, by_partition, may_renew=renews)
     if message.share_session_epoch == FINAL_EPOCH:
         await release(context, session)
         return _response(context, session, acknowledged, {})
-    asked = [(topic.topic_id, part.partition_index) for topic in message.topics for part in topic.partitions]
+    requested = [(topic.topic_id, part.partition_index) for topic in message.topics for part in topic.partitions]
     forgotten = [(topic.topic_id, number) for topic in message.forgotten_topics_data for number in topic.partitions]
-    _look_for_resets(context, session, session.take(asked, forgotten))
+    _refresh_states(context, session, session.update(requested, forgotten))
     found = {} if renews else await _fetch(context, session, message)
     return _response(context, session, acknowledged, found)
 
 
-def _asks_for_records(message: Message) -> bool:
-    """Whether a request sets limits: one that renews locks gets no records, whose way could outlast the locks."""
+def _has_fetch_limits(message: Message) -> bool:
+    """Whether a request has non-zero limits. A renewal must not fetch, because that could outlast the locks."""
     return any((message.max_bytes, message.min_bytes, message.max_records, message.max_wait))
 
 
@@ -73,7 +79,7 @@ def _asks_for_records(message: Message) -> bool:
 
 
 def acknowledgements_of(message: Message) -> dict[SharedPartition, list[Acknowledgement]]:
-    """Return what a request says of records, by partition."""
+    """Return a request's acknowledgements by partition."""
     return {
         (topic.topic_id, part.partition_index): [
             Acknowledgement(batch.first_offset, batch.last_offset, tuple(batch.acknowledge_types))
@@ -88,13 +94,13 @@ def acknowledgements_of(message: Message) -> dict[SharedPartition, list[Acknowle
 async def acknowledge(
     context: BrokerContext,
     session: ShareSession,
-    said: Mapping[SharedPartition, Sequence[Acknowledgement]],
+    by_partition: Mapping[SharedPartition, Sequence[Acknowledgement]],
     *,
     may_renew: bool,
-) -> Acknowledged:
-    """Have acknowledgements taken in and kept, of all partitions at once; return what became of each partition's.
+) -> AcknowledgeResults:
+    """Apply and persist the acknowledgements of all partitions concurrently. Return each partition's error code.
 
-    Only a request that says so may renew locks (KIP-1222).
+    Only a request with `is_renew_ack` may renew locks (KIP-1222).
     """
 
     async def one(partition: SharedPartition, acknowledgements: Sequence[Acknowledgement]) -> ErrorCode:
@@ -102,56 +108,62 @@ async def acknowledge(
             return ErrorCode.INVALID_REQUEST
         if not _may_read(context, partition):
             return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-        led = await context.share_partitions.find(SharePartitionKey(session.group_id, *partition))
-        return led if isinstance(led, ErrorCode) else await led.acknowledge(session.member_id, acknowledgements)
+        hosted = await context.share_partitions.find(SharePartitionKey(session.group_id, *partition))
+        return (
+            hosted if isinstance(hosted, ErrorCode) else await hosted.acknowledge(session.member_id, acknowledgements)
+        )
 
-    errors = await asyncio.gather(*(one(*each) for each in said.items()))
-    return dict(zip(said, errors, strict=True))
+    errors = await asyncio.gather(*(one(*each) for each in by_partition.items()))
+    return dict(zip(by_partition, errors, strict=True))
 
 
 async def release(context: BrokerContext, session: ShareSession) -> None:
-    """The member ends its session: what it did not acknowledge is for others."""
-    held = [_led_here(context, session, partition) for partition in session.partitions]
+    """Release the unacknowledged records of a closed session. Unload the group if that was its last session here."""
+    held = [_share_partition(context, session, partition) for partition in session.partitions]
     await asyncio.gather(
-        *(led.release_acquired_records(session.member_id) for led in held if isinstance(led, HostedSharePartition))
+        *(
+            hosted.release_acquired_records(session.member_id)
+            for hosted in held
+            if isinstance(hosted, HostedSharePartition)
+        )
     )
     if not context.share_sessions.has_group(session.group_id):
-        context.share_partitions.forget_group(session.group_id)
+        context.share_partitions.unload_group(session.group_id)
 
 
 def _may_read(context: BrokerContext, partition: SharedPartition) -> bool:
     topic = context.image().topic_by_id(partition[0])
-    return topic is None or context.may(Operation.READ, Resource.TOPIC, topic.name)
+    return topic is None or context.is_authorized(Operation.READ, Resource.TOPIC, topic.name)
 
 
-def _led_here(
+def _share_partition(
     context: BrokerContext, session: ShareSession, partition: SharedPartition
 ) -> HostedSharePartition | ErrorCode:
     if not _may_read(context, partition):
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    return context.share_partitions.led_here(SharePartitionKey(session.group_id, *partition))
+    return context.share_partitions.get_or_create(SharePartitionKey(session.group_id, *partition))
 
 
-def _look_for_resets(context: BrokerContext, session: ShareSession, partitions: Sequence[SharedPartition]) -> None:
+def _refresh_states(context: BrokerContext, session: ShareSession, partitions: Sequence[SharedPartition]) -> None:
     for partition in partitions:
-        led = _led_here(context, session, partition)
-        if isinstance(led, HostedSharePartition):
-            led.look()
+        hosted = _share_partition(context, session, partition)
+        if isinstance(hosted, HostedSharePartition):
+            hosted.refresh()
 
 
 # --- fetching --------------------------------------------------------------------------------------
 
-Found = dict[SharedPartition, Delivered | ErrorCode]
+FetchResults = dict[SharedPartition, AcquiredBatches | ErrorCode]
 
 
-async def _fetch(context: BrokerContext, session: ShareSession, message: Message) -> Found:
+async def _fetch(context: BrokerContext, session: ShareSession, message: Message) -> FetchResults:
     """Wait until there are enough bytes, an error or the deadline. Nothing is locked while the request waits."""
     deadline_ms = context.clock.monotonic_ms() + milliseconds(message.max_wait)
     while session.partitions:
         changed = asyncio.Event()
         with ExitStack() as watches:
             errors, ready = _watch(context, session, changed, watches)
-            sizes = [size for led in ready.values() if (size := led.available_bytes()) is not None]
+            sizes = [size for hosted in ready.values() if (size := hosted.available_bytes()) is not None]
             left_ms = deadline_ms - context.clock.monotonic_ms()
             if errors or left_ms <= 0 or (sizes and sum(sizes) >= min(message.min_bytes, message.max_bytes)):
                 found = errors | _acquire(context, session, message, ready)
@@ -167,21 +179,21 @@ async def _fetch(context: BrokerContext, session: ShareSession, message: Message
 
 def _watch(
     context: BrokerContext, session: ShareSession, changed: asyncio.Event, watches: ExitStack
-) -> tuple[Found, dict[SharedPartition, HostedSharePartition]]:
+) -> tuple[FetchResults, dict[SharedPartition, HostedSharePartition]]:
     """Watch the session's partitions. Return those that have an error, and those whose state is loaded."""
-    errors: Found = {}
+    errors: FetchResults = {}
     ready = {}
     for partition in session.partitions:
-        led = _led_here(context, session, partition)
-        if isinstance(led, ErrorCode):
-            errors[partition] = led
+        hosted = _share_partition(context, session, partition)
+        if isinstance(hosted, ErrorCode):
+            errors[partition] = hosted
             continue
-        watches.callback(led.when_released(changed.set))
-        if led.is_ready:
-            watches.callback(context.replicas.watch([led.partition.topic_partition], changed.set).cancel)
-            ready[partition] = led
+        watches.callback(hosted.when_released(changed.set))
+        if hosted.is_ready:
+            watches.callback(context.replicas.watch([hosted.partition.topic_partition], changed.set).cancel)
+            ready[partition] = hosted
         else:
-            led.look()
+            hosted.refresh()
     return errors, ready
 
 
@@ -190,21 +202,21 @@ def _acquire(
     session: ShareSession,
     message: Message,
     ready: Mapping[SharedPartition, HostedSharePartition],
-) -> Found:
-    found: Found = {}
+) -> FetchResults:
+    found: FetchResults = {}
     is_strict = getattr(message, "share_acquire_mode", None) == _RECORD_LIMIT
     left = FetchLimits(
         min(message.max_bytes, context.fetch_bytes_max), message.max_records, message.batch_size, is_strict
     )
-    for partition, led in ready.items():
+    for partition, hosted in ready.items():
         if left.max_records <= 0 or left.max_bytes <= 0:
             break
-        delivered = led.deliver(session.member_id, left)
+        delivered = hosted.deliver(session.member_id, left)
         if isinstance(delivered, ErrorCode):
             found[partition] = delivered
         elif delivered.acquired:
             found[partition] = delivered
-            session.served(partition)
+            session.rotate(partition)
             left = left._replace(
                 max_bytes=left.max_bytes - len(delivered.records),
                 max_records=left.max_records - sum(last - first + 1 for first, last, _ in delivered.acquired),
@@ -213,23 +225,29 @@ def _acquire(
     return found
 
 
-def _response(context: BrokerContext, session: ShareSession, acknowledged: Acknowledged, found: Found) -> Fields:
+def _response(
+    context: BrokerContext, session: ShareSession, acknowledged: AcknowledgeResults, found: FetchResults
+) -> Fields:
     topics: dict[Any, list[Fields]] = {}
     leaders: list[tuple[int, int] | None] = []
     for partition in dict.fromkeys((*acknowledged, *found)):
         topic_id, number = partition
-        result = found.get(partition, NOTHING)
-        error, delivered = (result, NOTHING) if isinstance(result, ErrorCode) else (ErrorCode.NONE, result)
-        said = acknowledged.get(partition, ErrorCode.NONE)
-        leader = current_leader(context, topic_id, number) if error in MOVED or said in MOVED else None
+        result = found.get(partition, NO_BATCHES)
+        error, delivered = (result, NO_BATCHES) if isinstance(result, ErrorCode) else (ErrorCode.NONE, result)
+        ack_error = acknowledged.get(partition, ErrorCode.NONE)
+        leader = (
+            current_leader(context, topic_id, number)
+            if error in LEADER_HINT_ERRORS or ack_error in LEADER_HINT_ERRORS
+            else None
+        )
         leaders.append(leader)
         topics.setdefault(topic_id, []).append(
             {
                 "partition_index": number,
                 "error_code": error,
-                "error_message": REASONS.get(error),
-                "acknowledge_error_code": int(said),
-                "acknowledge_error_message": REASONS.get(said),
+                "error_message": ERROR_MESSAGES.get(error),
+                "acknowledge_error_code": int(ack_error),
+                "acknowledge_error_message": ERROR_MESSAGES.get(ack_error),
                 "current_leader": leader_fields(leader),
                 "records": delivered.records,
                 "acquired_records": [
@@ -262,13 +280,13 @@ def fetched_ranges(context: BrokerContext, client: str, message: Message, respon
 
 
 def leader_fields(leader: tuple[int, int] | None) -> Fields:
-    """Return who leads, as responses say it."""
+    """Return the `current_leader` field of a response."""
     leader_id, epoch = (0, 0) if leader is None else leader
     return {"leader_id": leader_id, "leader_epoch": epoch}
 
 
 def endpoint_fields(context: BrokerContext, leaders: Sequence[tuple[int, int] | None]) -> list[Fields]:
-    """Return where leaders listen, as responses say it."""
+    """Return the `node_endpoints` field of a response."""
     return [
         {"node_id": each.node_id, "host": each.host, "port": each.port, "rack": each.rack}
         for each in endpoints_of(context, leaders)
@@ -276,5 +294,5 @@ def endpoint_fields(context: BrokerContext, leaders: Sequence[tuple[int, int] | 
 
 
 def lock_timeout(context: BrokerContext, group_id: str) -> timedelta:
-    """Return how long acquisition locks of a group last."""
+    """Return a group's acquisition lock duration."""
     return timedelta(milliseconds=share_limits(context, group_id).lock_duration_ms)

@@ -1,8 +1,8 @@
 """ShareGroupHeartbeat (API 76), version 1: join, stay in or leave a share group (KIP-932).
 
-It joins with epoch 0 and leaves with -1. The answer has the assignment when that has changed, or when the request named
-topics. Errors: FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, INVALID_REQUEST, GROUP_MAX_SIZE_REACHED, and GROUP_ID_NOT_FOUND
-for a group of another kind.
+A member joins with epoch 0 and leaves with -1. The response has the assignment if that changed, or if the request had a
+subscription. The errors are FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, INVALID_REQUEST, GROUP_MAX_SIZE_REACHED, and
+GROUP_ID_NOT_FOUND for a group of another type.
 """
 
 from __future__ import annotations
@@ -16,14 +16,13 @@ from fencepost.server.groups import HeartbeatResponse, ShareHeartbeat
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Take a sign of life, and say what to read."""
     group_id: str = message.group_id
     if not group_id.strip():
         return heartbeat_fields(
             HeartbeatResponse(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id)
         )
     names = message.subscribed_topic_names
-    wanted = ShareHeartbeat(
+    heartbeat = ShareHeartbeat(
         message.member_id,
         message.member_epoch,
         message.rack_id,
@@ -32,9 +31,9 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         request.client_host,
     )
     try:
-        reply: HeartbeatResponse = await context.groups.ask(
-            group_id, lambda shard, token, now: shard.share_heartbeat(token, group_id, wanted, now)
+        result: HeartbeatResponse = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.share_heartbeat(token, group_id, heartbeat, now)
         )
     except KafkaError as error:
-        reply = HeartbeatResponse(error.code, error.message or None, message.member_id)
-    return heartbeat_fields(reply)
+        result = HeartbeatResponse(error.code, error.message or None, message.member_id)
+    return heartbeat_fields(result)

@@ -1,11 +1,13 @@
 """TxnOffsetCommit (API 28), versions 0 to 5: commit a group's offsets as part of a transaction.
 
-The offsets are written to `__consumer_offsets` as part of the transaction and wait there for its marker; until it
-comes OffsetFetch tells who asks for stable offsets that they are not (UNSTABLE_OFFSET_COMMIT, KIP-447). The transaction
-coordinator is asked first whether the transaction is open: TRANSACTION_ABORTABLE (before version 4 INVALID_TXN_STATE)
-when not. In version 5 the question makes the group part of the transaction (KIP-890).
-From version 3 on the producer says for which member it commits, and is refused as a member would be:
-ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID. Version 2 adds leader epochs.
+The offsets are written to `__consumer_offsets`, and are pending until the transaction's marker. Meanwhile, OffsetFetch
+with `require_stable` returns UNSTABLE_OFFSET_COMMIT (KIP-447).
+
+The transaction is first verified with its coordinator. If it is not open, the error is TRANSACTION_ABORTABLE, or
+INVALID_TXN_STATE before version 4. In version 5, verification also adds the group's partition to it (KIP-890).
+
+Version 2 adds leader epochs. Version 3 adds the group member, which is validated as in OffsetCommit:
+ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import CONSUMER_OFFSETS
 from fencepost.server.broker.request import Request
-from fencepost.server.broker.transaction_membership import UNANSWERED, admit
+from fencepost.server.broker.transaction_membership import COORDINATOR_UNAVAILABLE_ERRORS, admit
 from fencepost.server.groups import CommitOffset, MemberIdentity
 from fencepost.server.storage import NO_SEQUENCE
 
@@ -30,8 +32,8 @@ Commits = dict[TopicPartition, CommitOffset]
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
-    """Write what can be written, and answer for each partition."""
-    commits, errors = _sort_out(context, message)
+    """Write the valid offsets, and return an error code for each partition."""
+    commits, errors = _validate_partitions(context, message)
     if commits:
         errors.update(await _commit(context, request, message, commits))
     return {
@@ -51,7 +53,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
     }
 
 
-def _sort_out(context: BrokerContext, message: Message) -> tuple[Commits, dict[TopicPartition, ErrorCode]]:
+def _validate_partitions(context: BrokerContext, message: Message) -> tuple[Commits, dict[TopicPartition, ErrorCode]]:
     """Return the offsets of partitions that exist, and the errors of the others."""
     wall_ms = context.clock.wall_ms()
     image = context.image()
@@ -74,9 +76,9 @@ async def _commit(
     group_id: str = message.group_id
     if not group_id:
         return dict.fromkeys(commits, ErrorCode.INVALID_GROUP_ID)
-    refusal = await _admission_error(context, request.version, message)
-    if refusal is not ErrorCode.NONE:
-        return dict.fromkeys(commits, refusal)
+    verification_error = await _verify_transaction(context, request.version, message)
+    if verification_error is not ErrorCode.NONE:
+        return dict.fromkeys(commits, verification_error)
     identity = MemberIdentity(
         getattr(message, "member_id", ""),
         getattr(message, "group_instance_id", None),
@@ -88,7 +90,7 @@ async def _commit(
             context.tracer.emit(OffsetCommitAsked(group_id, *key, commit.offset, client))
     producer = (message.producer_id, message.producer_epoch)
     try:
-        errors: dict[TopicPartition, ErrorCode] = await context.groups.ask(
+        errors: dict[TopicPartition, ErrorCode] = await context.groups.submit(
             group_id, lambda shard, token, now: shard.commit(token, group_id, identity, commits, now, producer=producer)
         )
     except KafkaError as error:
@@ -100,8 +102,8 @@ async def _commit(
     return errors
 
 
-async def _admission_error(context: BrokerContext, version: int, message: Any) -> ErrorCode:
-    """Return why the producer may not write to the group's partition, or NONE; then it has to write at once."""
+async def _verify_transaction(context: BrokerContext, version: int, message: Any) -> ErrorCode:
+    """Verify the group's partition with the transaction coordinator. After NONE, the caller must write at once."""
     number = CONSUMER_OFFSETS.partition_for(message.group_id, context.image())
     partition = None
     if number is not None:
@@ -116,8 +118,8 @@ async def _admission_error(context: BrokerContext, version: int, message: Any) -
         return ErrorCode.INVALID_PRODUCER_EPOCH
     if error is ErrorCode.TRANSACTION_ABORTABLE and version < ABORTABLE_SINCE:
         return ErrorCode.INVALID_TXN_STATE
-    if error in UNANSWERED:
+    if error in COORDINATOR_UNAVAILABLE_ERRORS:
         return ErrorCode.COORDINATOR_NOT_AVAILABLE
     if error is ErrorCode.CONCURRENT_TRANSACTIONS and not adds:
-        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # what older clients know how to retry
+        return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS  # older clients can retry this error
     return error

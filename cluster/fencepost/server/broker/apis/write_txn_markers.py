@@ -1,10 +1,11 @@
 """WriteTxnMarkers (API 27), versions 1 and 2: end transactions in partitions that this broker leads.
 
-In Kafka this is how a coordinator ends a transaction; here coordinators do so over gRPC, and what is left is the way
-for an admin to abort a transaction that hangs (KIP-664). Answered for each partition when the marker is committed:
-UNKNOWN_TOPIC_OR_PARTITION where there is no replica, NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH when the producer
-has moved on, TRANSACTION_COORDINATOR_FENCED when a newer coordinator has been there. Version 2 says whether epochs
-change with every transaction (KIP-890).
+Kafka's coordinators send this request. Coordinators here use gRPC, so it only serves admins that abort a hanging
+transaction (KIP-664). The response waits until the markers are committed. Version 2 adds the transaction version, which
+determines whether the marker must bump the epoch (KIP-890).
+
+The partition errors are UNKNOWN_TOPIC_OR_PARTITION without a local replica, NOT_LEADER_OR_FOLLOWER,
+INVALID_PRODUCER_EPOCH for a stale producer epoch, and TRANSACTION_COORDINATOR_FENCED for a stale coordinator epoch.
 """
 
 from __future__ import annotations
@@ -18,17 +19,16 @@ from fencepost.server.transactions import EPOCH_PER_TRANSACTION
 
 
 async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
-    """Write every marker."""
-    return {"markers": [await _one(context, asked) for asked in message.markers]}
+    return {"markers": [await _write_marker(context, entry) for entry in message.markers]}
 
 
-async def _one(context: BrokerContext, asked: Message) -> Fields:
-    marker = EndMarker(asked.producer_id, asked.producer_epoch, asked.transaction_result, asked.coordinator_epoch)
-    partitions = [TopicPartition(topic.name, number) for topic in asked.topics for number in topic.partition_indexes]
-    is_strict = getattr(asked, "transaction_version", 0) >= EPOCH_PER_TRANSACTION
+async def _write_marker(context: BrokerContext, entry: Message) -> Fields:
+    marker = EndMarker(entry.producer_id, entry.producer_epoch, entry.transaction_result, entry.coordinator_epoch)
+    partitions = [TopicPartition(topic.name, number) for topic in entry.topics for number in topic.partition_indexes]
+    is_strict = getattr(entry, "transaction_version", 0) >= EPOCH_PER_TRANSACTION
     errors = await write_markers(context, marker, list(dict.fromkeys(partitions)), is_strict)
     return {
-        "producer_id": asked.producer_id,
+        "producer_id": entry.producer_id,
         "topics": [
             {
                 "name": topic.name,
@@ -37,6 +37,6 @@ async def _one(context: BrokerContext, asked: Message) -> Fields:
                     for number in topic.partition_indexes
                 ],
             }
-            for topic in asked.topics
+            for topic in entry.topics
         ],
     }

@@ -18,5 +18,5 @@ _ERRORS: Mapping[ErrorCode, ErrorCode] = {
 
 
 def coordinator_error(error: ErrorCode) -> ErrorCode:
-    """Return what to tell a client; an error that clients of coordinators know is passed on."""
+    """Return the error for the client. Errors without a mapping are returned unchanged."""
     return _ERRORS.get(error, error)

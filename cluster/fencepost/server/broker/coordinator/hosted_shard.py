@@ -1,8 +1,13 @@
 """Loads and runs one coordinator shard on the broker that leads its partition.
 
-Records are appended with acks=all and applied at once, so that requests pipeline. Responses wait for the high
-watermark. A rejected append changes nothing. When leadership is lost, the shard is discarded and waiting clients are
-redirected.
+Records are appended with acks=all and applied at once, so that requests pipeline. A response waits until the high
+watermark covers everything written before it, so that no client sees state that a failover could lose. For example:
+
+    OffsetCommit   appends at log offset 7 and updates the shard; waits for high watermark 8
+    OffsetFetch    writes nothing, but reads that commit; also waits for high watermark 8
+
+A rejected append changes nothing. When leadership is lost, the shard is discarded and waiting requests fail with
+NOT_COORDINATOR.
 """
 
 from __future__ import annotations
@@ -36,24 +41,24 @@ from fencepost.server.replication import ACKS_ALL, AppendOutcome, Partition, Wai
 log = logging.getLogger(__name__)
 
 LOAD_BYTES = 1024 * 1024
-"""Read at once while loading; other work goes on in between (Kafka: `offsets.load.buffer.size`, five times that)."""
+"""Bytes to replay before yielding to the event loop. Kafka's `offsets.load.buffer.size` is five times this."""
 
 RETRY_MS = 500
-"""After so long it is tried again to write what the passing of time demands."""
+"""The backoff after a failed write that a timer triggered."""
 
 
 class ShardState(Enum):
-    """Where a shard is in its life; it only goes down this list."""
+    """A shard's lifecycle. Transitions only go down this list."""
 
     LOADING = "loading"
     ACTIVE = "active"
     FAILED = "failed"
-    """The log could not be read; somebody else may lead it better."""
+    """The log could not be read. Another replica may be able to load it."""
     CLOSED = "closed"
 
 
 class ShardHost(Protocol):
-    """What a shard needs of its broker (`BrokerContext` has it)."""
+    """The part of `BrokerContext` that a shard uses."""
 
     configs: Configs
     deadlines: Deadlines
@@ -64,17 +69,17 @@ class ShardHost(Protocol):
     def tracer(self) -> Tracer: ...
 
     def flush_soon(self, partition: Partition) -> None:
-        """Have what was just appended synced, when its topic asks for that: before, it is not committed."""
+        """Flush in the background if the topic's flush policy requires it. Records are committed only after that."""
 
     def spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        """Run work beside everything else."""
+        """Run a background task."""
 
 
 S = TypeVar("S", bound=Shard)
 
 
 class HostedShard(Generic[S]):
-    """A shard from the moment its partition is led here until it is not."""
+    """A shard, for as long as this broker leads its partition."""
 
     def __init__(self, host: ShardHost, partition: Partition, shard: S) -> None:
         self.partition = partition
@@ -90,21 +95,21 @@ class HostedShard(Generic[S]):
 
     @property
     def shard(self) -> S:
-        """The state, for questions that change nothing and reveal nothing that could still be lost."""
+        """The state machine, for reads that cannot expose uncommitted state."""
         return self._shard
 
-    # --- life -------------------------------------------------------------------------------------
+    # --- loading and unloading --------------------------------------------------------------------
 
     async def load(self) -> None:
-        """Replay the log. What lies above the high watermark counts too: this leader will commit it.
+        """Replay the log, including records above the high watermark, which this leader will commit.
 
-        A shard that cannot be loaded has failed, and clients look for another coordinator. A bug is raised, too.
+        On failure the shard becomes FAILED, and clients look for another coordinator. Unexpected exceptions propagate.
         """
         partition = self.partition
         offset, end = partition.log.log_start_offset, partition.log.log_end_offset
         try:
             while offset < end and self.state is ShardState.LOADING:
-                offset = self._load_some(offset, end)
+                offset = self._load_batches(offset, end)
                 await asyncio.sleep(0)
             if self.state is not ShardState.LOADING:
                 return
@@ -123,8 +128,8 @@ class HostedShard(Generic[S]):
             self._host.tracer.emit(CoordinatorLoaded(topic, number, self._leader_epoch, end))
         self._arm()
 
-    def _load_some(self, offset: int, end: int) -> int:
-        """Replay some batches; return the offset after them, `end` when compaction has left nothing there."""
+    def _load_batches(self, offset: int, end: int) -> int:
+        """Replay some batches, and return the next offset; `end` if compaction removed all the rest."""
         error, read = self.partition.read_log(offset, LOAD_BYTES, end, True)
         if error is not ErrorCode.NONE:
             raise KafkaError(error)
@@ -141,7 +146,7 @@ class HostedShard(Generic[S]):
                         self._shard.replay_pending(header.producer_id, record.key, record.value)
                     else:
                         self._shard.replay(record.key, record.value)
-                except MalformedMessage as error:  # a disk may rot; Kafka skips such records too
+                except MalformedMessage as error:  # skip a corrupt record, as Kafka does
                     log.error("%s at offset %d: %s", self.partition.topic_partition, record.offset, error)
         return offset
 
@@ -151,7 +156,7 @@ class HostedShard(Generic[S]):
             self._shard.replay_marker(marker.producer_id, marker.is_commit)
 
     def close(self) -> None:
-        """Coordinate no more. Whoever waits is sent to look for the new coordinator."""
+        """Unload the shard. Waiting requests fail with NOT_COORDINATOR."""
         if self.state is ShardState.CLOSED:
             return
         self.state = ShardState.CLOSED
@@ -164,12 +169,13 @@ class HostedShard(Generic[S]):
             topic, number = self.partition.topic_partition
             self._host.tracer.emit(CoordinatorUnloaded(topic, number, self._leader_epoch))
 
-    # --- questions --------------------------------------------------------------------------------
+    # --- operations -------------------------------------------------------------------------------
 
-    def ask(self, decide: Callable[[S, int, Moment], Decision]) -> asyncio.Future[Any]:
-        """Let the shard decide on a request. The future's result is the reply, its exception a KafkaError.
+    def submit(self, decide: Callable[[S, int, Moment], Decision]) -> asyncio.Future[Any]:
+        """Run an operation on the shard. The future resolves to its response, or fails with a KafkaError.
 
-        A closed shard decides nothing, even when this broker leads the partition again: a new shard has the state then.
+        A closed shard rejects all operations, even if this broker leads the partition again: a new shard has the state
+        then.
         """
         future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
         if self.state is ShardState.CLOSED:
@@ -178,42 +184,42 @@ class HostedShard(Generic[S]):
         token, self._next_token = self._next_token, self._next_token + 1
         decision = decide(self._shard, token, self._now())
         self._waiting[token] = future
-        error = self._carry_out(decision)
+        error = self._apply(decision)
         if error is not ErrorCode.NONE:
-            self._refuse(token, error)
+            self._reject(token, error)
         return future
 
-    def tell(self, decide: Callable[[S], Decision]) -> None:
-        """Let the shard write something that nobody has asked for; what cannot be written now is left."""
+    def submit_background(self, decide: Callable[[S], Decision]) -> None:
+        """Run an operation that no client waits for. A failed write is not retried."""
         decision = decide(self._shard)
         if decision.records:
-            self._carry_out(decision)
+            self._apply(decision)
 
     def write_marker(self, marker: EndMarker, is_strict: bool) -> AppendOutcome:
-        """End a producer's transaction in this partition; what rests upon it is told when it is committed."""
+        """Append a transaction marker and apply it. Responses that depend on it wait for its commit."""
         now = self._now()
         outcome = self.partition.append_marker(marker, is_strict, now.monotonic_ms, now.wall_ms)
         if outcome.error is ErrorCode.NONE:
             self._written_offset = outcome.required_offset
             self._host.flush_soon(self.partition)
             self._shard.replay_marker(marker.producer_id, marker.is_commit)
-            self._arm()  # what counts from now on may have a time at which it ends
+            self._arm()  # offsets that the marker committed may need an expiry timer
         return outcome
 
     def _now(self) -> Moment:
         clock = self._host.clock
         return Moment(clock.monotonic_ms(), clock.wall_ms())
 
-    def _carry_out(self, decision: Decision) -> ErrorCode:
-        """Carry a decision out. With an error nothing has happened, or not all of what need not happen together."""
+    def _apply(self, decision: Decision) -> ErrorCode:
+        """Apply a decision in pieces that each fit in a batch. After an error, earlier pieces stay applied."""
         for piece in decision.pieces(self.partition.log.settings.batch_bytes_max):
-            error = self._carry_out_piece(piece)
+            error = self._apply_piece(piece)
             if error is not ErrorCode.NONE:
                 return error
         return ErrorCode.NONE
 
-    def _carry_out_piece(self, decision: Decision) -> ErrorCode:
-        """Append, take in, and see to the answers. With an error nothing has happened."""
+    def _apply_piece(self, decision: Decision) -> ErrorCode:
+        """Append the records, update the shard, and schedule the responses. An error changes nothing."""
         if decision.records:
             error = self._append(decision)
             if error is not ErrorCode.NONE:
@@ -245,13 +251,13 @@ class HostedShard(Generic[S]):
             log.warning("%s cannot be written: %s", self.partition.topic_partition, outcome.error_message)
         return outcome.error
 
-    # --- answers ----------------------------------------------------------------------------------
+    # --- responses --------------------------------------------------------------------------------
 
     def _respond_when_committed(self, answers: Sequence[Answer]) -> None:
-        """An answer rests upon all that was written before it, not only upon its own records."""
+        """Respond once all records written so far are committed: a response may depend on earlier operations."""
         deadline: Deadline | None = None
 
-        def called(error: ErrorCode) -> None:
+        def on_committed(error: ErrorCode) -> None:
             if deadline is not None:
                 deadline.cancel()
             self._respond(answers, error)
@@ -261,30 +267,30 @@ class HostedShard(Generic[S]):
             self._respond(answers, ErrorCode.REQUEST_TIMED_OUT)
 
         if self.partition.is_leader and self.partition.high_watermark >= self._written_offset:
-            called(ErrorCode.NONE)
+            on_committed(ErrorCode.NONE)
             return
-        waiter: Waiter = self.partition.when_committed(self._written_offset, called)
+        waiter: Waiter = self.partition.when_committed(self._written_offset, on_committed)
         if waiter.is_waiting:
             deadline = self._host.deadlines.set(self._host.configs.integer("offsets.commit.timeout.ms"), timed_out)
 
     def _respond(self, answers: Sequence[Answer], error: ErrorCode = ErrorCode.NONE) -> None:
         for answer in answers:
             if error is not ErrorCode.NONE:
-                self._refuse(answer.token, error)
+                self._reject(answer.token, error)
                 continue
             future = self._waiting.pop(answer.token, None)
             if future is not None and not future.done():
                 future.set_result(answer.reply)
 
-    def _refuse(self, token: int, error: ErrorCode) -> None:
+    def _reject(self, token: int, error: ErrorCode) -> None:
         future = self._waiting.pop(token, None)
         if future is not None:
             _fail(future, coordinator_error(error))
 
-    # --- time -------------------------------------------------------------------------------------
+    # --- timers -----------------------------------------------------------------------------------
 
     def _arm(self) -> None:
-        """Be called when the shard's next deadline has come; a timer that is too early does no harm."""
+        """Set the timer for the shard's next deadline. Firing too early is harmless."""
         due_ms = self._shard.next_deadline_ms()
         if due_ms is not None:
             self._arm_at(due_ms)
@@ -295,25 +301,25 @@ class HostedShard(Generic[S]):
         if self._timer is not None:
             self._timer.cancel()
         self._timer_ms = due_ms
-        self._timer = self._host.deadlines.set(due_ms - self._host.clock.monotonic_ms(), self._time_passed)
+        self._timer = self._host.deadlines.set(due_ms - self._host.clock.monotonic_ms(), self._on_timer)
 
-    def _time_passed(self) -> None:
+    def _on_timer(self) -> None:
         self._timer = None
         try:
-            self._carry_out_what_is_due()
+            self._apply_expired_timers()
         except Exception:
-            self._arm_at(self._host.clock.monotonic_ms() + RETRY_MS)  # one failure must not stop the shard's time
+            self._arm_at(self._host.clock.monotonic_ms() + RETRY_MS)  # one failure must not stop the shard's timers
             raise
         if self.state is ShardState.ACTIVE:
             self._arm()
 
-    def _carry_out_what_is_due(self) -> None:
+    def _apply_expired_timers(self) -> None:
         while self.state is ShardState.ACTIVE:
             now = self._now()
             decision = self._shard.time_passed(now)
             if decision is None:
                 break
-            if self._carry_out(decision) is not ErrorCode.NONE:
+            if self._apply(decision) is not ErrorCode.NONE:
                 self._shard.retry_at(decision, now.monotonic_ms + RETRY_MS)
 
 

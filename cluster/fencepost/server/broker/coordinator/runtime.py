@@ -18,7 +18,7 @@ from fencepost.server.replication import AppendOutcome, Replicas
 
 
 class CoordinatorHost(ShardHost, Protocol):
-    """What a coordinator needs of its broker (`BrokerContext` has it)."""
+    """The part of `BrokerContext` that a coordinator uses."""
 
     replicas: Replicas
 
@@ -41,7 +41,7 @@ class CoordinatorRuntime(Generic[S]):
         self._image: MetadataImage | None = None
 
     def image_changed(self, image: MetadataImage) -> None:
-        """Take new metadata in: begin and end shards as this broker leads their partitions."""
+        """Load and unload shards as this broker gains and loses leadership of their partitions."""
         before, self._image = self._image, image
         if before is None or before.topics is not image.topics:
             self._reconcile(image)
@@ -67,16 +67,16 @@ class CoordinatorRuntime(Generic[S]):
             self._host.spawn(self.serve(hosted))
 
     async def serve(self, hosted: HostedShard[S]) -> None:
-        """Bring a shard to life."""
+        """Load a new shard. Subclasses extend this with their background work."""
         await hosted.load()
 
-    async def ask(self, key: str, decide: Callable[[S, int, Moment], Decision]) -> Any:
-        """Let the shard that holds a key decide, and return the reply when it is true.
+    async def submit(self, key: str, decide: Callable[[S, int, Moment], Decision]) -> Any:
+        """Run an operation on the shard that owns a key, and return its response once that is committed.
 
-        Raises KafkaError: NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS or what became of
-        the write; the request may have been carried out all the same when the error came after the append.
+        Raises KafkaError: NOT_COORDINATOR, COORDINATOR_NOT_AVAILABLE, COORDINATOR_LOAD_IN_PROGRESS, or the write's
+        error. After an error that follows the append, the operation may still take effect.
         """
-        return await self._active(key).ask(decide)
+        return await self._active(key).submit(decide)
 
     def _active(self, key: str) -> HostedShard[S]:
         hosted = self.hosted_for(key)
@@ -87,7 +87,7 @@ class CoordinatorRuntime(Generic[S]):
         return hosted
 
     def write_marker(self, number: int, marker: EndMarker, is_strict: bool) -> AppendOutcome:
-        """End a producer's transaction in a partition of the topic."""
+        """Append a transaction marker to a partition of the internal topic."""
         hosted = self._shards.get(number)
         if hosted is None or hosted.state in (ShardState.FAILED, ShardState.CLOSED):
             return AppendOutcome(ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -96,12 +96,12 @@ class CoordinatorRuntime(Generic[S]):
         return hosted.write_marker(marker, is_strict)
 
     def hosted_for(self, key: str) -> HostedShard[S] | None:
-        """Return the shard that holds a key, in whatever state; None when its partition is led elsewhere."""
+        """Return the shard that owns a key, in any state; None if another broker leads its partition."""
         number = self.topic.partition_for(key, self._host.image())
         return None if number is None else self._shards.get(number)
 
     def look_up(self, key: str, find: Callable[[S], T]) -> T:
-        """Return what a question that changes nothing finds. Raises KafkaError as `ask`."""
+        """Read from the shard that owns a key, without waiting for a commit. Raises KafkaError like `submit`."""
         return find(self._active(key).shard)
 
     def epoch_of(self, key: str) -> int:
@@ -109,19 +109,19 @@ class CoordinatorRuntime(Generic[S]):
         hosted = self.hosted_for(key)
         return NO_EPOCH if hosted is None else hosted.partition.leader_epoch
 
-    def tell_all(self, decide: Callable[[S], Decision]) -> None:
-        """Let every shard write something that nobody has asked for."""
+    def submit_to_all(self, decide: Callable[[S], Decision]) -> None:
+        """Run a background operation on every active shard."""
         for hosted in self._shards.values():
             if hosted.state is ShardState.ACTIVE:
-                hosted.tell(decide)
+                hosted.submit_background(decide)
 
     def shards(self) -> Iterator[S]:
-        """Go through the shards. Raises KafkaError(COORDINATOR_LOAD_IN_PROGRESS) when one is not loaded yet."""
+        """Iterate over the shards. Raises KafkaError(COORDINATOR_LOAD_IN_PROGRESS) if any is loading."""
         if any(each.state is ShardState.LOADING for each in self._shards.values()):
             raise KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
         return self.active_shards()
 
     def active_shards(self) -> Iterator[S]:
-        """Go through the shards that serve already."""
+        """Iterate over the loaded shards."""
         hosted = [self._shards[number] for number in sorted(self._shards)]
         return iter([each.shard for each in hosted if each.state is ShardState.ACTIVE])

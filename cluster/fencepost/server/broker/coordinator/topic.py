@@ -12,7 +12,7 @@ from fencepost.server.metadata import MetadataImage
 
 
 class InternalTopic(Struct, frozen=True):
-    """An internal topic and the configs that say how it is created."""
+    """An internal topic, and the names of the broker configs used to create it."""
 
     name: str
     partitions_config: str
@@ -21,23 +21,23 @@ class InternalTopic(Struct, frozen=True):
     min_isr_config: str | None = None
 
     def creation(self, configs: Configs, image: MetadataImage) -> controller_pb2.NewTopic:
-        """Return what is to be created.
+        """Return the topic's creation request.
 
-        Departure: Kafka refuses while there are fewer brokers than replicas wanted; here it gets as many as there are.
+        Unlike Kafka, which fails while there are too few brokers, this caps the replication factor at the broker count.
         """
-        wanted = configs.integer(self.replication_factor_config)
+        replication_factor = configs.integer(self.replication_factor_config)
         settings = {"cleanup.policy": "compact", "segment.bytes": configs.text(self.segment_bytes_config)}
         if self.min_isr_config is not None:
             settings["min.insync.replicas"] = configs.text(self.min_isr_config)
         return controller_pb2.NewTopic(
             name=self.name,
             partitions=configs.integer(self.partitions_config),
-            replication_factor=max(min(wanted, len(image.brokers)), 1),
+            replication_factor=max(min(replication_factor, len(image.brokers)), 1),
             configs=[controller_pb2.ConfigEntry(name=name, value=value) for name, value in settings.items()],
         )
 
     def partition_for(self, key: str, image: MetadataImage) -> int | None:
-        """Return the partition in which a key's state lies; None while there is no such topic."""
+        """Return the partition that owns a key; None if the topic does not exist yet."""
         topic = image.topics.get(self.name)
         return None if topic is None else key_hash(key) % len(topic.partitions)
 
@@ -68,13 +68,12 @@ SHARE_GROUP_STATE = InternalTopic(
 INTERNAL_TOPICS: Mapping[str, InternalTopic] = {
     topic.name: topic for topic in (CONSUMER_OFFSETS, TRANSACTION_STATE, SHARE_GROUP_STATE)
 }
-"""Internal topics by name."""
 
 
 def key_hash(key: str) -> int:
-    """Return the absolute value of Java's `String.hashCode`, with which Kafka spreads keys over partitions.
+    """Return the absolute value of Java's `String.hashCode`, which Kafka uses to map keys to partitions.
 
-    The one hash whose absolute value is not a number in Java counts as 0 (`Utils.abs`).
+    `Integer.MIN_VALUE` has no absolute value in Java, and maps to 0 (`Utils.abs`).
     """
     encoded = key.encode("utf-16-be", "surrogatepass")
     total = 0

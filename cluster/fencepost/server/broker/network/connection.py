@@ -1,11 +1,13 @@
 """One client connection: framing, request order, back-pressure and the queue of response slots.
 
 As in Kafka, a request begins only when the one before it has finished. The one exception keeps pipelined producers
-fast: a Produce request may begin once the Produce request before it has appended, while that waits for followers.
+fast: a Produce request may begin once the Produce request before it has appended, while that waits for followers. For
+example, of Produce, Produce, ListOffsets on one connection, both batches are appended at once, but ListOffsets begins
+only after both have their responses.
 
 The connection stops serving while too many responses or bytes are pending, while the socket is full, and while the
 client is throttled. An idle connection is closed, even in the middle of a request. Only a few requests are served in
-one turn of the loop, so that one client cannot starve the others.
+one iteration of the event loop, so that one client cannot starve the others.
 """
 
 from __future__ import annotations
@@ -27,10 +29,10 @@ from fencepost.base.security.listeners import Listener
 from fencepost.protocol.wire import FrameBuffer, MalformedMessage
 from fencepost.server.broker.client_trace import ConnectionTrace
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.network.injected_faults import hold_up
+from fencepost.server.broker.network.injected_faults import delay_request
 from fencepost.server.broker.network.router import api_name, serve_frame
-from fencepost.server.broker.request import Slot
-from fencepost.server.broker.security.sasl import AuthenticationFailed
+from fencepost.server.broker.request import ResponseSlot
+from fencepost.server.broker.security.sasl import AuthenticationError
 
 log = logging.getLogger(__name__)
 
@@ -38,7 +40,7 @@ _PRODUCE = b"\0\0"
 """The API key with which a Produce frame starts."""
 
 _JOINED_BYTES_MAX = 64 * 1024
-"""Chunks are put together up to this size: one copy is cheaper than one more packet. Larger ones are not copied."""
+"""Chunks are joined up to this size, because a copy is cheaper than another packet. Larger ones are not copied."""
 
 
 class KafkaConnection(asyncio.BufferedProtocol):
@@ -54,35 +56,35 @@ class KafkaConnection(asyncio.BufferedProtocol):
         listener: Listener | None = None,
         on_opened: Callable[[KafkaConnection], None] = lambda _: None,
     ) -> None:
-        """`listener` is where the client came in, unless that is the main one and lets everybody in."""
+        """`listener` is None for a plaintext main listener without an authorizer, whose clients share one context."""
         self._context = context
         self._listener = listener
         self._on_opened = on_opened
         self._on_closed = on_closed
         self._frames = FrameBuffer(context.configs.integer("socket.request.max.bytes"))
-        self._slots: deque[Slot] = deque()
+        self._slots: deque[ResponseSlot] = deque()
         self._pending_bytes = 0
         self._transport: asyncio.Transport | None = None
         self._peer = "a client"
         self.client_host = ""
         self._serving = False
-        self._turn_left = 0  # requests that may still be served in this turn
-        self._awaits_turn = False
+        self._budget = 0  # requests that may still be served in this loop iteration
+        self._has_yielded = False
         self._send_scheduled = False
         self._reading_paused = False
         self._writing_paused = False
-        self._holds = 0  # by long requests, and by quotas
-        self._ended = False
-        self._held_up = False  # a fault makes the first request wait
+        self._holds = 0  # held by time-sliced requests and by quota throttling
+        self._is_closed = False
+        self._is_delayed = False  # an injected fault is delaying the first request
         self._next: memoryview | None = None  # a request that waits for earlier ones to finish
         self._idle_s = context.configs.integer("connections.max.idle.ms") / 1000
-        self._used_s = 0.0  # when something came or went
+        self._last_active_s = 0.0  # the time of the last read or write
         self._idle_timer: asyncio.TimerHandle | None = None
 
-    # --- what the loop calls -------------------------------------------------------------------
+    # --- asyncio callbacks ---------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Begin."""
+        """Identify the client, and start the idle timer."""
         transport = cast(asyncio.Transport, transport)  # not isinstance: uvloop has its own classes
         self._transport = transport
         self._on_opened(self)
@@ -95,111 +97,111 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 self._context = self._context.for_caller(
                     self._listener, self.client_host.lstrip("/"), transport.get_extra_info("peercert")
                 )
-            except AuthenticationFailed as error:
+            except AuthenticationError as error:
                 rejection = str(error)
         host, port = peer[:2] if isinstance(peer, tuple) else ("", 0)
         self.trace = ConnectionTrace(self._context.statistics, self._context.caller, host, port)
         loop = self._loop = asyncio.get_running_loop()
-        self._used_s = loop.time()
-        if self._idle_s >= 0:  # as Kafka has it: less than 0 means for ever
+        self._last_active_s = loop.time()
+        if self._idle_s >= 0:  # as in Kafka, a negative value disables the timeout
             self._idle_timer = loop.call_later(self._idle_s, self._close_if_idle)
         if rejection:
             log.warning("closing the connection of %s: %s", self._peer, rejection)
             self.close(rejection)
 
     def get_buffer(self, sizehint: int) -> memoryview:
-        """Say where the next bytes go."""
+        """Return the free part of the receive buffer."""
         return self._frames.room()
 
     def buffer_updated(self, nbytes: int) -> None:
-        """Serve the requests that are complete now."""
-        if self._ended:
+        """Serve the requests that are now complete."""
+        if self._is_closed:
             return
-        self._used_s = self._loop.time()
+        self._last_active_s = self._loop.time()
         self._frames.received(nbytes)
         self._serve()
 
     def pause_writing(self) -> None:
-        """The client reads too slowly: replies stay here, and no more requests are served."""
+        """Stop sending responses and serving requests, because the client reads too slowly."""
         self._writing_paused = True
 
     def resume_writing(self) -> None:
-        """The client has caught up."""
+        """Resume, because the client has caught up."""
         self._writing_paused = False
         self._send()
         self._serve()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Forget all that was waiting for this client."""
-        self._end("")
+        """Cancel the client's pending requests."""
+        self._mark_closed("")
         self._transport = None
         self._on_closed(self)
 
-    # --- what slots and the listener call ------------------------------------------------------
+    # --- called by response slots and the listener ---------------------------------------------
 
     def request_kept(self, size_bytes: int) -> None:
-        """Take note of bytes that are in memory until their slot is filled."""
+        """Account for a request that stays in memory until its slot is filled."""
         self._pending_bytes += size_bytes
 
     def slot_filled(self, grown_bytes: int) -> None:
-        """Send soon. Replies that become ready in one turn of the loop leave together."""
-        if self._ended:
+        """Schedule a send. Responses that become ready in one loop iteration are written together."""
+        if self._is_closed:
             return
         self._pending_bytes += grown_bytes
         if not self._serving and not self._send_scheduled:
             self._send_scheduled = True
             self._loop.call_soon(self._send_now)
 
-    def refuse(self, reason: str) -> None:
-        """Close after what was answered so far; the log says why."""
-        if self._ended:
+    def close_on_error(self, reason: str) -> None:
+        """Log the reason, send the responses that are ready, and close."""
+        if self._is_closed:
             return
         log.warning("closing the connection of %s: %s", self._peer, reason)
         self._send()
         self.close(reason)
 
     def mute(self, duration_ms: int) -> None:
-        """Serve nothing more for so long."""
-        if self._ended:
+        """Stop serving requests for this long."""
+        if self._is_closed:
             return
         self._holds += 1
-        self._loop.call_later(duration_ms / 1000, self._let_go)
+        self._loop.call_later(duration_ms / 1000, self._release_hold)
         if not self._serving:
             self._pause_or_resume_reading()
 
     def hold(self) -> Callable[[], None]:
-        """Serve nothing more until what is returned is called. Frames that were handed out stay as they are."""
+        """Stop serving requests until the returned function is called. Frames already returned stay valid."""
         self._holds += 1
         self._frames.give_away()
-        return self._let_go
+        return self._release_hold
 
-    def _let_go(self) -> None:
+    def _release_hold(self) -> None:
         self._holds -= 1
-        if not self._ended:
+        if not self._is_closed:
             self._serve()
 
     def close(self, reason: str = "the broker is shutting down") -> None:
-        """Close after what was written so far."""
-        self._end(reason)
+        """Close once the transport has flushed what was written."""
+        self._mark_closed(reason)
         if self._transport is not None:
             self._transport.close()
 
     def _close_if_idle(self) -> None:
-        """One timer for a whole connection: it only looks whether anything came or went since it was set."""
-        due_s = self._used_s + self._idle_s
+        """Close an idle connection, or set the timer again. Requests only update a timestamp, which is cheaper."""
+        due_s = self._last_active_s + self._idle_s
         if due_s > self._loop.time():
             self._idle_timer = self._loop.call_at(due_s, self._close_if_idle)
         else:
             log.info("closing the connection of %s: it was idle for %g s", self._peer, self._idle_s)
             self.close("idle for connections.max.idle.ms")
 
-    # --- inside --------------------------------------------------------------------------------
+    # --- serving and sending -------------------------------------------------------------------
 
     @property
     def _may_serve(self) -> bool:
         return (
-            not self._ended
-            and not self._held_up
+            not self._is_closed
+            and not self._is_delayed
             and not self._writing_paused
             and not self._holds
             and len(self._slots) < CONNECTION_REPLIES_PENDING_MAX
@@ -215,37 +217,37 @@ class KafkaConnection(asyncio.BufferedProtocol):
         return all(slot.chunks is not None for slot in slots)
 
     def _serve(self) -> None:
-        """Serve what has come, as far as there is room for replies and the turn lasts.
+        """Serve buffered requests, up to the limits on pending responses and on requests per loop iteration.
 
-        Replies that leave make room, also those that became ready before this and are about to be sent: nothing may
-        stay behind in the buffer then, because no more bytes may come to remind of it.
+        Sending responses frees capacity, so this sends first and loops. It must not leave a servable request in the
+        buffer: the client may send no more bytes, and nothing else would trigger this again.
         """
-        # Sending a reply may make room while a request is being served: the loop below goes on.
-        if self._serving or self._awaits_turn:
+        # A send may free capacity while a request is being served. The loop below handles that.
+        if self._serving or self._has_yielded:
             return
         self._send()
-        self._turn_left = CONNECTION_REQUESTS_PER_TURN
+        self._budget = CONNECTION_REQUESTS_PER_TURN
         while self._serve_frames():
             self._send()
             if not self._may_serve:
                 break
-            if not self._turn_left:
-                self._awaits_turn = True
-                self._loop.call_soon(self._take_turn)
+            if not self._budget:
+                self._has_yielded = True
+                self._loop.call_soon(self._resume_serving)
                 break
         else:
             self._send()
         self._pause_or_resume_reading()
 
-    def _take_turn(self) -> None:
-        self._awaits_turn = False
+    def _resume_serving(self) -> None:
+        self._has_yielded = False
         self._serve()
 
     def _serve_frames(self) -> bool:
-        """Serve frames while there is room for replies and the turn lasts. Returns whether there may be more."""
+        """Serve frames until a limit is reached. Return whether more may be buffered."""
         self._serving = True
         try:
-            while self._turn_left and self._may_serve:
+            while self._budget and self._may_serve:
                 frame, self._next = self._next, None
                 if frame is None:
                     frame = self._frames.next_frame()
@@ -255,10 +257,10 @@ class KafkaConnection(asyncio.BufferedProtocol):
                     self._next = memoryview(bytearray(frame))  # the receive buffer is reused meanwhile
                     break
                 self.trace.request_began_s = self._loop.time()
-                self._turn_left -= 1
+                self._budget -= 1
                 self._serve_one(frame)
         except MalformedMessage as error:
-            self.refuse(str(error))
+            self.close_on_error(str(error))
         finally:
             self._serving = False
         return True
@@ -268,41 +270,41 @@ class KafkaConnection(asyncio.BufferedProtocol):
         verdict = None
         if faults is not None and faults.active:
             verdict = faults.judge(*api_name(frame), self.client_host)
-            if verdict is not None and self._is_held_up(faults, verdict, frame):
+            if verdict is not None and self._delay_for_fault(faults, verdict, frame):
                 return
-        self._carry_out(frame, verdict)
+        self._dispatch(frame, verdict)
 
-    def _is_held_up(self, faults: RequestFaults, verdict: RequestVerdict, frame: memoryview) -> bool:
-        """Whether a fault makes a request wait, and with it all that come after it."""
-        kept = memoryview(bytearray(frame))  # the buffer is used again meanwhile
+    def _delay_for_fault(self, faults: RequestFaults, verdict: RequestVerdict, frame: memoryview) -> bool:
+        """Delay a request, and all later ones, if a fault requires it. Return whether it does."""
+        kept = memoryview(bytearray(frame))  # the receive buffer is reused meanwhile
 
-        def go_on() -> None:
-            self._held_up = False
-            if self._ended:
+        def resume() -> None:
+            self._is_delayed = False
+            if self._is_closed:
                 return
             try:
                 if verdict.holds:
-                    self._serve_one(kept)  # it is checked again: what held it may be there no more
+                    self._serve_one(kept)  # evaluate it again: the active faults have changed
                 else:
-                    self._carry_out(kept, verdict)
+                    self._dispatch(kept, verdict)
             except MalformedMessage as error:
-                self.refuse(str(error))
+                self.close_on_error(str(error))
             self._serve()
 
-        self._held_up = hold_up(faults, verdict, go_on)
-        return self._held_up
+        self._is_delayed = delay_request(faults, verdict, resume)
+        return self._is_delayed
 
-    def _carry_out(self, frame: memoryview, verdict: RequestVerdict | None) -> None:
+    def _dispatch(self, frame: memoryview, verdict: RequestVerdict | None) -> None:
         try:
             serve_frame(self._context, self, frame, self._slots.append, verdict)
         except MalformedMessage:
             raise
         except Exception as error:  # noqa: BLE001 - a bug in one handler must not take the broker down
-            # The loop's handler writes it to the log; in a simulation it fails the run, as a bug should.
+            # The loop's handler logs the exception. In a simulation, it fails the run.
             self._loop.call_exception_handler(
                 {"message": f"a request of {self._peer} could not be served", "exception": error, "protocol": self}
             )
-            self.refuse("its handler failed")
+            self.close_on_error("its handler failed")
 
     def _send_now(self) -> None:
         self._send_scheduled = False
@@ -311,11 +313,11 @@ class KafkaConnection(asyncio.BufferedProtocol):
             self._serve()
 
     def _send(self) -> None:
-        """Write the replies that are ready, up to the first that is not."""
+        """Write the responses that are ready, up to the first that is not."""
         transport, slots = self._transport, self._slots
-        if not slots or self._ended or transport is None:
+        if not slots or self._is_closed or transport is None:
             return
-        self._used_s = self._loop.time()
+        self._last_active_s = self._loop.time()
         chunks: list[Buffer] = []
         chunks_bytes = 0
         while slots and not self._writing_paused:
@@ -324,7 +326,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
                 break
             slot = slots.popleft()
             if slot.trace is not None:
-                slot.trace.finish(self._used_s, responded=bool(ready))
+                slot.trace.finish(self._last_active_s, responded=bool(ready))
             size_bytes = slot.size_bytes
             self._pending_bytes -= size_bytes
             chunks += ready
@@ -337,8 +339,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
 
     def _pause_or_resume_reading(self) -> None:
         transport = self._transport
-        may_read = self._may_serve and not self._awaits_turn  # or a buffer would grow that is served a bit at a time
-        if self._ended or transport is None or may_read != self._reading_paused:
+        may_read = self._may_serve and not self._has_yielded  # reading ahead would grow the buffer without bound
+        if self._is_closed or transport is None or may_read != self._reading_paused:
             return
         self._reading_paused = not self._reading_paused
         if self._reading_paused:
@@ -346,10 +348,10 @@ class KafkaConnection(asyncio.BufferedProtocol):
         else:
             transport.resume_reading()
 
-    def _end(self, reason: str) -> None:
-        if self._ended:
+    def _mark_closed(self, reason: str) -> None:
+        if self._is_closed:
             return
-        self._ended = True
+        self._is_closed = True
         self._next = None
         if self._idle_timer is not None:
             self._idle_timer.cancel()

@@ -11,23 +11,23 @@ from contextvars import copy_context
 
 from fencepost.base.ports import Buffer
 from fencepost.base.request_faults import RequestFaults, RequestVerdict
-from fencepost.server.broker.request import Connection, Slot
+from fencepost.server.broker.request import ClientChannel, ResponseSlot
 
 
-class FaultySlot(Slot):
-    """The reply of a request that a fault has hit."""
+class FaultyResponseSlot(ResponseSlot):
+    """The response slot of a request that a fault matched."""
 
-    __slots__ = ("_faults", "_lost_to", "_verdict")
+    __slots__ = ("_channel", "_faults", "_verdict")
 
     def __init__(
         self,
-        connection: Connection,
+        connection: ClientChannel,
         header: tuple[int, bool, int],
         verdict: RequestVerdict,
         faults: RequestFaults,
     ) -> None:
         super().__init__(connection, *header)
-        self._lost_to = connection
+        self._channel = connection
         self._verdict = verdict
         self._faults = faults
 
@@ -36,21 +36,21 @@ class FaultySlot(Slot):
         if self._verdict.waits_for_disk:
             delay_s += self._faults.disk_wait_s()
         if self._verdict.loses_reply:
-            self._lost_to.refuse("a fault dropped the response")
+            self._channel.close_on_error("a fault dropped the response")
         elif self._verdict.holds_reply:
             copied = [bytes(chunk) for chunk in chunks]
-            self._faults.when_healed(self._verdict.holds_reply, _in_this_process(lambda: self._leave(copied)))
+            self._faults.when_healed(self._verdict.holds_reply, _bound_to_context(lambda: self._release(copied)))
         elif delay_s:
             copied = [bytes(chunk) for chunk in chunks]
-            asyncio.get_running_loop().call_later(delay_s, self._leave, copied)
+            asyncio.get_running_loop().call_later(delay_s, self._release, copied)
         else:
             super()._fill(chunks)
 
-    def _leave(self, chunks: Sequence[Buffer]) -> None:
+    def _release(self, chunks: Sequence[Buffer]) -> None:
         super()._fill(chunks)
 
 
-def _in_this_process(call: Callable[[], None]) -> Callable[[], None]:
+def _bound_to_context(call: Callable[[], None]) -> Callable[[], None]:
     """Bind a callback to the current context: a simulated broker must not run it once paused or killed."""
     loop, context = asyncio.get_running_loop(), copy_context()
 
@@ -60,10 +60,10 @@ def _in_this_process(call: Callable[[], None]) -> Callable[[], None]:
     return schedule
 
 
-def hold_up(faults: RequestFaults, verdict: RequestVerdict, serve: Callable[[], None]) -> bool:
-    """Have a request served later, if it has to wait. Returns whether it does."""
+def delay_request(faults: RequestFaults, verdict: RequestVerdict, serve: Callable[[], None]) -> bool:
+    """Schedule `serve` for later if the verdict holds or delays the request. Return whether it does."""
     if verdict.holds:
-        faults.when_healed(verdict.holds, _in_this_process(serve))
+        faults.when_healed(verdict.holds, _bound_to_context(serve))
     elif verdict.delay_ms:
         asyncio.get_running_loop().call_later(verdict.delay_ms / 1000, serve)
     else:

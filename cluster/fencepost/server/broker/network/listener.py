@@ -25,7 +25,7 @@ class _RejectedConnection(asyncio.Protocol):
 
 
 class KafkaListener:
-    """Everything on which one broker listens for Kafka clients."""
+    """All of a broker's client listeners."""
 
     def __init__(self, context: BrokerContext) -> None:
         self._context = context
@@ -33,15 +33,15 @@ class KafkaListener:
         self._connections: dict[KafkaConnection, None] = {}
 
     async def start(self, host: str, listeners: Sequence[Listener]) -> None:
-        """Listen, the main listener first. Raises OSError, naming the address, when one is taken."""
-        assert not self._servers, "a broker begins to listen once"
+        """Start the listeners, the main one first. Raises OSError with the address if one is in use."""
+        assert not self._servers, "the listeners are already started"
         faults = self._context.request_faults
-        shown_instead = str if faults is None else lambda: faults.keystore
+        keystore_override = str if faults is None else lambda: faults.keystore
         for number, listener in enumerate(listeners):
-            is_alike_for_all = number == 0 and listener.protocol == PLAINTEXT and self._context.access is None
-            accept = partial(self._accept, None if is_alike_for_all else listener)
+            shares_context = number == 0 and listener.protocol == PLAINTEXT and self._context.access is None
+            accept = partial(self._accept, None if shares_context else listener)
             configs = checked_configs(self._context.configs, listener)
-            tls = TlsSettings.of(configs, shown_instead) if listener.uses_tls else None
+            tls = TlsSettings.of(configs, keystore_override) if listener.uses_tls else None
             self._servers.append(await self._context.runtime.listen(accept, listener.host or host, listener.port, tls))
 
     def trace_connections(self) -> None:
@@ -50,7 +50,7 @@ class KafkaListener:
             connection.trace.announce()
 
     async def stop(self) -> None:
-        """Accept nobody any more, close all connections, end what their requests had begun."""
+        """Stop accepting clients, close all connections, and cancel their requests."""
         for server in self._servers:
             server.close()
         self._servers.clear()
@@ -65,7 +65,7 @@ class KafkaListener:
         return KafkaConnection(self._context, self._closed, listener, self._opened)
 
     def _opened(self, connection: KafkaConnection) -> None:
-        self._connections[connection] = None  # only now: a client that fails to speak TLS never gets here
+        self._connections[connection] = None  # not at accept: a failed TLS handshake never gets here
 
     def _closed(self, connection: KafkaConnection) -> None:
         self._connections.pop(connection, None)

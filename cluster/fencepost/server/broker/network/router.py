@@ -1,10 +1,8 @@
 """Routes a request frame to its API handler, and rejects unsupported APIs and versions as Kafka does.
 
-As in Kafka:
-
-- an ApiVersions request of a version that we do not know gets a version 0 response with UNSUPPORTED_VERSION and
-  the versions of ApiVersions itself, so that the client can ask again (KIP-511);
-- any other unknown API or version, and a message that cannot be read, closes the connection, with a line in the log.
+An ApiVersions request with an unsupported version gets a version 0 response with UNSUPPORTED_VERSION and the supported
+ApiVersions versions, so that the client can retry (KIP-511). Any other unsupported API or version, or a malformed
+request, is logged and closes the connection.
 """
 
 from __future__ import annotations
@@ -18,17 +16,17 @@ from fencepost.protocol.wire import API_VERSIONS_KEY, MalformedMessage, body_of,
 from fencepost.server.broker.apis import produce
 from fencepost.server.broker.apis.api_versions import unsupported_version_response
 from fencepost.server.broker.apis.sasl_authenticate import serve_token
-from fencepost.server.broker.authorization import serve_permitted
+from fencepost.server.broker.authorization import serve_authorized
 from fencepost.server.broker.context import BrokerContext
-from fencepost.server.broker.error_responses import refusal
-from fencepost.server.broker.network.injected_faults import FaultySlot
+from fencepost.server.broker.error_responses import error_response
+from fencepost.server.broker.network.injected_faults import FaultyResponseSlot
 from fencepost.server.broker.registry import API_BY_KEY, served_apis
-from fencepost.server.broker.request import Connection, Request, Slot
+from fencepost.server.broker.request import ClientChannel, Request, ResponseSlot
 from fencepost.server.broker.security.authenticator import AUTHENTICATE as SASL_AUTHENTICATE
 
 
 def api_name(frame: memoryview) -> tuple[str | None, str]:
-    """Return the client's id and the name of the API that a request is for; an unknown API has its key for a name."""
+    """Return a request's client ID and API name. An unknown API is named by its key."""
     header = read_request_header(frame)
     api = API_BY_KEY.get(header.api_key)
     return header.client_id, str(header.api_key) if api is None else api.name
@@ -36,25 +34,25 @@ def api_name(frame: memoryview) -> tuple[str | None, str]:
 
 def serve_frame(
     context: BrokerContext,
-    connection: Connection,
+    connection: ClientChannel,
     frame: memoryview,
-    enqueue: Callable[[Slot], None],
+    enqueue: Callable[[ResponseSlot], None],
     verdict: RequestVerdict | None = None,
 ) -> None:
-    """Serve one request. Its slot is queued before the handler runs. Raises MalformedMessage to close.
+    """Serve one request. Its slot is queued before the handler runs. Raises MalformedMessage to close the connection.
 
-    A `verdict` says what a fault makes of it.
+    `verdict` is the effect of the injected faults that match the request.
     """
     login = context.caller.login
     if login is not None and login.takes_tokens:
-        slot = Slot(connection, SASL_AUTHENTICATE, False, 0)
+        slot = ResponseSlot(connection, SASL_AUTHENTICATE, False, 0)
         enqueue(slot)
         serve_token(context, bytes(frame), slot)
         return
     header = read_request_header(frame)
     if connection.trace.client != (client := header.client_id or ""):  # a connection's events share one string
         connection.trace.client = client
-    if login is not None and (reason := login.refusal(header.api_key, context.clock.monotonic_ms())):
+    if login is not None and (reason := login.rejection_reason(header.api_key, context.clock.monotonic_ms())):
         raise MalformedMessage(f"{shown(header.client_id)} requested API {header.api_key}, and {reason}")
     apis = API_BY_KEY if not context.as_release else served_apis(context.as_release)
     api = apis.get(header.api_key)
@@ -62,17 +60,17 @@ def serve_frame(
         raise MalformedMessage(f"{shown(header.client_id)} requested API {header.api_key}, which is not supported")
     if not api.oldest <= header.version <= api.newest:
         if header.api_key == API_VERSIONS_KEY:
-            slot = Slot(connection, header.api_key, False, header.correlation_id)
+            slot = ResponseSlot(connection, header.api_key, False, header.correlation_id)
             enqueue(slot)
-            slot.answer([unsupported_version_response(api.oldest, api.newest)])
+            slot.respond([unsupported_version_response(api.oldest, api.newest)])
             return
         served = f"{api.oldest} to {api.newest} are supported"
         raise MalformedMessage(f"{shown(header.client_id)} sent {api.name} version {header.version}; {served}")
     flexible = header.version >= api.flexible_from
-    slot = Slot(connection, header.api_key, flexible, header.correlation_id)
+    slot = ResponseSlot(connection, header.api_key, flexible, header.correlation_id)
     if verdict is not None and context.request_faults is not None:
-        reply_header = (header.api_key, flexible, header.correlation_id)
-        slot = FaultySlot(connection, reply_header, verdict, context.request_faults)
+        response_header = (header.api_key, flexible, header.correlation_id)
+        slot = FaultyResponseSlot(connection, response_header, verdict, context.request_faults)
     body = body_of(frame, header, flexible)
     slot.trace = connection.trace.begin(header.api_key, header.version, body)
     enqueue(slot)
@@ -84,12 +82,12 @@ def serve_frame(
                 slot.trace.is_injected = True
                 if header.api_key == produce.API_KEY:
                     produce.trace_rejected(context, request, slot.trace, ErrorCode[verdict.error])
-            answer = refusal(context, request, ErrorCode[verdict.error])
-            slot.answer_nothing() if answer is None else slot.answer(answer)
+            error_body = error_response(context, request, ErrorCode[verdict.error])
+            slot.skip_response() if error_body is None else slot.respond(error_body)
         elif context.access is None:
             api.serve(context, request, slot)
         else:
-            serve_permitted(api.serve, context, request, slot)
+            serve_authorized(api.serve, context, request, slot)
     except MalformedMessage as error:
-        who = shown(header.client_id)
-        raise MalformedMessage(f"{api.name} version {header.version} of {who}: {error}") from error
+        client_name = shown(header.client_id)
+        raise MalformedMessage(f"{api.name} version {header.version} of {client_name}: {error}") from error

@@ -7,20 +7,19 @@ from dataclasses import dataclass
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey
-from fencepost.server.broker.security.sasl import MECHANISMS, AuthenticationFailed, Credentials, SaslExchange
+from fencepost.server.broker.security.sasl import MECHANISMS, AuthenticationError, Credentials, SaslExchange
 
 HANDSHAKE, AUTHENTICATE = ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE
-_BEFORE = (HANDSHAKE, ApiKey.API_VERSIONS, AUTHENTICATE)
-"""The requests that are allowed before authentication."""
+_ALLOWED_UNAUTHENTICATED = (HANDSHAKE, ApiKey.API_VERSIONS, AUTHENTICATE)
 
 
 ANONYMOUS = "User:ANONYMOUS"
-"""Kafka's name for clients that have not said who they are."""
+"""Kafka's principal for unauthenticated clients."""
 
 
 @dataclass(slots=True)
 class Caller:
-    """One client: where it came in, from where, and as whom. It has a login where the listener asks for one."""
+    """A client's listener, host and principal. `login` is set on SASL listeners."""
 
     listener: str = ""
     host: str = ""
@@ -29,66 +28,64 @@ class Caller:
 
 
 class Authenticator:
-    """The login of one connection. It gives the caller its principal."""
+    """Authenticates one connection, and sets its caller's principal."""
 
     def __init__(
         self, caller: Caller, mechanisms: Sequence[str], credentials: Callable[[], Credentials], reauth_ms: int
     ) -> None:
         self.mechanisms = [name for name in mechanisms if name in MECHANISMS]
         self.takes_tokens = False
-        """Whether the next frames are bare tokens, as after version 0 of SaslHandshake."""
+        """Whether the next frames are raw SASL tokens, as after SaslHandshake version 0."""
 
         self._caller = caller
         self._credentials = credentials
         self._reauth_ms = max(reauth_ms, 0)
         self._mechanism = ""
-        self._conversation: SaslExchange | None = None
-        self._is_known = False
+        self._exchange: SaslExchange | None = None
+        self._is_authenticated = False
         self._expires_ms: int | None = None
 
-    def refusal(self, api_key: int, now_ms: int) -> str:
-        """Return why a request may not be served now; nothing when it may."""
-        if api_key in _BEFORE:
+    def rejection_reason(self, api_key: int, now_ms: int) -> str:
+        """Return why a request is not allowed in the current state; empty if it is."""
+        if api_key in _ALLOWED_UNAUTHENTICATED:
             return ""
-        if not self._is_known:
+        if not self._is_authenticated:
             return "it has not authenticated"
         if self._expires_ms is not None and now_ms >= self._expires_ms:
             return "its authentication has expired, and it has not renewed it"
         return ""
 
     def begin(self, mechanism: str, nonce: str) -> ErrorCode:
-        """Begin a conversation, the first one or one to renew the login."""
-        if self._conversation is not None:
+        """Start a SASL exchange, to authenticate or to re-authenticate."""
+        if self._exchange is not None:
             return ErrorCode.ILLEGAL_SASL_STATE
-        if mechanism not in self.mechanisms or (self._is_known and mechanism != self._mechanism):
+        if mechanism not in self.mechanisms or (self._is_authenticated and mechanism != self._mechanism):
             return ErrorCode.UNSUPPORTED_SASL_MECHANISM
         self._mechanism = mechanism
-        self._conversation = MECHANISMS[mechanism](self._credentials(), nonce)
+        self._exchange = MECHANISMS[mechanism](self._credentials(), nonce)
         return ErrorCode.NONE
 
-    def answer(self, message: bytes, now_ms: int) -> tuple[bytes, int]:
-        """Return the answer to a client's message, and how many milliseconds its login is good for, 0 for ever.
+    def evaluate(self, message: bytes, now_ms: int) -> tuple[bytes, int]:
+        """Process a client token. Return the server's token, and the session lifetime in milliseconds (0: unlimited).
 
-        Raises AuthenticationFailed.
+        Raises AuthenticationError.
         """
-        conversation = self._conversation
-        if conversation is None:
-            raise AuthenticationFailed("SaslAuthenticate request received before SaslHandshake")
+        exchange = self._exchange
+        if exchange is None:
+            raise AuthenticationError("SaslAuthenticate request received before SaslHandshake")
         try:
-            answer = conversation.answer(message)
-        except AuthenticationFailed:
-            self._conversation = None
+            challenge = exchange.evaluate(message)
+        except AuthenticationError:
+            self._exchange = None
             raise
-        if not conversation.user:
-            return answer, 0
-        self._conversation, self.takes_tokens = None, False
-        principal = f"User:{conversation.user}"
-        if self._is_known and principal != self._caller.principal:
+        if not exchange.user:
+            return challenge, 0
+        self._exchange, self.takes_tokens = None, False
+        principal = f"User:{exchange.user}"
+        if self._is_authenticated and principal != self._caller.principal:
             before = self._caller.principal
-            raise AuthenticationFailed(
-                f"Cannot change principals during re-authentication from {before} to {principal}"
-            )
-        self._is_known, self._caller.principal = True, principal
-        limits = [limit for limit in (self._reauth_ms or None, conversation.lifetime_ms) if limit is not None]
+            raise AuthenticationError(f"Cannot change principals during re-authentication from {before} to {principal}")
+        self._is_authenticated, self._caller.principal = True, principal
+        limits = [limit for limit in (self._reauth_ms or None, exchange.lifetime_ms) if limit is not None]
         self._expires_ms = now_ms + min(limits) if limits else None
-        return answer, min(limits, default=0)
+        return challenge, min(limits, default=0)

@@ -8,19 +8,18 @@ from fencepost.server.metadata import MetadataImage
 
 
 class AccessControl:
-    """An authorizer that is recreated when the entries change."""
+    """Holds the authorizer, and rebuilds it when the ACLs change."""
 
     def __init__(self, configs: Configs) -> None:
         self._super_users = [name.strip() for name in configs.text("super.users").split(";")]
         self._allows_by_default = configs.flag("allow.everyone.if.no.acl.found")
         self._acls: tuple[Acl, ...] = ()
-        self.authorizer = self._made()
+        self.authorizer = self._build()
 
     def image_changed(self, image: MetadataImage) -> None:
-        """Take new entries in."""
         if image.acls is not self._acls:
             self._acls = image.acls
-            self.authorizer = self._made()
+            self.authorizer = self._build()
 
-    def _made(self) -> Authorizer:
+    def _build(self) -> Authorizer:
         return Authorizer(self._acls, self._super_users, self._allows_by_default)

@@ -26,7 +26,7 @@ _log = logging.getLogger(__name__)
 
 
 class InvalidToken(Exception):
-    """The token is rejected; the message says why."""
+    """The token is invalid. The message has the reason."""
 
 
 @dataclass(frozen=True, slots=True)

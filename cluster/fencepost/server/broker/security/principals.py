@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.server.broker.security.sasl import AuthenticationFailed
+from fencepost.server.broker.security.sasl import AuthenticationError
 
 _SHORT: Mapping[str, str] = {
     "commonName": "CN",
@@ -20,7 +20,7 @@ _SHORT: Mapping[str, str] = {
     "domainComponent": "DC",
     "userId": "UID",
 }
-"""RFC 2253's names; Java writes others as numbers."""
+"""The attribute keywords of RFC 2253. Java writes other attributes as object identifiers."""
 
 _ENCODED = {"emailAddress": ("1.2.840.113549.1.9.1", "16"), "serialNumber": ("2.5.4.5", "13")}
 """The object identifier and ASN.1 tag of common attributes that Java writes in hexadecimal."""
@@ -49,10 +49,10 @@ def _attribute(name: str, value: str) -> str:
 
 
 class PrincipalMapping:
-    """The rules of `ssl.principal.mapping.rules`: the first one that fits a name says what a user is called."""
+    """The rules of `ssl.principal.mapping.rules`. The first matching rule maps a distinguished name to a user."""
 
     def __init__(self, rules: str) -> None:
-        """Raises KafkaError(INVALID_CONFIG) for what is no list of rules."""
+        """Raises KafkaError(INVALID_CONFIG) if the rules are malformed."""
         self._rules: list[tuple[re.Pattern[str], str, str] | None] = []
         position = 0
         while position < len(rules):
@@ -73,7 +73,7 @@ class PrincipalMapping:
             if match is not None:
                 name = _expand(match, replacement)
                 return name.lower() if case == "L" else name.upper() if case == "U" else name
-        raise AuthenticationFailed(f"no rule in ssl.principal.mapping.rules matches {distinguished}")
+        raise AuthenticationError(f"no rule in ssl.principal.mapping.rules matches {distinguished}")
 
 
 def _compile(pattern: str) -> re.Pattern[str]:

@@ -28,25 +28,25 @@ from fencepost.base.security.scram import (
 from fencepost.server.broker.security.oauthbearer import InvalidToken, TokenRules
 
 
-class AuthenticationFailed(Exception):
-    """A client has not proved who it is. The text is for the client, and holds nothing that it did not say."""
+class AuthenticationError(Exception):
+    """Authentication failed. The message is sent to the client, and reveals nothing that the client did not send."""
 
 
 class SaslExchange(Protocol):
-    """One attempt to prove who a client is."""
+    """The server side of one authentication attempt (Java: `SaslServer`)."""
 
     user: str
-    """Empty until the client has proved it."""
+    """Empty until authentication succeeds."""
 
     lifetime_ms: int | None
-    """How long the proof is good; None for ever."""
+    """How long the credential stays valid; None if it does not expire."""
 
-    def answer(self, message: bytes) -> bytes:
-        """Return the answer to a message. Raises AuthenticationFailed."""
+    def evaluate(self, message: bytes) -> bytes:
+        """Process a client token, and return the server's. Raises AuthenticationError."""
 
 
 class Credentials(Struct, frozen=True):
-    """What a broker knows of its users. `secret` makes up the credentials of those that do not exist."""
+    """The credentials that a broker verifies against. `secret` derives fake ones for unknown users."""
 
     known: Mapping[tuple[str, ScramMechanism], ScramCredential]
     secret: bytes
@@ -54,17 +54,17 @@ class Credentials(Struct, frozen=True):
     now_ms: int = 0
 
     def of(self, user: str, mechanism: ScramMechanism) -> ScramCredential:
-        """Return a user's credential; for an unknown user one that is always the same and that nothing fits."""
+        """Return a user's credential. An unknown user gets a stable fake one that no password matches."""
         found = self.known.get((user, mechanism))
         if found is not None:
             return found
-        made_up = hmac.digest(self.secret, f"{mechanism}/{user}".encode(), "sha512")
+        fake = hmac.digest(self.secret, f"{mechanism}/{user}".encode(), "sha512")
         size = hashlib.new(mechanism.hash_name).digest_size
-        return ScramCredential(ITERATIONS_MIN, made_up[:16], made_up[:size], made_up[-size:])
+        return ScramCredential(ITERATIONS_MIN, fake[:16], fake[:size], fake[-size:])
 
 
 class PlainExchange:
-    """PLAIN: the client sends its name and its password. The password is checked against what SCRAM keeps of it."""
+    """PLAIN: the client sends its user name and password, which is checked against the user's SCRAM credential."""
 
     lifetime_ms: int | None = None
 
@@ -72,30 +72,32 @@ class PlainExchange:
         self._credentials = credentials
         self.user = ""
 
-    def answer(self, message: bytes) -> bytes:
-        """Check the only message there is."""
+    def evaluate(self, message: bytes) -> bytes:
+        """Verify the mechanism's only message."""
         parts = _text(message).split("\0")
         if len(parts) != 3 or not parts[1] or not parts[2]:
-            raise AuthenticationFailed(
+            raise AuthenticationError(
                 "Authentication failed: a PLAIN message needs an authorization id, a name and a password"
             )
-        acts_as, user, password = parts
-        if acts_as not in ("", user):
-            raise AuthenticationFailed(
+        authorization_id, user, password = parts
+        if authorization_id not in ("", user):
+            raise AuthenticationError(
                 "Authentication failed: Client requested an authorization id that is different from username"
             )
-        mechanism = next((each for each in ScramMechanism if (user, each) in self._credentials.known), _FIRST)
+        mechanism = next(
+            (each for each in ScramMechanism if (user, each) in self._credentials.known), _DEFAULT_MECHANISM
+        )
         if not is_password(mechanism, self._credentials.of(user, mechanism), password):
-            raise AuthenticationFailed("Authentication failed: Invalid username or password")
+            raise AuthenticationError("Authentication failed: Invalid username or password")
         self.user = user
         return b""
 
 
-_FIRST = ScramMechanism.SCRAM_SHA_256
+_DEFAULT_MECHANISM = ScramMechanism.SCRAM_SHA_256
 
 
 class ScramExchange:
-    """SCRAM: both sides prove that they know the password, and nobody sends it."""
+    """SCRAM: both sides prove that they know the password, without sending it."""
 
     lifetime_ms: int | None = None
 
@@ -103,77 +105,77 @@ class ScramExchange:
         self._mechanism = mechanism
         self._credentials = credentials
         self._nonce = nonce
-        self._spoken = ""  # the first message of each side, once they were sent
-        self._claimed = ""
+        self._first_messages = ""  # client-first-bare and server-first, which start the AuthMessage
+        self._claimed_user = ""
         self._header = ""
         self.user = ""
 
-    def answer(self, message: bytes) -> bytes:
-        """Answer the client's first message, or check its proof."""
-        return self._second(_text(message)) if self._spoken else self._first(_text(message))
+    def evaluate(self, message: bytes) -> bytes:
+        """Process the client-first message, or verify the proof in the client-final message."""
+        return self._client_final(_text(message)) if self._first_messages else self._client_first(_text(message))
 
-    def _first(self, text: str) -> bytes:
-        binding, acts_as, bare = [*text.split(",", 2), "", ""][:3]
+    def _client_first(self, text: str) -> bytes:
+        binding, authorization_id, bare = [*text.split(",", 2), "", ""][:3]
         fields = _fields(bare)
         if binding not in ("n", "y") or "n" not in fields or not fields.get("r"):
-            raise self._refused("the client-first message must have a user and a nonce, and no channel binding")
-        self._claimed = _unescaped(fields["n"])
-        if _unescaped(acts_as.removeprefix("a=")) not in ("", self._claimed):
-            raise AuthenticationFailed(
+            raise self._failure("the client-first message must have a user and a nonce, and no channel binding")
+        self._claimed_user = _unescaped(fields["n"])
+        if _unescaped(authorization_id.removeprefix("a=")) not in ("", self._claimed_user):
+            raise AuthenticationError(
                 "Authentication failed: Client requested an authorization id that is different from username"
             )
-        self._header = base64.b64encode(f"{binding},{acts_as},".encode()).decode()
-        credential = self._credentials.of(self._claimed, self._mechanism)
-        answer = (
+        self._header = base64.b64encode(f"{binding},{authorization_id},".encode()).decode()
+        credential = self._credentials.of(self._claimed_user, self._mechanism)
+        server_first = (
             f"r={fields['r']}{self._nonce},s={base64.b64encode(credential.salt).decode()},i={credential.iterations}"
         )
-        self._spoken = f"{bare},{answer}"
-        return answer.encode()
+        self._first_messages = f"{bare},{server_first}"
+        return server_first.encode()
 
-    def _second(self, text: str) -> bytes:
-        said, _, proof = text.rpartition(",p=")
-        fields = _fields(said)
-        spoken = f"{self._spoken},{said}".encode()
-        credential = self._credentials.of(self._claimed, self._mechanism)
-        # As in Kafka only the server's part of the nonce counts: librdkafka before 2.6.1 repeats its own.
+    def _client_final(self, text: str) -> bytes:
+        without_proof, _, proof = text.rpartition(",p=")
+        fields = _fields(without_proof)
+        auth_message = f"{self._first_messages},{without_proof}".encode()
+        credential = self._credentials.of(self._claimed_user, self._mechanism)
+        # As in Kafka, only the server's part of the nonce is checked: librdkafka before 2.6.1 repeats its own.
         is_bound = fields.get("c") == self._header and fields.get("r", "").endswith(self._nonce)
-        if not is_proof(self._mechanism, credential, spoken, _bytes(proof)) or not is_bound:
-            raise self._refused("invalid credentials")
-        self.user = self._claimed
-        return b"v=" + base64.b64encode(server_signature(self._mechanism, credential, spoken))
+        if not is_proof(self._mechanism, credential, auth_message, _bytes(proof)) or not is_bound:
+            raise self._failure("invalid credentials")
+        self.user = self._claimed_user
+        return b"v=" + base64.b64encode(server_signature(self._mechanism, credential, auth_message))
 
-    def _refused(self, reason: str) -> AuthenticationFailed:
+    def _failure(self, reason: str) -> AuthenticationError:
         name = self._mechanism.sasl_name
-        return AuthenticationFailed(
+        return AuthenticationError(
             f"Authentication failed during authentication due to {reason} with SASL mechanism {name}"
         )
 
 
 class OAuthBearerExchange:
-    """OAUTHBEARER (RFC 7628): the client sends a token, which names it and says how long that holds."""
+    """OAUTHBEARER (RFC 7628): the client sends a token that has its user name and an expiry time."""
 
     def __init__(self, credentials: Credentials) -> None:
         self._credentials = credentials
-        self._refusal = ""
+        self._token_error = ""
         self.user = ""
         self.lifetime_ms: int | None = None
 
-    def answer(self, message: bytes) -> bytes:
-        """Check the token. A client whose token is refused is told so, says that it has heard, and is turned away."""
-        if self._refusal:
-            raise AuthenticationFailed(f"Authentication failed: invalid token: {self._refusal}")
+    def evaluate(self, message: bytes) -> bytes:
+        """Validate the token. An invalid one gets an error challenge, and the client's next message then fails."""
+        if self._token_error:
+            raise AuthenticationError(f"Authentication failed: invalid token: {self._token_error}")
         header, *pairs = _text(message).split("\x01")
         kind, _, token = dict(pair.partition("=")[::2] for pair in pairs).get("auth", "").partition(" ")
-        acts_as = header.removeprefix("n,").removesuffix(",").removeprefix("a=")
+        authorization_id = header.removeprefix("n,").removesuffix(",").removeprefix("a=")
         if kind.lower() != "bearer":
-            raise AuthenticationFailed("Authentication failed: the message holds no bearer token")
+            raise AuthenticationError("Authentication failed: the message holds no bearer token")
         try:
             user, self.lifetime_ms = self._credentials.tokens.check(token, self._credentials.now_ms)
         except InvalidToken as error:
-            self._refusal = str(error)
+            self._token_error = str(error)
             return json.dumps({"status": "invalid_token"}).encode()
-        if acts_as not in ("", user):
-            raise AuthenticationFailed(
+        if authorization_id not in ("", user):
+            raise AuthenticationError(
                 "Authentication failed: Client requested an authorization id that is different from the token's"
             )
         self.user = user
@@ -185,14 +187,14 @@ MECHANISMS: Mapping[str, Callable[[Credentials, str], SaslExchange]] = {
     "OAUTHBEARER": lambda credentials, _nonce: OAuthBearerExchange(credentials),
     **{name: partial(ScramExchange, mechanism) for name, mechanism in SCRAM_BY_NAME.items()},
 }
-"""How a conversation begins: with what is known of users, and a number that was never used."""
+"""Exchange factories by mechanism name. Each takes the credentials and a fresh nonce."""
 
 
 def _text(message: bytes) -> str:
     try:
         return message.decode()
     except UnicodeDecodeError:
-        raise AuthenticationFailed("Authentication failed: the message is not UTF-8") from None
+        raise AuthenticationError("Authentication failed: the message is not UTF-8") from None
 
 
 def _bytes(text: str) -> bytes:
@@ -203,7 +205,7 @@ def _bytes(text: str) -> bytes:
 
 
 def _fields(text: str) -> dict[str, str]:
-    """Read `n=user,r=nonce`; what comes twice counts once, and the proof shows what was meant."""
+    """Parse `n=user,r=nonce`. The last duplicate wins, which is safe because the proof covers the whole message."""
     return {name: value for name, _, value in (part.partition("=") for part in text.split(","))}
 
 

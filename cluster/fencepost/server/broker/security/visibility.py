@@ -11,7 +11,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.security.acls import CLUSTER_NAME, Operation, Resource
 from fencepost.protocol.wire import ApiKey, Message
 from fencepost.protocol.wire.schema import default_of
-from fencepost.server.broker.apis.metadata import NOT_ASKED_FOR
+from fencepost.server.broker.apis.metadata import OPERATIONS_OMITTED
 from fencepost.server.broker.context import BrokerContext
 
 _DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -31,7 +31,7 @@ def resource_name(context: BrokerContext, item: Any) -> str | None:
 
 def _may_describe(context: BrokerContext, item: Any, resource: Resource = Resource.TOPIC) -> bool:
     name = resource_name(context, item)
-    return name is None or context.may(Operation.DESCRIBE, resource, name)
+    return name is None or context.is_authorized(Operation.DESCRIBE, resource, name)
 
 
 def _visible(context: BrokerContext, parent: Any, field: str, resource: Resource = Resource.TOPIC) -> Any:
@@ -45,12 +45,14 @@ def _blank(item: Any, keep: Iterable[str], **values: Any) -> Any:
 
 
 def _with_operations(context: BrokerContext, item: Any, field: str, resource: Resource) -> Any:
-    possible = getattr(item, field, NOT_ASKED_FOR)
+    possible = getattr(item, field, OPERATIONS_OMITTED)
     name = CLUSTER_NAME if resource is Resource.CLUSTER else resource_name(context, item)
-    if possible == NOT_ASKED_FOR or name is None:
+    if possible == OPERATIONS_OMITTED or name is None:
         return item
-    allowed = sum(1 << each for each in Operation if possible >> each & 1 and context.may(each, resource, name))
-    return replace(item, **{field: allowed if context.may(Operation.DESCRIBE, resource, name) else 0})
+    allowed = sum(
+        1 << each for each in Operation if possible >> each & 1 and context.is_authorized(each, resource, name)
+    )
+    return replace(item, **{field: allowed if context.is_authorized(Operation.DESCRIBE, resource, name) else 0})
 
 
 def _cluster(context: BrokerContext, _: Message, response: Message) -> Message:
@@ -64,22 +66,22 @@ def _topics(context: BrokerContext, request: Message, response: Message) -> Mess
 
 
 def _created_topics(context: BrokerContext, _: Message, response: Message) -> Message:
-    def reviewed(topic: Any) -> Any:
+    def filtered(topic: Any) -> Any:
         has_configs = topic.error_code == ErrorCode.NONE and hasattr(topic, "configs")
-        if not has_configs or context.may(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, topic.name):
+        if not has_configs or context.is_authorized(Operation.DESCRIBE_CONFIGS, Resource.TOPIC, topic.name):
             return topic
         return replace(topic, configs=(), num_partitions=-1, replication_factor=-1, topic_config_error_code=_DENIED)
 
-    return replace(response, topics=tuple(map(reviewed, response.topics)))
+    return replace(response, topics=tuple(map(filtered, response.topics)))
 
 
 def _listed_groups(context: BrokerContext, _: Message, response: Message) -> Message:
-    sees_all = context.may(Operation.DESCRIBE, Resource.CLUSTER)
+    sees_all = context.is_authorized(Operation.DESCRIBE, Resource.CLUSTER)
     return response if sees_all else _visible(context, response, "groups", Resource.GROUP)
 
 
 def _described_groups(context: BrokerContext, _: Message, response: Message) -> Message:
-    def reviewed(group: Any) -> Any:
+    def filtered(group: Any) -> Any:
         assignments = [
             getattr(each, name, None) for each in group.members for name in ("assignment", "target_assignment")
         ]
@@ -88,7 +90,7 @@ def _described_groups(context: BrokerContext, _: Message, response: Message) -> 
         message = "The group is assigned topics that this client may not describe."
         return _blank(group, ["group_id"], error_code=_DENIED, error_message=message)
 
-    return replace(response, groups=tuple(map(reviewed, response.groups)))
+    return replace(response, groups=tuple(map(filtered, response.groups)))
 
 
 def _offsets(context: BrokerContext, request: Message, response: Message, *, unknown: Mapping[str, Any]) -> Message:
@@ -96,7 +98,7 @@ def _offsets(context: BrokerContext, request: Message, response: Message, *, unk
     if not hasattr(response, "groups"):
         return _visible(context, response, "topics")  # requested topics were already checked
 
-    def reviewed(topic: Any) -> Any:
+    def filtered(topic: Any) -> Any:
         if _may_describe(context, topic):
             return topic
         partitions = tuple(
@@ -107,7 +109,7 @@ def _offsets(context: BrokerContext, request: Message, response: Message, *, unk
 
     all_topics = [group.group_id for group in request.groups if group.topics is None]
     groups = [_visible(context, each, "topics") if each.group_id in all_topics else each for each in response.groups]
-    return replace(response, groups=tuple(replace(each, topics=tuple(map(reviewed, each.topics))) for each in groups))
+    return replace(response, groups=tuple(replace(each, topics=tuple(map(filtered, each.topics))) for each in groups))
 
 
 def _listed_transactions(context: BrokerContext, _: Message, response: Message) -> Message:
