@@ -7,30 +7,10 @@ from random import Random
 import pytest
 
 import fencepost
-from fencepost.cli.scenarios.import_ import import_cluster
-from fencepost.scenario import make_all_plans, make_plan, read_document, run_in_simulation
+from fencepost.scenario import make_plan, run_in_simulation
 
 SAMPLES = Path(__file__).parent / "samples"
 TOPICS = (SAMPLES / "topics.txt").read_text()
-
-
-@pytest.fixture
-def imported(tmp_path, capsys):
-    """Imports sample files or literal texts, and returns the scenario and the notes."""
-
-    def run(*inputs, **options):
-        paths = [each if isinstance(each, Path) else tmp_path / f"input-{at}" for at, each in enumerate(inputs)]
-        for path, each in zip(paths, inputs, strict=True):
-            if isinstance(each, str):
-                path.write_text(each)
-        import_cluster(paths, **options)
-        out, err = capsys.readouterr()
-        assert "hunter2" not in out + err
-        document = read_document(out)
-        make_all_plans(document)
-        return document, " ".join(err.split())
-
-    return run
 
 
 @pytest.mark.parametrize(

@@ -26,7 +26,7 @@ def number_nodes(inventory: Inventory) -> None:
         mentioned = (
             number
             for number, other in sorted(inventory.nodes.items())
-            if not other.config
+            if not other.is_described
             and all(other is not each for each in inventory.unnumbered)
             and (other.is_broker == node.is_broker or (other.is_controller and node.is_controller))
         )
@@ -65,9 +65,11 @@ def complete_nodes(inventory: Inventory, config: Mapping[str, str], racks: Mappi
     known = len(inventory.brokers)
     for _ in range(inventory.voters - sum(node.is_controller for node in nodes.values())):
         is_combined = any(node.is_broker and node.is_controller for node in nodes.values())
-        undescribed = (key for key, node in nodes.items() if is_combined and not (node.config or node.is_controller))
+        undescribed = (
+            key for key, node in nodes.items() if is_combined and not (node.is_described or node.is_controller)
+        )
         inventory.node(next(undescribed, _free_id(inventory))).is_controller = True
-    described = [node for node in nodes.values() if node.config and node.is_controller]
+    described = [node for node in nodes.values() if node.is_described and node.is_controller]
     if described and all(node.is_broker for node in described):
         for node in nodes.values():
             node.is_broker = True

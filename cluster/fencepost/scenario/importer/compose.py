@@ -1,107 +1,115 @@
-"""Reads Compose files for the Apache, Confluent, Bitnami and wurstmeister Kafka images.
-
-Variables come from the project's `.env` file and their defaults, not from this process, so the result is repeatable.
-"""
+"""Finds the Kafka nodes among the services of a Compose project."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from pathlib import Path
-from typing import Any
+from collections.abc import Mapping, Sequence
+from pathlib import PurePosixPath
 
 from fencepost.lab.text_files import read_text
+from fencepost.scenario.importer.compose_project import ComposeFile, Service, resolve_services
+from fencepost.scenario.importer.images import UNKNOWN, Image, image_of
 from fencepost.scenario.importer.inventory import Inventory
 from fencepost.scenario.importer.properties import add_node
-from fencepost.scenario.importer.yaml_values import config_text, count, load_documents, mapping, sequence
+from fencepost.scenario.importer.yaml_values import count
 from fencepost.tools.errors import usage
+from fencepost.tools.property_files import parse_properties
 
 _NODE_KEYS = {"process.roles", "listeners", "advertised.listeners", "advertised.host.name", "node.id", "broker.id"}
-_IMAGE = re.compile(r"(?:^|/)(?:kafka|kafka-native|cp-kafka|cp-enterprise-kafka|cp-server|confluent-local)(?:[:@]|$)")
-_VARIABLE = re.compile(r"\$\$|\$(\w+)|\$\{(\w+)(?:(:?-)([^{}]*)|:?\?[^{}]*)?\}")
-_ASSIGNMENT = re.compile(r"""^[ \t]*(?:export )?(\w+)[ \t]*=[ \t]*(["']?)(.*?)\2(?:[ \t]+#.*|[ \t]*)$""", re.MULTILINE)
-_SEPARATORS = {"_": ".", "__": "_", "___": "-"}
-_EXTENDS_MAX = 10
-_REMEDY = "Resolve the file first: docker compose config | fencepost import -"
+_CLUSTER_ID_VARIABLES = ("CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID")
+_KAFKA_IMAGE = re.compile(r"(?:^|/)(?:kafka|kafka-native|cp-kafka|cp-server)(?:[:@]|$)")
 
 
-def read_compose(inventory: Inventory, document: object, path: Path) -> bool:
-    """Add the Kafka services of a Compose file. Return False if it has none. Raises LabError."""
-    variables = _env_file(path.parent / ".env") if (path.parent / ".env").is_file() else {}
-    services = mapping(document, "services")
-    if "include" in mapping(document):
-        raise usage(f"{path} includes other Compose files.", _REMEDY)
+def read_compose(inventory: Inventory, files: Sequence[ComposeFile]) -> bool:
+    """Add the Kafka services of the Compose files. Return False if they have none. Raises LabError."""
     found = False
-    for name in services:
-        service = _service(inventory, document, name, path)
-        config = {
-            _config_name(key): _interpolate(value, variables).strip()
-            for key, value in sorted(service["environment"].items(), key=lambda pair: pair[0].startswith("KAFKA_CFG_"))
-            if key.startswith("KAFKA_")
-        }
-        command = " ".join(map(config_text, [*sequence(service.get("entrypoint")), *sequence(service.get("command"))]))
-        # Setup jobs use the broker's image with a command of their own, and often with placeholder settings.
-        has_image = _IMAGE.search(config_text(service.get("image"))) is not None
-        has_settings = any(config.get(key, "ignored") != "ignored" for key in _NODE_KEYS)
-        if not has_settings and not (has_image and not command):
-            inventory.notes.omit("services that are not Kafka nodes", name)
-            continue
-        found = True
-        if command:
-            inventory.notes.omit("settings made by a service's command", name)
-        _add_topics(inventory, config.pop("create.topics", ""))
-        scale = config_text(mapping(service, "deploy").get("replicas", service.get("scale", 1)))
-        for _ in range(count(_interpolate(scale, variables), f"{path}: the replica count of {name}")):
-            add_node(inventory, config, f"{path} (service {name})")
+    for service in resolve_services(files, inventory.notes):
+        if _is_node(service):
+            _add_service(inventory, service)
+            found = True
+        else:
+            inventory.notes.omit("services that are not Kafka nodes", service.name)
     return found
 
 
-def _service(inventory: Inventory, document: object, name: str, path: Path, depth: int = 0) -> dict[str, Any]:
-    """Return a service merged with the one it extends, with its environment as a mapping."""
-    if depth > _EXTENDS_MAX or name not in mapping(document, "services"):
-        raise usage(f"{path}: cannot resolve `extends` for the service {name}.", _REMEDY)
-    service = mapping(document, "services", name)
-    environment = _environment(inventory, service, path.parent)
-    base: dict[str, Any] = {}
-    if extends := service.get("extends"):
-        if file := config_text(mapping(extends).get("file")):
-            path = path.parent / file
-            document = next(iter(load_documents(read_text(path), str(path))), None)
-        base = _service(inventory, document, config_text(mapping(extends).get("service", extends)), path, depth + 1)
-    return base | service | {"environment": base.get("environment", {}) | environment}
+def _is_node(service: Service) -> bool:
+    # Setup jobs use the broker's image with a command of their own, and often with placeholder settings.
+    config, _ = UNKNOWN.properties(service.environment)
+    has_settings = any(config.get(key, "ignored") != "ignored" for key in _NODE_KEYS)
+    has_image = image_of(service.image) is not UNKNOWN or _KAFKA_IMAGE.search(service.image) is not None
+    return has_settings or (has_image and not service.has_command)
 
 
-def _environment(inventory: Inventory, service: Mapping[str, Any], folder: Path) -> dict[str, str]:
-    environment: dict[str, str] = {}
-    for entry in sequence(service.get("env_file")):
-        path = folder / config_text(mapping(entry).get("path", entry))
-        if path.is_file():
-            environment |= _env_file(path)
+def _add_service(inventory: Inventory, service: Service) -> None:
+    image, notes = image_of(service.image), inventory.notes
+    environment = dict(service.environment)
+    if image is UNKNOWN:
+        notes.add("Assumed that the image of these services applies all KAFKA_ and KAFKA_CFG_ variables", service.name)
+    if service.has_command:
+        notes.omit("settings made by a service's command", service.name)
+    for variable in environment:
+        if variable.endswith("_COMMAND"):
+            notes.omit("variables that run a command", variable)
+    if topics := environment.pop("KAFKA_CREATE_TOPICS", ""):
+        if image.creates_topics:
+            _add_topics(inventory, topics)
         else:
-            inventory.notes.omit("env_file not found", str(path))
-    given = service.get("environment")
-    if isinstance(given, list):
-        given = dict(config_text(entry).partition("=")[::2] for entry in given)
-    return environment | {key: config_text(value) or f"${key}" for key, value in mapping(given).items()}
+            notes.omit("variables that the image ignores", "KAFKA_CREATE_TOPICS")
+    cluster_ids = [environment.pop(name) for name in _CLUSTER_ID_VARIABLES if name in environment]
+    if cluster_ids:
+        inventory.require_same_cluster("cluster IDs", {cluster_ids[0]}, service.source)
+    if version := image.kafka_version(service.image):
+        inventory.set_version(version)
+    config = _server_properties(inventory, service, image, environment)
+    for _ in range(service.replicas):
+        node = add_node(inventory, config, service.source)
+        node.is_ephemeral = _is_ephemeral(inventory, service, image, config)
 
 
-def _env_file(path: Path) -> dict[str, str]:
-    return {name: value for name, _, value in _ASSIGNMENT.findall(read_text(path))}
+def _server_properties(
+    inventory: Inventory, service: Service, image: Image, environment: Mapping[str, str]
+) -> dict[str, str]:
+    config, ignored = image.properties(environment)
+    for variable in ignored:
+        inventory.notes.omit("variables that the image ignores", variable)
+    for target in service.mounts:
+        if target.name in ("server.properties", "kafka.properties") and str(target) != image.properties_file:
+            inventory.notes.omit("mounted properties; give the file instead if the node reads it", service.name)
+    mounted = _mounted_properties(service, image)
+    if mounted is not None and image.file_disables_variables:
+        for name in config:
+            inventory.notes.omit("variables that the image ignores, because server.properties is mounted", name)
+        return mounted
+    return {**image.defaults, **(mounted or {}), **config} or dict(image.fallback)
 
 
-def _interpolate(text: str, variables: Mapping[str, str]) -> str:
-    def replace(match: re.Match[str]) -> str:
-        value = variables.get(match[1] or match[2])
-        if match[3] and (value is None or (not value and match[3] == ":-")):
-            return match[4]
-        return match[0] if value is None else value
+def _mounted_properties(service: Service, image: Image) -> dict[str, str] | None:
+    found = service.mount_of(image.properties_file) if image.properties_file else None
+    if found is None:
+        return None
+    target, mount = found
+    text, inside = mount.content, PurePosixPath(image.properties_file)
+    if mount.source is not None and (path := mount.source / inside.relative_to(target)).is_file():
+        text = read_text(path, or_latin_1=True)
+    is_config_mount = target in (inside, inside.parent)
+    if text is None and is_config_mount and not (mount.source and mount.source.is_dir()):
+        raise usage(
+            f"{service.source} mounts its configuration at {target}, but the mount's source cannot be read.",
+            "Run the import beside the mounted files, or give the node's server.properties instead.",
+        )
+    return None if text is None else {name: value.strip() for name, value in parse_properties(text).items()}
 
-    return _VARIABLE.sub(replace, text)
 
-
-def _config_name(variable: str) -> str:
-    name = variable.removeprefix("KAFKA_").removeprefix("CFG_").lower()
-    return re.sub("_{1,3}", lambda match: _SEPARATORS[match[0]], name)
+def _is_ephemeral(inventory: Inventory, service: Service, image: Image, config: Mapping[str, str]) -> bool:
+    directories = config.get("log.dirs") or config.get("log.dir") or image.log_dir
+    mounts = [service.mount_of(directory.strip()) for directory in directories.split(",")]
+    if None in mounts:
+        inventory.notes.add(
+            "Assumed that containers are restarted and not recreated, which would erase their storage, "
+            "because the log directory is not on a volume",
+            service.name,
+        )
+    return any(found is not None and found[1].is_tmpfs for found in mounts)
 
 
 def _add_topics(inventory: Inventory, text: str) -> None:

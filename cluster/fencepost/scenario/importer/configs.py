@@ -9,10 +9,9 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from fencepost.base.config.configs import DEFINITIONS
 from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.base.errors import KafkaError
-from fencepost.scenario.importer.inventory import Inventory, Notes
+from fencepost.scenario.importer.inventory import Notes
 from fencepost.scenario.language.client_configs import check_client
 from fencepost.scenario.language.schema import Client
 from fencepost.tools.errors import usage
@@ -25,26 +24,6 @@ _REASONS = {
     Basis.ABSENT: "not supported",
     Basis.IDLE: "no effect in Fencepost",
 }
-
-
-def broker_configs(inventory: Inventory) -> dict[str, str]:
-    """Return one set of configs for all nodes. Where they differ, the first broker's value is used."""
-    nodes = sorted(inventory.nodes.values(), key=lambda node: not node.is_broker)
-    merged: dict[str, str] = {}
-    per_broker = []
-    for node in filter(lambda node: node.config, nodes):
-        config = dict(node.config)
-        if inventory.zookeepers:
-            config["broker.session.timeout.ms"] = config.pop("zookeeper.session.timeout.ms", "18000")
-        config = server_configs(config, DEFINITIONS, inventory.notes)
-        merged = config | merged
-        per_broker += [config] if node.is_broker else []
-    if not per_broker:
-        inventory.notes.add("Assumed Kafka's default broker configs, because the input has none")
-    for name in merged:
-        if len({config.get(name, DEFINITIONS[name].default) for config in per_broker}) > 1:
-            inventory.notes.add("Used the first value for all brokers, although it differs between them", name)
-    return dict(sorted(merged.items()))
 
 
 def server_configs(given: Mapping[str, str], table: Mapping[str, ConfigDefinition], notes: Notes) -> dict[str, str]:

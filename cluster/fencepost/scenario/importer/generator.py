@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Container, Mapping
+from collections.abc import Container, Mapping, Sequence
 from typing import Any
 
 import yaml
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs
 from fencepost.scenario.importer import completion
-from fencepost.scenario.importer.configs import broker_configs, client_settings, server_configs
-from fencepost.scenario.importer.inventory import ELR_FEATURE, Inventory
+from fencepost.scenario.importer.configs import client_settings, server_configs
+from fencepost.scenario.importer.inventory import ELR_FEATURE, Inventory, Node
 from fencepost.scenario.importer.reduction import reduce_cluster
+from fencepost.scenario.importer.roles import cluster_configs
 from fencepost.tools.errors import usage
 
 _FAULT_AT_S = 3
@@ -35,7 +36,7 @@ def generate_scenario(
 ) -> str:
     """Return the scenario as YAML, and add its assumptions to the inventory's notes. Raises LabError."""
     completion.number_nodes(inventory)
-    config = broker_configs(inventory)
+    config = cluster_configs(inventory)
     for topic in inventory.topics.values():
         topic.config = server_configs(topic.config, TOPIC_DEFINITIONS, inventory.notes)
     config |= completion.extract_internal_topics(inventory)
@@ -127,21 +128,55 @@ def _clients(inventory: Inventory, defaults: Configs) -> dict[str, Any]:
 
 
 def _variants(inventory: Inventory, outage_s: int, *, lags: bool) -> dict[str, Any]:
-    def variant(fault: Mapping[str, str], seconds: int) -> dict[str, Any]:
-        step = {"id": "fault", "at": f"{_FAULT_AT_S}s", **fault}
-        steps = [dict(_LAG, apis=["Fetch"]), step] if lags and "kill" in fault else [step]
+    def variant(faults: Sequence[Mapping[str, Any]], seconds: int) -> dict[str, Any]:
+        steps = [{"id": "fault", "at": f"{_FAULT_AT_S}s", **fault} for fault in faults]
         return {"patch": {"duration": f"{_FAULT_AT_S + seconds + _SETTLE_S}s", "steps": steps}}
 
-    targets = {f"b{number}": f"b{number}" for number in inventory.brokers}
-    racks = sorted({node.rack for node in inventory.nodes.values() if node.rack})
-    targets |= {f"rack-{rack}": f"rack({rack})" for rack in racks}
-    variants = {
-        f"lose-{name}": variant({"kill": each, "for": f"{outage_s}s"}, outage_s) for name, each in targets.items()
-    }
-    rolling = {"rolling-restart": "brokers", "down": f"{_RESTART_S}s", "up": f"{_RESTART_S}s"}
-    variants["rolling-restart"] = variant(rolling, (2 * _RESTART_S + 2) * len(inventory.brokers))
-    power_loss = variant({"power-off": "nodes", "for": f"{_RESTART_S}s"}, _RESTART_S + outage_s)
+    def loss(selector: str, lost: Sequence[str]) -> dict[str, Any]:
+        erased = [name for name in lost if nodes[name].is_ephemeral]
+        kept = [name for name in lost if name not in erased]
+        faults: list[dict[str, Any]] = [dict(_LAG, apis=["Fetch"])] if lags else []
+        if erased:
+            faults.append({"id": "erase" if kept else "fault", "wipe": erased, "for": f"{outage_s}s"})
+        if kept:
+            faults.append({"kill": kept if erased else selector, "for": f"{outage_s}s"})
+        return variant(faults, outage_s)
+
+    nodes = _named_nodes(inventory)
+    brokers = [f"b{number}" for number in inventory.brokers]
+    variants = {f"lose-{name}": loss(name, [name]) for name in brokers}
+    for rack in sorted({node.rack for node in nodes.values() if node.rack}):
+        variants[f"lose-rack-{rack}"] = loss(f"rack({rack})", [name for name in nodes if nodes[name].rack == rack])
+    rolling: list[dict[str, Any]] = [{"rolling-restart": "brokers", "down": f"{_RESTART_S}s", "up": f"{_RESTART_S}s"}]
+    turn_s = 2 * _RESTART_S + 2
+    if ephemeral := [name for name, node in nodes.items() if node.is_ephemeral]:
+        inventory.notes.add(
+            "Ephemeral storage is erased when a node is lost or restarted; power-loss shows the case that it survives",
+            *ephemeral,
+        )
+        turn_s += outage_s
+        rolling = [
+            step
+            for turn, name in enumerate(brokers)
+            for step in _restart(name, _FAULT_AT_S + turn * turn_s, erases=name in ephemeral)
+        ]
+    variants["rolling-restart"] = variant(rolling, turn_s * len(brokers))
+    power_loss = variant([{"power-off": "nodes", "for": f"{_RESTART_S}s"}], _RESTART_S + outage_s)
     return variants | {"power-loss": power_loss | {"verdicts": {"durable": "any"}}}
+
+
+def _restart(name: str, at_s: int, *, erases: bool) -> list[dict[str, Any]]:
+    stop = {"id": f"stop-{name}", "at": f"{at_s}s", "stop": name, "for": f"{_RESTART_S}s"}
+    wipe = {"id": f"erase-{name}", "at": f"{at_s + _RESTART_S - 1}s", "wipe": name, "for": "1s"}
+    return [stop, wipe] if erases else [stop]
+
+
+def _named_nodes(inventory: Inventory) -> dict[str, Node]:
+    """Return the nodes by their names in the scenario."""
+    voters = [node for _, node in sorted(inventory.nodes.items()) if node.is_controller]
+    dedicated = [] if all(node.is_broker for node in voters) else voters
+    brokers = {f"b{number}": node for number, node in inventory.brokers.items()}
+    return brokers | {f"c{index}": node for index, node in enumerate(dedicated, 1)}
 
 
 def _rename_racks(inventory: Inventory) -> None:

@@ -22,6 +22,11 @@ class Node:
     is_controller: bool = False
     rack: str = ""
     config: dict[str, str] = field(default_factory=dict)
+    is_described: bool = False
+    """Whether a source gives its configs. Other nodes are known only from replica lists or the quorum."""
+
+    is_ephemeral: bool = False
+    """Whether a restart erases its storage."""
 
 
 @dataclass(slots=True)
@@ -68,6 +73,12 @@ class Inventory:
     voters: int = 0
     """The size of a dynamic quorum, which is configured by addresses instead of IDs."""
 
+    is_running: bool = False
+    """Whether the brokers' configs were read from a running cluster."""
+
+    identities: dict[str, tuple[str, set[str]]] = field(default_factory=dict)
+    """For each thing that identifies a cluster, the first source that gave it and the values so far."""
+
     features: dict[str, int] = field(default_factory=dict)
     topics: dict[str, Topic] = field(default_factory=dict)
     producers: dict[str, dict[str, str]] = field(default_factory=dict)
@@ -78,6 +89,29 @@ class Inventory:
     def brokers(self) -> dict[int, Node]:
         """The brokers, in order of ID."""
         return {number: node for number, node in sorted(self.nodes.items()) if node.is_broker}
+
+    @property
+    def has_elr(self) -> bool:
+        """Whether the cluster has eligible leader replicas, as new ones do unless a source shows otherwise."""
+        return not self.zookeepers and self.features.get(ELR_FEATURE) != 0
+
+    def set_version(self, version: tuple[int, int]) -> None:
+        """Record the Kafka release of a node, or the cluster's metadata version."""
+        if version < (4, 1) and ELR_FEATURE not in self.features:
+            self.features[ELR_FEATURE] = 0
+            self.notes.add(
+                "Simulated Kafka 4.2 without eligible leader replicas, because the cluster is older than 4.1"
+            )
+
+    def require_same_cluster(self, what: str, values: set[str], source: str) -> None:
+        """Raise LabError if a source has none of the values, such as quorum addresses, that earlier ones gave."""
+        first, known = self.identities.setdefault(what, (source, set()))
+        if known and values and known.isdisjoint(values):
+            raise usage(
+                f"{first} and {source} belong to different clusters: their {what} differ.",
+                "Import one cluster at a time. `docker compose config SERVICE...` prints only the given services.",
+            )
+        known |= values
 
     def node(self, number: int) -> Node:
         """Return a node, adding it if it is new."""

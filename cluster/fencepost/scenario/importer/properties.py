@@ -39,14 +39,15 @@ def read_properties(inventory: Inventory, text: str, source: str) -> bool:
     return True
 
 
-def add_node(inventory: Inventory, properties: Mapping[str, str], source: str) -> None:
+def add_node(inventory: Inventory, properties: Mapping[str, str], source: str) -> Node:
     """Add the node that server properties describe, and the quorum that they name. Raises LabError."""
     config = dict(properties)
+    _require_same_quorum(inventory, config, source)
     roles = config.pop("process.roles", "") or "broker"
     number = config.pop("node.id", config.pop("broker.id", ""))
     if number.isdecimal():
         node = inventory.node(int(number))
-        if node.config:
+        if node.is_described:
             raise usage(f"{source} configures node {number} a second time.", "Give one file per node of one cluster.")
     else:
         node = Node()
@@ -60,4 +61,23 @@ def add_node(inventory: Inventory, properties: Mapping[str, str], source: str) -
         inventory.voters = max(inventory.voters, len(quorum.split(",")))
     if ensemble := config.pop("zookeeper.connect", ""):
         inventory.zookeepers = max(inventory.zookeepers, len(ensemble.split(",")))
-    node.config = config
+    node.config, node.is_described = config, True
+    return node
+
+
+def _require_same_quorum(inventory: Inventory, config: Mapping[str, str], source: str) -> None:
+    voters = config.get("controller.quorum.voters", "")
+    if voter_ids := sorted(re.findall(r"(\d+)@", voters)):
+        inventory.require_same_cluster("quorum voters", {",".join(voter_ids)}, source)
+    ensemble, _, chroot = config.get("zookeeper.connect", "").partition("/")
+    if ensemble:
+        inventory.require_same_cluster("ZooKeeper paths", {chroot}, source)
+    controllers = f"{voters},{config.get('controller.quorum.bootstrap.servers', '')}"
+    inventory.require_same_cluster("controller addresses", _hosts(controllers), source)
+    inventory.require_same_cluster("ZooKeeper addresses", _hosts(ensemble), source)
+
+
+def _hosts(addresses: str) -> set[str]:
+    """Return the host names that every node would write alike: no IP address, `localhost` or domain."""
+    hosts = (address.strip().rpartition("@")[2].partition(":")[0].lower() for address in addresses.split(","))
+    return {host.partition(".")[0] for host in hosts if host[:1].isalpha() and host != "localhost"}

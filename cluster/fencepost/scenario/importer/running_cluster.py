@@ -17,9 +17,10 @@ _TOPICS_PER_REQUEST = 200
 
 def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
     """Add the cluster's nodes and topics. Raises LabError if a request fails, instead of assuming defaults."""
+    inventory.is_running = True
     for broker in client.nodes():
         node = inventory.node(broker.node_id)
-        node.is_broker, node.rack = True, broker.rack or ""
+        node.is_broker, node.is_described, node.rack = True, True, broker.rack or ""
         (result,) = client.ask_node(broker, ApiKey.DESCRIBE_CONFIGS, _request(_BROKER, [str(broker.node_id)])).results
         node.config = {each.name: each.value or "" for each in _configs(result) if each.config_source != _DEFAULT}
         if ensemble := node.config.pop("zookeeper.connect", ""):

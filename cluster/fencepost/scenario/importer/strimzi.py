@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -10,6 +11,18 @@ from fencepost.scenario.importer.yaml_values import config_text, count, mapping,
 from fencepost.tools.errors import usage
 
 _ZONES = ("zone-a", "zone-b", "zone-c")
+_RESERVED_PREFIXES = ("broker.", "controller.", "listener", "advertised.", "log.dir", "metadata.log.dir", "node.id")
+_RESERVED_EXCEPTIONS = (
+    "broker.heartbeat.interval.ms",
+    "broker.session.timeout.ms",
+    "controller.quorum.election.backoff.max.ms",
+    "controller.quorum.election.timeout.ms",
+    "controller.quorum.fetch.timeout.ms",
+    "controller.socket.timeout.ms",
+)
+"""The operator drops configs with a reserved prefix, except for these."""
+
+_USED_KEYS = ("kafka", "zookeeper", "config", "replicas", "rack", "roles", "storage", "version", "metadataVersion")
 _AFFINITY = ("template", "pod", "affinity", "nodeAffinity", "requiredDuringSchedulingIgnoredDuringExecution")
 
 
@@ -24,12 +37,23 @@ def read_strimzi(inventory: Inventory, resources: Sequence[Mapping[str, Any]]) -
             continue
         kinds[kind].append(resource)
         label = mapping(resource, "metadata", "labels").get("strimzi.io/cluster")
+        namespace = config_text(mapping(resource, "metadata").get("namespace"))
+        inventory.require_same_cluster("namespaces", {namespace} - {""}, f"{kind} {_name(resource)}")
         clusters.add(_name(resource) if kind == "Kafka" else config_text(label))
     if len(clusters - {""}) > 1 or len(kinds["Kafka"]) > 1:
         names = ", ".join(sorted(clusters - {""}))
         raise usage(f"The resources belong to more than one cluster: {names}.", "Import one cluster at a time.")
     spec = mapping(next(iter(kinds["Kafka"]), None), "spec")
     kafka = mapping(spec, "kafka")
+    if kinds["Kafka"] and not inventory.is_running and _has_described_nodes(inventory):
+        raise usage("The Kafka resource and another file both describe nodes.", "Import one cluster at a time.")
+    if version := re.match(r"(\d{1,2})\.(\d{1,2})", config_text(kafka.get("metadataVersion", kafka.get("version")))):
+        inventory.set_version((int(version[1]), int(version[2])))
+    annotations = mapping(next(iter(kinds["Kafka"]), None), "metadata", "annotations")
+    if "zookeeper" in spec and "replicas" in kafka and annotations.get("strimzi.io/node-pools") != "enabled":
+        for pool in kinds["KafkaNodePool"]:
+            inventory.notes.omit("node pools, which Strimzi ignores without its node-pools annotation", _name(pool))
+        kinds["KafkaNodePool"].clear()
     if "zookeeper" in spec:
         inventory.zookeepers = count(mapping(spec, "zookeeper").get("replicas"), "spec.zookeeper.replicas")
     if kinds["Kafka"] and not kinds["KafkaNodePool"]:
@@ -38,9 +62,9 @@ def read_strimzi(inventory: Inventory, resources: Sequence[Mapping[str, Any]]) -
         _add_pool(inventory, {"spec": {**kafka, "roles": ["broker"]}}, kafka)
     for pool in kinds["KafkaNodePool"]:
         _add_pool(inventory, pool, kafka)
-    for key in (*spec, *kafka):
-        if key not in ("kafka", "zookeeper", "config", "replicas", "rack"):
-            inventory.notes.omit("deployment settings of the Kafka resource", key)
+    for key in (*spec, *kafka, *(key for pool in kinds["KafkaNodePool"] for key in mapping(pool, "spec"))):
+        if key not in _USED_KEYS:
+            inventory.notes.omit("deployment settings of the Strimzi resources", key)
     for resource in kinds["KafkaTopic"]:
         _add_topic(inventory, resource)
 
@@ -52,8 +76,13 @@ def _add_pool(inventory: Inventory, pool: Mapping[str, Any], kafka: Mapping[str,
         raise usage(f"The node pool {_name(pool)} has no roles.", "Set spec.roles to broker, controller or both.")
     numbers = sequence(mapping(pool, "status").get("nodeIds"))
     zones = _zones(inventory, spec, mapping(kafka, "rack"))
+    config = _server_config(inventory, kafka)
+    is_ephemeral = _is_ephemeral(inventory, mapping(spec, "storage"), _name(pool) or "spec.kafka")
+    if "config" in spec and pool.get("kind"):
+        inventory.notes.omit("a node pool has no config; Strimzi uses that of the Kafka resource", _name(pool))
     for index in range(count(spec.get("replicas"), f"The replica count of {_name(pool) or 'spec.kafka'}")):
-        node = Node("broker" in roles, "controller" in roles, config=_config(kafka))
+        node = Node("broker" in roles, "controller" in roles, config=config, is_ephemeral=is_ephemeral)
+        node.is_described = bool(kafka)
         peers = (*inventory.nodes.values(), *inventory.unnumbered)
         used = [peer.rack for peer in peers if peer.is_broker == node.is_broker]
         node.rack = min(zones, key=used.count, default="")
@@ -61,6 +90,31 @@ def _add_pool(inventory: Inventory, pool: Mapping[str, Any], kafka: Mapping[str,
             inventory.nodes[count(numbers[index], "A node ID", 2**31 - 1)] = node
         else:
             inventory.unnumbered.append(node)
+
+
+def _has_described_nodes(inventory: Inventory) -> bool:
+    return any(node.is_described for node in (*inventory.nodes.values(), *inventory.unnumbered))
+
+
+def _server_config(inventory: Inventory, kafka: Mapping[str, Any]) -> dict[str, str]:
+    config = {}
+    for name, value in _config(kafka).items():
+        if name.startswith(_RESERVED_PREFIXES) and name not in _RESERVED_EXCEPTIONS:
+            inventory.notes.omit("Strimzi ignores it", name)
+        else:
+            config[name] = value
+    return config
+
+
+def _is_ephemeral(inventory: Inventory, storage: Mapping[str, Any], pool: str) -> bool:
+    volumes = (
+        [mapping(each) for each in sequence(storage.get("volumes"))] if storage.get("type") == "jbod" else [storage]
+    )
+    if len(volumes) > 1:
+        inventory.notes.add(
+            "Modeled the JBOD volumes of a node as one disk, which is ephemeral if any of them is", pool
+        )
+    return any(volume.get("type") == "ephemeral" for volume in volumes)
 
 
 def _zones(inventory: Inventory, pool: Mapping[str, Any], rack: Mapping[str, Any]) -> Sequence[str]:
@@ -81,6 +135,10 @@ def _zones(inventory: Inventory, pool: Mapping[str, Any], rack: Mapping[str, Any
 def _add_topic(inventory: Inventory, resource: Mapping[str, Any]) -> None:
     spec = mapping(resource, "spec")
     name = config_text(spec.get("topicName")) or _name(resource)
+    if config_text(mapping(resource, "metadata", "annotations").get("strimzi.io/managed")) == "false":
+        inventory.notes.add(
+            "Assumed that these topics match their resources, although Strimzi does not manage them", name
+        )
     topic = inventory.topic(name)
     topic.partitions = count(spec.get("partitions", 0), f"The partition count of {name}", 1_000_000)
     topic.replication_factor = count(spec.get("replicas", 0), f"The replication factor of {name}")

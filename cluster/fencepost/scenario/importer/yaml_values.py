@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any
 
 import yaml
@@ -9,17 +10,26 @@ import yaml
 from fencepost.tools.errors import usage
 
 
+@dataclass(frozen=True)
+class Replacement:
+    """A value that replaces the one in an earlier Compose file instead of merging with it. None removes that value."""
+
+    value: object
+
+
 class _Loader(yaml.SafeLoader):
-    """Accepts application tags such as Compose's `!override`."""
+    """Reads Compose's `!reset` and `!override`, and ignores other application tags."""
 
 
 def _untagged(loader: yaml.SafeLoader, _: str, node: yaml.Node) -> object:
     if isinstance(node, yaml.MappingNode):
-        return loader.construct_mapping(node)
-    return loader.construct_sequence(node) if isinstance(node, yaml.SequenceNode) else node.value
+        return loader.construct_mapping(node, deep=True)
+    return loader.construct_sequence(node, deep=True) if isinstance(node, yaml.SequenceNode) else node.value
 
 
 yaml.add_multi_constructor("!", _untagged, _Loader)
+yaml.add_constructor("!reset", lambda loader, node: Replacement(None), _Loader)
+yaml.add_constructor("!override", lambda loader, node: Replacement(_untagged(loader, "", node)), _Loader)
 
 
 def load_documents(text: str, source: str) -> list[Any]:

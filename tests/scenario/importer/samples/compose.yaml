@@ -5,7 +5,7 @@ x-kafka: &kafka
   KAFKA_SSL_KEY_PASSWORD: hunter2
 services:
   one:
-    image: bitnami/kafka:3.9
+    image: example/kafka:3.9
     environment:
       - KAFKA_CFG_NODE_ID=0
       - KAFKA_CFG_MIN_INSYNC_REPLICAS=2

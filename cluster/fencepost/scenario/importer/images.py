@@ -1,0 +1,128 @@
+"""How each Kafka image turns variables and mounted files into server properties. The rules are from its scripts."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+_SEPARATORS = {"_": ".", "__": "_", "___": "-"}
+
+_SINGLE_COPY = {
+    "offsets.topic.replication.factor": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
+}
+"""The settings of Kafka's sample server.properties that matter in a failure."""
+
+_STANDALONE = {"node.id": "1", "process.roles": "broker,controller", "controller.quorum.voters": "1@localhost"}
+
+_BITNAMI_ALIASES = {
+    name: name
+    for name in (
+        *("ADVERTISED_LISTENERS", "BROKER_ID", "NODE_ID", "PROCESS_ROLES", "LISTENERS", "LOG_DIRS", "NUM_PARTITIONS"),
+        *("CONTROLLER_QUORUM_VOTERS", "CONTROLLER_QUORUM_BOOTSTRAP_SERVERS", "ZOOKEEPER_CONNECT"),
+        *("AUTO_CREATE_TOPICS_ENABLE", "DEFAULT_REPLICATION_FACTOR", "DELETE_TOPIC_ENABLE", "MESSAGE_MAX_BYTES"),
+        *("LOG_FLUSH_INTERVAL_MESSAGES", "LOG_FLUSH_INTERVAL_MS", "LOG_MESSAGE_FORMAT_VERSION", "LOG_SEGMENT_BYTES"),
+        *("LOG_RETENTION_BYTES", "LOG_RETENTION_HOURS", "INTER_BROKER_LISTENER_NAME", "LISTENER_SECURITY_PROTOCOL_MAP"),
+        *("OFFSETS_TOPIC_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR"),
+        *("TRANSACTION_STATE_LOG_REPLICATION_FACTOR", "NUM_RECOVERY_THREADS_PER_DATA_DIR", "NUM_IO_THREADS"),
+        *("NUM_NETWORK_THREADS", "SOCKET_RECEIVE_BUFFER_BYTES", "SOCKET_REQUEST_MAX_BYTES", "SOCKET_SEND_BUFFER_BYTES"),
+    )
+} | {"LOGS_DIRS": "LOG_DIRS", "SEGMENT_BYTES": "LOG_SEGMENT_BYTES", "MAX_MESSAGE_BYTES": "MESSAGE_MAX_BYTES"}
+"""The variables that also work without `CFG_`, and then take precedence."""
+
+
+@dataclass(frozen=True)
+class Image:
+    """The rules of one family of images."""
+
+    repository: str
+    """A regular expression for the image's name without its registry and tag."""
+
+    log_dir: str
+    reads_plain: bool = True
+    """Whether any `KAFKA_X` variable sets the config `x`."""
+
+    reads_cfg: bool = False
+    """Whether any `KAFKA_CFG_X` variable sets the config `x`."""
+
+    aliases: Mapping[str, str] = field(default_factory=dict)
+    defaults: Mapping[str, str] = field(default_factory=dict)
+    fallback: Mapping[str, str] = field(default_factory=dict)
+    """The configs that apply only if neither a variable nor a file sets any."""
+
+    properties_file: str = ""
+    """Where a mounted file is read. Variables override it, unless `file_disables_variables` is set."""
+
+    file_disables_variables: bool = False
+    creates_topics: bool = False
+    major_offset: int = 0
+    """The tag's major version minus Kafka's."""
+
+    def properties(self, environment: Mapping[str, str]) -> tuple[dict[str, str], list[str]]:
+        """Return the configs that the variables set, and the names of the Kafka variables that the image ignores."""
+        plain, prefixed, aliased, ignored = {}, {}, {}, []
+        for variable, value in environment.items():
+            name = variable.removeprefix("KAFKA_")
+            if variable.endswith("_COMMAND") or name == variable:
+                continue
+            if name in self.aliases:
+                aliased[_config_name(self.aliases[name])] = value.strip()
+            elif name.startswith("CFG_") and self.reads_cfg:
+                prefixed[_config_name(name.removeprefix("CFG_"))] = value.strip()
+            elif not name.startswith("CFG_") and self.reads_plain:
+                plain[_config_name(name)] = value.strip()
+            else:
+                ignored.append(variable)
+        return plain | prefixed | aliased, ignored
+
+    def kafka_version(self, reference: str) -> tuple[int, int] | None:
+        """Return the Kafka release that an image's tag names. It is only accurate from Kafka 3.0 on."""
+        tag = re.search(r":(?:2\.1\d-)?(\d{1,2})\.(\d{1,2})[^/]*$", reference.partition("@")[0])
+        return None if tag is None or self is UNKNOWN else (int(tag[1]) - self.major_offset, int(tag[2]))
+
+
+UNKNOWN = Image("", "", reads_cfg=True, creates_topics=True)
+"""Any other image. Both forms of variable are assumed to work."""
+
+_IMAGES = (
+    Image(
+        "apache/kafka(-native)?",
+        "/tmp/kafka-logs",
+        fallback=_STANDALONE | _SINGLE_COPY,
+        properties_file="/mnt/shared/config/server.properties",
+    ),
+    Image("confluentinc/cp-(kafka|enterprise-kafka|server)", "/var/lib/kafka/data", major_offset=4),
+    Image(
+        "confluentinc/confluent-local",
+        "/tmp/kraft-combined-logs",
+        defaults=_STANDALONE | _SINGLE_COPY | {"group.initial.rebalance.delay.ms": "0"},
+        major_offset=4,
+    ),
+    Image(
+        "bitnami(legacy|secure)?/kafka",
+        "/bitnami/kafka/data",
+        reads_plain=False,
+        reads_cfg=True,
+        aliases=_BITNAMI_ALIASES,
+        defaults=_SINGLE_COPY,
+        properties_file="/bitnami/kafka/config/server.properties",
+        file_disables_variables=True,
+    ),
+    Image(
+        "wurstmeister/kafka",
+        "/kafka/kafka-logs",
+        defaults=_SINGLE_COPY | {"group.initial.rebalance.delay.ms": "0"},
+        creates_topics=True,
+    ),
+)
+
+
+def image_of(reference: str) -> Image:
+    """Return the rules for an image reference such as `docker.io/apache/kafka:4.2.0`."""
+    return next((each for each in _IMAGES if re.search(rf"(^|/){each.repository}([:@]|$)", reference)), UNKNOWN)
+
+
+def _config_name(name: str) -> str:
+    return re.sub("_{1,3}", lambda match: _SEPARATORS[match[0]], name.lower())
