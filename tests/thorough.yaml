@@ -22,7 +22,7 @@
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transaction_results, keeps: leader-kill, instead: one fault}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_response_before_commit, instead: tests/mutants has similar bugs}
-- {tests: tests/protocol/records/test_record_pieces.py::test_what_is_cut_short, instead: tests/protocol/records/test_record_validation.py}
+- {tests: tests/protocol/records/test_record_pieces.py::test_truncated_or_corrupt, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_a_copy_of_an_exercise, instead: tests/ui/test_exported_course.py}
 - {tests: tests/server/broker/test_client_quotas.py::test_a_batch_that_is_larger, instead: the other tests of that file}
@@ -35,8 +35,8 @@
 - {tests: tests/scenario/run/test_run_command.py::test_exploring_finds_nothing, instead: tests/scenario/explore/test_exploring.py}
 - {tests: tests/server/controller/test_reassignments_in_simulation.py::test_reassignment_with_node_kills_loses_no_acknowledged_record, instead: tests/server/replication has the rules}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
-- {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_produce, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
-- {tests: tests/protocol/wire/test_codec_against_kio.py::test_a_fetch, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
+- {tests: tests/protocol/wire/test_codec_against_kio.py::test_produce_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
+- {tests: tests/protocol/wire/test_codec_against_kio.py::test_fetch_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, a_bad_scenario, kept_under_its_name, kept_run_that_cannot, report_that_cannot, without_topics, variant_that_is_named], instead: exit codes and one replay}
 - {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_is_balanced, uniform_is_stable], instead: the other tests of that file}
 - {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|member_is_killed', instead: one coordinator crash and one member crash}

@@ -20,27 +20,27 @@ def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
     key_offsets = compaction._OffsetMap
     original = key_offsets.__init__
 
-    class Firsts(dict[bytes, int]):
+    class FirstOffsets(dict[bytes, int]):
         def __setitem__(self, key: bytes, offset: int) -> None:
             self.setdefault(key, offset)
 
     def start(keys: compaction._OffsetMap, memory_bytes: int) -> None:
         original(keys, memory_bytes)
-        keys._offsets = Firsts()
+        keys._offsets = FirstOffsets()
 
     patch.setattr(key_offsets, "__init__", start)
     patch.setattr(key_offsets, "is_superseded", lambda keys, key, offset: offset > keys._offsets.get(key, offset))
 
 
 def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
-    """`delete.retention.ms` is ignored: the first compaction removes a tombstone."""
+    """`delete.cleaner.ms` is ignored: the first compaction removes a tombstone."""
     original = compaction._SegmentCleaner._should_retain
 
-    def stays(retention: compaction._SegmentCleaner, record: Record, header: BatchHeader) -> bool:
-        is_known = record.offset < retention._offset_map.end_offset
-        return original(retention, record, header) and not (is_known and record.value is None)
+    def should_retain(cleaner: compaction._SegmentCleaner, record: Record, header: BatchHeader) -> bool:
+        is_mapped = record.offset < cleaner._offset_map.end_offset
+        return original(cleaner, record, header) and not (is_mapped and record.value is None)
 
-    patch.setattr(compaction._SegmentCleaner, "_should_retain", stays)
+    patch.setattr(compaction._SegmentCleaner, "_should_retain", should_retain)
 
 
 def compact_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:

@@ -22,8 +22,8 @@ from fencepost.server.node.active_controller import ActiveController
 def forget_the_epochs_of_a_proposal(patch: pytest.MonkeyPatch) -> None:
     """AlterPartition is accepted without checking its sender or epochs; only its members are validated."""
 
-    def check_proposal(image: MetadataImage, partition: PartitionState, wanted: Any, sender: NodeId) -> ErrorCode:
-        is_eligible = all(isr._is_eligible(image, member) for member in wanted.new_isr)
+    def check_proposal(image: MetadataImage, partition: PartitionState, proposal: Any, sender: NodeId) -> ErrorCode:
+        is_eligible = all(isr._is_eligible(image, member) for member in proposal.new_isr)
         return ErrorCode.NONE if is_eligible else ErrorCode.INELIGIBLE_REPLICA
 
     patch.setattr(isr, "check_proposal", check_proposal)
@@ -33,10 +33,10 @@ def keep_a_fenced_broker_in_the_isr(patch: pytest.MonkeyPatch) -> None:
     """A fenced broker is not removed from any ISR."""
     original = brokers.remove_from_isrs
 
-    def take_out(image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any) -> Records:
+    def remove_from_isrs(image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any) -> Records:
         return original(image, configs, broker_id, *has_lost) if has_lost else ()
 
-    patch.setattr(brokers, "remove_from_isrs", take_out)
+    patch.setattr(brokers, "remove_from_isrs", remove_from_isrs)
 
 
 def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:

@@ -22,36 +22,36 @@ from fencepost.server.transactions import rules
 from fencepost.server.transactions.transaction import Transaction
 
 
-def _answer_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
+def _respond_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
     original = HostedShard._respond_when_committed
 
-    def answer(hosted: HostedShard[Any], answers: Sequence[Any]) -> None:
+    def respond(hosted: HostedShard[Any], answers: Sequence[Any]) -> None:
         if hosted.partition.topic_partition.topic == topic:
             hosted._respond(answers)
         else:
             original(hosted, answers)
 
-    patch.setattr(HostedShard, "_respond_when_committed", answer)
+    patch.setattr(HostedShard, "_respond_when_committed", respond)
 
 
 def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:
     """A group coordinator responds before its record is committed."""
-    _answer_at_once(patch, CONSUMER_OFFSETS.name)
+    _respond_at_once(patch, CONSUMER_OFFSETS.name)
 
 
 def write_markers_before_the_decision_is_durable(patch: pytest.MonkeyPatch) -> None:
     """A transaction coordinator writes markers before PrepareCommit is committed."""
-    _answer_at_once(patch, TRANSACTION_STATE.name)
+    _respond_at_once(patch, TRANSACTION_STATE.name)
 
 
 def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:
     """Every member receives the first member's assignment."""
     original = group_shard.sync
 
-    def sync(turn: ClassicOperation, token: int, request: SyncRequest) -> Decision:
-        shares = [share for share in request.assignments.values() if share]
-        same = dict.fromkeys(request.assignments, shares[0] if shares else b"")
-        return original(turn, token, replace(request, assignments=same))
+    def sync(operation: ClassicOperation, token: int, request: SyncRequest) -> Decision:
+        assignments = [assignment for assignment in request.assignments.values() if assignment]
+        same = dict.fromkeys(request.assignments, assignments[0] if assignments else b"")
+        return original(operation, token, replace(request, assignments=same))
 
     patch.setattr(group_shard, "sync", sync)
 
@@ -73,8 +73,8 @@ def lose_a_marker(patch: pytest.MonkeyPatch) -> None:
 def forget_producer_epochs(patch: pytest.MonkeyPatch) -> None:
     """A coordinator accepts requests from a fenced producer."""
 
-    def identity_error(known: Transaction | None, producer_id: int, epoch: int) -> ErrorCode:
-        is_known = known is not None and known.producer_id == producer_id
+    def identity_error(current: Transaction | None, producer_id: int, epoch: int) -> ErrorCode:
+        is_known = current is not None and current.producer_id == producer_id
         return ErrorCode.NONE if is_known else ErrorCode.INVALID_PRODUCER_ID_MAPPING
 
     patch.setattr(rules, "_identity_error", identity_error)

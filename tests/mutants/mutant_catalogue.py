@@ -107,4 +107,4 @@ MUTANTS = (
     Mutant(serve_aborted_records, "transaction-coordinator-crash", "aborted-never-read", "transactions"),
     Mutant(read_to_the_high_watermark, "transaction-coordinator-crash", "read-committed-below-lso", "transactions"),
 )
-"""All of them, by what they break."""
+"""Every mutant, grouped by the component that it breaks."""

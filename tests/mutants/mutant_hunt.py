@@ -18,10 +18,10 @@ from fencepost.scenario import Plan, make_plan, read_document, run_in_simulation
 SCHEDULES = Path(__file__).resolve().parent / "schedules"
 
 SEEDS_MAX = 20
-"""How many seeds a mutant may survive. Most are caught by the first: their schedules are made for them."""
+"""The number of seeds to try. The first catches most mutants, because their schedules are written for them."""
 
 Plant = Callable[[pytest.MonkeyPatch], None]
-"""Replaces one function of the brokers by one with a bug."""
+"""Patches one broker function with a buggy version."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,12 +36,12 @@ class Mutant:
 
     @property
     def name(self) -> str:
-        """Its name, as in the table."""
+        """The mutant's ID, as listed in docs/mutants.md."""
         return self.plant.__name__.replace("_", "-")
 
     @property
     def meaning(self) -> str:
-        """What it does, in a sentence."""
+        """The description of the bug, from the docstring of `plant`."""
         return " ".join((self.plant.__doc__ or "").split())
 
 
@@ -54,7 +54,7 @@ class Catch:
 
 
 def hunt(mutant: Mutant) -> Catch | None:
-    """Run seeds until the mutant's checker notices it, maybe among others; None when it survives all of them."""
+    """Run seeds until the expected check fails, possibly with others. Returns None if the mutant survives."""
     for seed in range(1, SEEDS_MAX + 1):
         with pytest.MonkeyPatch.context() as patch:
             mutant.plant(patch)
@@ -71,20 +71,25 @@ def alarms_without_mutant(schedule: str, seed: int) -> tuple[str, ...]:
 
 
 def alarms(schedule: str, seed: int) -> tuple[str, ...]:
-    """Run a schedule and name every invariant, check and assertion that fails."""
-    panels: list[InvariantSet] = []
+    """Run a schedule, and return the name of every invariant, check and assertion that fails."""
+    invariant_sets: list[InvariantSet] = []
 
-    def watched_panel(invariants: Iterable[Invariant], setting: Setting) -> InvariantSet:
-        panels.append(InvariantSet(invariants, setting))
-        return panels[-1]
+    def recording_invariant_set(invariants: Iterable[Invariant], setting: Setting) -> InvariantSet:
+        invariant_sets.append(InvariantSet(invariants, setting))
+        return invariant_sets[-1]
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("fencepost.scenario.run.evaluation.InvariantSet", watched_panel)
+        patch.setattr("fencepost.scenario.run.evaluation.InvariantSet", recording_invariant_set)
         try:
             result = run_in_simulation(plan_of(schedule), seed, "").result
         except (SimulationError, AssertionError, LabError) as error:
-            # The run has no verdict, but what the invariants had seen until then counts.
-            seen = [name for panel in panels for name, invariant in panel.by_name.items() if invariant.count]
+            # The run has no verdict, but the invariant violations up to this point still count.
+            seen = [
+                name
+                for invariant_set in invariant_sets
+                for name, invariant in invariant_set.by_name.items()
+                if invariant.count
+            ]
             return (*seen, _assertion_of(error))
     names: list[str] = []
     for check in result.checks:
@@ -101,12 +106,12 @@ def alarms(schedule: str, seed: int) -> tuple[str, ...]:
 
 @cache
 def plan_of(schedule: str) -> Plan:
-    """Read a schedule."""
+    """Load a schedule by name."""
     return make_plan(read_document((SCHEDULES / f"{schedule}.yaml").read_text()))
 
 
 def _assertion_of(error: BaseException) -> str:
-    """Name the assertion of the brokers that ended a run, by the function it stands in."""
+    """Describe the broker assertion that ended a run, by the function that contains it."""
     for cause in _causes(error):
         if isinstance(cause, AssertionError):
             frames = [frame for frame, _ in traceback.walk_tb(cause.__traceback__)]

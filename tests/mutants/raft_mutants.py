@@ -31,7 +31,7 @@ def skip_the_sync_of_a_vote(patch: pytest.MonkeyPatch) -> None:
     original = RaftStorage.save_hard_state
 
     def save(storage: RaftStorage, hard_state: HardState) -> None:
-        if storage.restored.hard_state == HardState():  # a new voter writes down who it is
+        if storage.restored.hard_state == HardState():  # a new voter still persists its identity
             original(storage, hard_state._replace(term=0, voted_for=NO_NODE))
 
     patch.setattr(RaftStorage, "save_hard_state", save)

@@ -90,12 +90,12 @@ def read_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
     """Consumers can read up to the log end offset."""
     original = Reads.read
 
-    def read(reads: Reads, **asked: Any) -> ReadOutcome:
+    def read(reads: Reads, **arguments: Any) -> ReadOutcome:
         replica = reads._replica
         high_watermark = replica.high_watermark
         replica.high_watermark = replica.log.log_end_offset
         try:
-            return original(reads, **asked)
+            return original(reads, **arguments)
         finally:
             replica.high_watermark = high_watermark
 
@@ -103,13 +103,13 @@ def read_above_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
 
 
 def claim_the_leaders_high_watermark(patch: pytest.MonkeyPatch) -> None:
-    """A follower takes over the leader's high watermark although its own log ends before."""
+    """A follower adopts the leader's high watermark even if that is beyond its own log end offset."""
     patch.setattr(
         "fencepost.server.replication.partition.follower_high_watermark", lambda current, leaders, end: leaders
     )
 
 
-# --- copying --------------------------------------------------------------------------------------------
+# --- replication ----------------------------------------------------------------------------------------
 
 
 def truncate_to_the_high_watermark(patch: pytest.MonkeyPatch) -> None:
@@ -145,7 +145,7 @@ def append_a_response_twice(patch: pytest.MonkeyPatch) -> None:
 
 
 def believe_any_leader_epoch(patch: pytest.MonkeyPatch) -> None:
-    """A leader answers requests whatever epoch they believe in."""
+    """A leader serves requests regardless of their current leader epoch."""
     original = Reads.check_leader
     patch.setattr(
         Reads,

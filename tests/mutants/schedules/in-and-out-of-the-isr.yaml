@@ -1,4 +1,4 @@
-# Followers lag and leave the ISR, return and catch up, while the controller is slow to answer; then the leader dies.
+# Followers lag and leave the ISR, return and catch up, while the controller is slow to respond; then the leader dies.
 lab: v1
 name: in-and-out-of-the-isr
 duration: 22s

@@ -1,4 +1,4 @@
-# The ISR shrinks to one replica, which loses power and what it had not synced; another eligible one comes back first.
+# The ISR shrinks to one replica, which loses its unsynced records in a power loss. Another eligible replica returns first.
 lab: v1
 name: last-replica
 only: [sim]

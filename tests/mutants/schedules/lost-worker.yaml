@@ -1,4 +1,4 @@
-# A worker is cut off while it commits; its group goes on without it, and then its commit arrives.
+# A worker is cut off while it commits; its group rebalances without it, and then its commit arrives.
 lab: v1
 name: lost-worker
 duration: 16s

@@ -1,4 +1,4 @@
-# The leader dies, and of the two that are left one does not fetch from the other, although it is in the ISR.
+# The leader dies, and one of the remaining ISR members does not fetch from the new leader.
 lab: v1
 name: silent-member
 duration: 10s

@@ -1,4 +1,4 @@
-# Transactions over two partitions commit and abort; the coordinator's followers are late when it dies.
+# Transactions over two partitions commit and abort; the coordinator's followers lag when it dies.
 lab: v1
 name: transaction-coordinator-crash
 duration: 18s

@@ -1,4 +1,4 @@
-# A coordinator dies when its followers lack the decision, and only its own partitions the marker. The client is cut off
+# A coordinator dies with its decision unreplicated and markers only in its own partitions. The client is isolated
 # until its transaction has timed out.
 lab: v1
 name: transaction-decided-twice

@@ -1,4 +1,4 @@
-"""What may enter a log: each way in which a client's batch can be wrong, and the answer it gets."""
+"""Validation of produced batches: each way in which a batch can be invalid, and its error code."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ RECORDS = [(b"k", b"v" * 50, ())] * 3
 LARGE_BYTES = 1_000_000
 
 
-def refusal(batch: bytes | bytearray, max_batch_bytes: int = LARGE_BYTES) -> ErrorCode:
-    """The code with which the batch is refused."""
+def rejection(batch: bytes | bytearray, max_batch_bytes: int = LARGE_BYTES) -> ErrorCode:
+    """Return the error code with which the batch is rejected."""
     with pytest.raises(KafkaError) as raised:
         check_batches(memoryview(batch), max_batch_bytes)
     return raised.value.code
 
 
 def rewritten(field: int, value: int) -> bytearray:
-    """A batch with another value in one field of the header, and a checksum that fits."""
+    """Return a batch with one header field changed and its checksum recomputed."""
     batch = build_batch(RECORDS, timestamp_ms=1, producer_id=4, producer_epoch=0, base_sequence=0)
     fields = list(HEADER.unpack_from(batch))
     fields[field] = value
@@ -32,7 +32,7 @@ def rewritten(field: int, value: int) -> bytearray:
     return batch
 
 
-def test_sound_batches_pass_with_their_positions() -> None:
+def test_valid_batches_are_returned_with_their_positions() -> None:
     batch = build_batch(RECORDS, timestamp_ms=1)
     assert [position for position, _ in check_batches(memoryview(batch * 3), LARGE_BYTES)] == [
         0,
@@ -42,32 +42,32 @@ def test_sound_batches_pass_with_their_positions() -> None:
     assert check_batches(memoryview(b""), LARGE_BYTES) == []
 
 
-def test_a_batch_may_have_exactly_the_largest_size() -> None:
+def test_batch_size_limit_is_inclusive() -> None:
     batch = build_batch(RECORDS, timestamp_ms=1)
     assert check_batches(memoryview(batch), len(batch))
-    assert refusal(batch, len(batch) - 1) is ErrorCode.MESSAGE_TOO_LARGE
+    assert rejection(batch, len(batch) - 1) is ErrorCode.MESSAGE_TOO_LARGE
 
 
 @given(position=st.integers(min_value=16, max_value=260), flip=st.integers(min_value=1, max_value=255))
 @settings(deadline=None)
-def test_no_changed_byte_passes_unseen(position: int, flip: int) -> None:
-    """Bytes 0 to 15 are the offset, the length and the leader's epoch, which the checksum leaves out."""
+def test_any_changed_byte_from_magic_on_is_detected(position: int, flip: int) -> None:
+    """Bytes 0 to 15 (base offset, length and leader epoch) are not covered by the checksum."""
     batch = build_batch(RECORDS, timestamp_ms=1)
     batch[position % (len(batch) - 16) + 16] ^= flip
-    assert refusal(batch) in (ErrorCode.CORRUPT_MESSAGE, ErrorCode.INVALID_RECORD)
+    assert rejection(batch) in (ErrorCode.CORRUPT_MESSAGE, ErrorCode.INVALID_RECORD)
 
 
 @pytest.mark.parametrize("length", [-1, 0, 48, 10_000, 2**31 - 1])
-def test_a_wrong_length_is_corrupt(length: int) -> None:
+def test_wrong_batch_length_is_corrupt_message(length: int) -> None:
     batch = build_batch(RECORDS, timestamp_ms=1)
     batch[8:12] = length.to_bytes(4, "big", signed=True)
-    assert refusal(batch) is ErrorCode.CORRUPT_MESSAGE
+    assert rejection(batch) is ErrorCode.CORRUPT_MESSAGE
 
 
-def test_bytes_that_no_whole_batch_uses_are_corrupt() -> None:
+def test_trailing_or_missing_bytes_are_corrupt_message() -> None:
     batch = build_batch(RECORDS, timestamp_ms=1)
-    assert refusal(batch + b"\0") is ErrorCode.CORRUPT_MESSAGE
-    assert refusal(batch[:-1]) is ErrorCode.CORRUPT_MESSAGE
+    assert rejection(batch + b"\0") is ErrorCode.CORRUPT_MESSAGE
+    assert rejection(batch[:-1]) is ErrorCode.CORRUPT_MESSAGE
 
 
 @pytest.mark.parametrize(
@@ -95,11 +95,11 @@ def test_bytes_that_no_whole_batch_uses_are_corrupt() -> None:
         "count",
     ],
 )
-def test_a_header_that_contradicts_itself_is_refused(field: int, value: int, code: ErrorCode) -> None:
-    assert refusal(rewritten(field, value)) is code
+def test_inconsistent_header_is_rejected(field: int, value: int, code: ErrorCode) -> None:
+    assert rejection(rewritten(field, value)) is code
 
 
-def test_a_replica_copies_control_batches_that_no_client_may_send() -> None:
+def test_control_batch_is_accepted_from_leader_but_not_from_client() -> None:
     control = build_batch([(b"\0\0\0\1", b"\0\0\0\0\0\0", ())], timestamp_ms=1, producer_id=1, control=True)
-    assert refusal(control) is ErrorCode.INVALID_RECORD
+    assert rejection(control) is ErrorCode.INVALID_RECORD
     assert check_copied_batches(memoryview(control))[0][1].is_control

@@ -1,4 +1,4 @@
-"""The header of a record batch: what is read, what is stamped, and that the stamp spares the checksum."""
+"""Reading and patching the record batch header."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fencepost.protocol.records import (
 RECORD = (b"key", b"value", ())
 
 
-def test_every_field_of_the_header_is_read() -> None:
+def test_read_header_decodes_every_field() -> None:
     batch = build_batch(
         [RECORD, RECORD, RECORD],
         base_offset=40,
@@ -41,14 +41,14 @@ def test_every_field_of_the_header_is_read() -> None:
     assert header.has_producer_id and not header.uses_log_append_time
 
 
-def test_a_header_needs_61_bytes() -> None:
+def test_read_header_requires_61_bytes() -> None:
     batch = build_batch([RECORD], timestamp_ms=0)
     assert read_header(batch[:61]).record_count == 1
     with pytest.raises(ValueError, match="needs 61 bytes, there are 60"):
         read_header(batch[:60])
 
 
-def test_the_leaders_stamp_leaves_the_checksum_valid() -> None:
+def test_setting_offset_and_epoch_keeps_checksum_valid() -> None:
     batch = build_batch([RECORD, RECORD], timestamp_ms=5)
     two = bytearray(batch + batch)
     stamp_batch(two, len(batch), base_offset=1_000_000_007, leader_epoch=12)
@@ -57,7 +57,7 @@ def test_the_leaders_stamp_leaves_the_checksum_valid() -> None:
     assert (position, second.base_offset, second.leader_epoch) == (len(batch), 1_000_000_007, 12)
 
 
-def test_the_brokers_clock_changes_every_record_and_the_checksum() -> None:
+def test_log_append_time_changes_all_timestamps_and_checksum() -> None:
     batch = build_batch([RECORD, RECORD], timestamp_ms=5)
     before = read_header(batch)
     after = stamp_append_time(memoryview(batch), 0, before, now_ms=77)
@@ -67,22 +67,22 @@ def test_the_brokers_clock_changes_every_record_and_the_checksum() -> None:
     assert [record.timestamp for record in read_records(batch)] == [77, 77]
 
 
-def test_walking_stops_at_a_batch_that_is_cut_short() -> None:
+def test_iterate_headers_stops_at_truncated_batch() -> None:
     batch = build_batch([RECORD], timestamp_ms=0)
     for missing in range(1, len(batch)):
         assert [position for position, _ in iterate_headers((batch + batch)[:-missing])] == [0]
     assert [position for position, _ in iterate_headers(batch + batch)] == [0, len(batch)]
 
 
-def test_sequence_numbers_wrap_round_to_zero() -> None:
+def test_sequence_wraps_around_to_zero() -> None:
     assert advance_sequence(2**31 - 1, 0) == 2**31 - 1
     assert advance_sequence(2**31 - 1, 1) == 0
     assert advance_sequence(2**31 - 3, 5) == 2
     assert advance_sequence(2, -5) == 2**31 - 3
-    assert advance_sequence(-1, 4) == -1, "no sequence stays none"
+    assert advance_sequence(-1, 4) == -1, "NO_SEQUENCE is unchanged"
 
 
-def test_a_header_is_a_fact_that_can_be_compared() -> None:
+def test_headers_compare_by_value() -> None:
     header = read_header(build_batch([RECORD], timestamp_ms=0))
     assert header == BatchHeader(*header)
     assert header._replace(base_offset=3) != header

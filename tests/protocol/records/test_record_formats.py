@@ -1,4 +1,4 @@
-"""Records inside batches, against the readers and writers of other implementations."""
+"""Record encoding and compression, checked against other implementations."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ RECORDS = st.lists(st.tuples(OPTIONAL_BYTES, OPTIONAL_BYTES, HEADERS), min_size=
 
 @given(records=RECORDS, codec=st.sampled_from(CODECS), timestamp=st.integers(0, 2**42), base=st.integers(0, 2**40))
 @settings(deadline=None, max_examples=60)
-def test_what_is_built_is_read_back(
+def test_built_batch_round_trips(
     records: list[tuple[bytes | None, bytes | None, list[tuple[str, bytes | None]]]],
     codec: Compression,
     timestamp: int,
@@ -43,7 +43,7 @@ def test_what_is_built_is_read_back(
 
 
 @pytest.mark.parametrize("codec", [Compression.NONE, Compression.GZIP, Compression.SNAPPY, Compression.LZ4])
-def test_aiokafka_reads_what_is_built(codec: Compression) -> None:
+def test_aiokafka_reads_our_batches(codec: Compression) -> None:
     records = [(b"k%d" % number, b"v" * number * 100, [("h", b"x")]) for number in range(50)]
     batch = build_batch(records, base_offset=7, timestamp_ms=1000, compression=codec)
     found = MemoryRecords(bytes(batch)).next_batch()
@@ -54,7 +54,7 @@ def test_aiokafka_reads_what_is_built(codec: Compression) -> None:
 
 
 @pytest.mark.parametrize("codec", [Compression.NONE, Compression.GZIP, Compression.SNAPPY, Compression.LZ4])
-def test_what_aiokafka_builds_is_read(codec: Compression) -> None:
+def test_aiokafka_batches_are_decoded(codec: Compression) -> None:
     builder = DefaultRecordBatchBuilder(
         magic=2,
         compression_type=codec,
@@ -74,7 +74,7 @@ def test_what_aiokafka_builds_is_read(codec: Compression) -> None:
     ]
 
 
-def test_lz4_frames_have_independent_blocks_as_javas_reader_demands() -> None:
+def test_lz4_frames_have_independent_blocks_for_java() -> None:
     noise = b"".join(number.to_bytes(8, "little") for number in range(0, 2**63, 2**63 // 20_011))
     for plain in (b"", b"short", b"a" * 200_000, noise):
         frame = compress(Compression.LZ4, plain)
@@ -83,7 +83,7 @@ def test_lz4_frames_have_independent_blocks_as_javas_reader_demands() -> None:
         assert len(frame) <= len(plain) + 11 + 4 * (len(plain) // 65536 + 1)
 
 
-def test_snappy_is_read_raw_as_librdkafka_writes_it_and_framed_as_java_does() -> None:
+def test_raw_and_xerial_snappy_are_both_decoded() -> None:
     plain = bytes(range(256)) * 500
     raw = bytes(cramjam.snappy.compress_raw(plain))
     framed = compress(Compression.SNAPPY, plain)
@@ -92,14 +92,14 @@ def test_snappy_is_read_raw_as_librdkafka_writes_it_and_framed_as_java_does() ->
 
 
 @pytest.mark.parametrize("codec", [codec for codec in CODECS if codec is not Compression.NONE])
-def test_bytes_that_are_not_compressed_are_corrupt(codec: Compression) -> None:
+def test_invalid_compressed_data_is_corrupt_message(codec: Compression) -> None:
     for packed in (b"certainly not compressed", b"\x82SNAPPY\0\0\0\0\1\0\0\0\1\0\0\xff\xff12"):
         with pytest.raises(KafkaError) as raised:
             decompress(codec, packed)
         assert raised.value.code is ErrorCode.CORRUPT_MESSAGE
 
 
-def test_an_unknown_codec_is_named() -> None:
+def test_unknown_codec_is_unsupported_compression_type() -> None:
     with pytest.raises(KafkaError, match="unknown compression codec 6") as raised:
         compress(6, b"")
     assert raised.value.code is ErrorCode.UNSUPPORTED_COMPRESSION_TYPE
@@ -107,7 +107,7 @@ def test_an_unknown_codec_is_named() -> None:
 
 @given(junk=st.binary(max_size=120))
 @settings(deadline=None)
-def test_a_batch_full_of_junk_is_corrupt_or_read_but_never_a_crash(junk: bytes) -> None:
+def test_random_record_bytes_raise_only_corrupt_message(junk: bytes) -> None:
     batch = build_batch([(None, junk, ())], timestamp_ms=1)
     batch[61 : 61 + len(junk)] = junk
     try:
@@ -116,7 +116,7 @@ def test_a_batch_full_of_junk_is_corrupt_or_read_but_never_a_crash(junk: bytes) 
         assert error.code is ErrorCode.CORRUPT_MESSAGE
 
 
-def test_control_records_are_nobodys_data() -> None:
+def test_read_records_skips_control_batches() -> None:
     control = build_batch([(b"\0\0\0\1", b"\0\0\0\0\0\0", ())], timestamp_ms=1, producer_id=1, control=True)
     data = build_batch([(None, b"data", ())], timestamp_ms=1, base_offset=1)
     assert [record.value for record in read_records(control + data)] == [b"data"]

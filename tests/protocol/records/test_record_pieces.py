@@ -1,4 +1,4 @@
-"""What unpacks to much is read some at a time, within a limit."""
+"""Large batches are decompressed in bounded chunks."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ KINDS = {
 
 @CODECS
 @pytest.mark.parametrize("kind", KINDS)
-def test_pieces_end_where_a_record_does_and_lack_nothing(codec: Compression, kind: str) -> None:
+def test_chunks_end_at_record_boundaries_and_cover_all_records(codec: Compression, kind: str) -> None:
     records = KINDS[kind]
     batch = build_batch(records, timestamp_ms=NOW_MS, compression=codec)
     header = read_header(batch)
@@ -48,7 +48,7 @@ def test_pieces_end_where_a_record_does_and_lack_nothing(codec: Compression, kin
 
 
 @PACKED
-def test_no_more_is_unpacked_than_a_limit(codec: Compression) -> None:
+def test_decompression_stops_at_size_limit(codec: Compression) -> None:
     batch = build_batch(KINDS["one large record"] * 3, timestamp_ms=NOW_MS, compression=codec)
     unpacked = 0
     with pytest.raises(KafkaError, match="decompress to more than") as raised:
@@ -58,7 +58,7 @@ def test_no_more_is_unpacked_than_a_limit(codec: Compression) -> None:
 
 
 @PACKED
-def test_what_is_cut_short_or_damaged_is_corrupt(codec: Compression) -> None:
+def test_truncated_or_corrupt_stream_is_corrupt_message(codec: Compression) -> None:
     batch = build_batch(KINDS["many small records"] * 20, timestamp_ms=NOW_MS, compression=codec)
     header = read_header(batch)
     damaged = bytearray(batch)
@@ -70,7 +70,7 @@ def test_what_is_cut_short_or_damaged_is_corrupt(codec: Compression) -> None:
 
 
 @CODECS
-def test_what_is_packed_bit_by_bit_unpacks_in_pieces(codec: Compression) -> None:
+def test_incrementally_compressed_data_decompresses_in_bounded_chunks(codec: Compression) -> None:
     packer = StreamCompressor(codec)
     parts = [bytes([number]) * 77_777 for number in range(40)]
     for part in parts:
@@ -79,7 +79,7 @@ def test_what_is_packed_bit_by_bit_unpacks_in_pieces(codec: Compression) -> None
     assert b"".join(pieces) == b"".join(parts) and max(map(len, pieces)) <= PIECE_BYTES
 
 
-def test_frames_that_follow_one_another_are_one_stream() -> None:
+def test_concatenated_frames_and_raw_snappy_are_decompressed() -> None:
     plain = bytes(LARGE)
     assert b"".join(unpack(Compression.GZIP, compress(Compression.GZIP, plain) * 2)) == plain * 2
     assert b"".join(unpack(Compression.ZSTD, compress(Compression.ZSTD, plain) * 2)) == plain * 2

@@ -1,4 +1,4 @@
-"""The records of a produced batch are looked at, and those that are to blame are named."""
+"""Validation of the records in a produced batch, and the reporting of the invalid ones."""
 
 from __future__ import annotations
 
@@ -29,14 +29,14 @@ def check(batch: bytes | bytearray, rules: RecordRules = ANY, header: BatchHeade
     return finish(check_records(batch, 0, header or read_header(batch), rules, NOW_MS))
 
 
-def refusal(batch: bytes | bytearray, rules: RecordRules = ANY, header: BatchHeader | None = None) -> KafkaError:
+def rejection(batch: bytes | bytearray, rules: RecordRules = ANY, header: BatchHeader | None = None) -> KafkaError:
     with pytest.raises(KafkaError) as raised:
         check(batch, rules, header)
     return raised.value
 
 
 @pytest.mark.parametrize("codec", list(Compression), ids=lambda codec: codec.name)
-def test_whole_records_pass_and_others_do_not(codec: Compression) -> None:
+def test_records_must_match_header_count_and_length(codec: Compression) -> None:
     batch = build_batch(THREE, timestamp_ms=NOW_MS, compression=codec)
     header = read_header(batch)
     check(batch)
@@ -44,52 +44,52 @@ def test_whole_records_pass_and_others_do_not(codec: Compression) -> None:
     for changed in (plain[:-1], plain + b"\0", b"", b"\xff" * 40, plain * 2):
         packed = compress(codec, changed)
         changed_header = header._replace(size_bytes=HEADER.size + len(packed))
-        assert refusal(bytes(HEADER.size) + packed, header=changed_header).code is ErrorCode.INVALID_RECORD
+        assert rejection(bytes(HEADER.size) + packed, header=changed_header).code is ErrorCode.INVALID_RECORD
     for count in (2, 4, 2**31 - 1):
-        assert refusal(batch, header=header._replace(record_count=count)).code is ErrorCode.INVALID_RECORD
+        assert rejection(batch, header=header._replace(record_count=count)).code is ErrorCode.INVALID_RECORD
 
 
 @pytest.mark.parametrize("codec", [codec for codec in Compression if codec], ids=lambda codec: codec.name)
-def test_what_does_not_unpack_is_refused_as_kafka_does(codec: Compression) -> None:
+def test_decompression_failure_is_unknown_server_error(codec: Compression) -> None:
     batch = build_batch(THREE, timestamp_ms=NOW_MS, compression=codec)
     batch[HEADER.size :] = b"nonsense" * 3
-    assert refusal(batch, header=read_header(batch)._replace(size_bytes=len(batch))).code is (
+    assert rejection(batch, header=read_header(batch)._replace(size_bytes=len(batch))).code is (
         ErrorCode.UNKNOWN_SERVER_ERROR
     )
 
 
-def test_records_that_unpack_to_too_much_are_not_unpacked(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_decompressed_records_are_message_too_large(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("fencepost.protocol.records.validation.RECORDS_UNPACKED_BYTES_MAX", 1_000)
     for codec in (codec for codec in Compression if codec):
         batch = build_batch([(None, bytes(1_001), ())], timestamp_ms=NOW_MS, compression=codec)
-        assert refusal(batch).code is ErrorCode.MESSAGE_TOO_LARGE
+        assert rejection(batch).code is ErrorCode.MESSAGE_TOO_LARGE
 
 
-def test_a_compacted_topic_names_the_records_without_a_key() -> None:
+def test_compacted_topic_reports_records_without_key() -> None:
     batch = build_batch([*THREE, (None, b"x", ())], timestamp_ms=NOW_MS)
-    error = refusal(batch, RecordRules(needs_keys=True))
+    error = rejection(batch, RecordRules(needs_keys=True))
     assert (error.code, [index for index, _ in error.records]) == (ErrorCode.INVALID_RECORD, [1, 3])
 
 
 @pytest.mark.parametrize("distance_ms", [-HOUR_MS - 1, HOUR_MS + 1])
-def test_times_that_a_topic_does_not_take_are_named(distance_ms: int) -> None:
+def test_out_of_range_timestamps_are_reported(distance_ms: int) -> None:
     rules = RecordRules(before_max_ms=HOUR_MS, after_max_ms=HOUR_MS)
     batch = build_batch(THREE, timestamp_ms=NOW_MS + distance_ms)
-    error = refusal(batch, rules)
+    error = rejection(batch, rules)
     assert (error.code, [index for index, _ in error.records]) == (ErrorCode.INVALID_TIMESTAMP, [0, 1, 2])
     check(batch, RecordRules(stamps_append_time=True))
     check(build_batch(THREE, timestamp_ms=-1), rules)
 
 
-def test_a_wrong_time_says_more_than_a_missing_key() -> None:
+def test_invalid_timestamp_takes_precedence_over_missing_key() -> None:
     rules = RecordRules(needs_keys=True, after_max_ms=HOUR_MS)
-    error = refusal(build_batch(THREE, timestamp_ms=NOW_MS + 2 * HOUR_MS), rules)
+    error = rejection(build_batch(THREE, timestamp_ms=NOW_MS + 2 * HOUR_MS), rules)
     assert (error.code, [index for index, _ in error.records]) == (ErrorCode.INVALID_TIMESTAMP, [0, 1, 2])
     assert "key" in (error.records[1][1] or "")
 
 
 @pytest.mark.parametrize("deltas", [(0,), (0, 5, 3), (0, -64, -1), (0, 63, 64, 10_000, 9_999), (0, 2**40, 1)])
-def test_the_latest_time_is_that_of_the_records(deltas: tuple[int, ...]) -> None:
+def test_max_timestamp_is_computed_from_records(deltas: tuple[int, ...]) -> None:
     header = read_header(build_batch([(b"k", b"v", ())], timestamp_ms=NOW_MS))._replace(
         record_count=len(deltas), last_offset_delta=len(deltas) - 1
     )

@@ -1,6 +1,6 @@
-"""The hand-written codecs and the schema reader, held against kio message by message, for every version.
+"""Compares the hand-written codecs and the schema reader with kio, for every message and version.
 
-kio's own decoder is the referee for what we write, its encoder for what we read.
+kio's decoder checks what we encode, and its encoder produces what we decode.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ def encoded(message: Any) -> bytes:
 
 def decoded(message_class: Any, data: bytes) -> Any:
     message, size = entity_reader(message_class)(data, 0)
-    assert size == len(data), "kio left bytes over"
+    assert size == len(data), "kio did not consume every byte"
     return message
 
 
@@ -66,7 +66,7 @@ def key_of(topic: Any) -> Any:
 
 
 @pytest.mark.parametrize("version", range(3, 14))
-def test_a_produce_request_is_read_as_kio_wrote_it(version: int) -> None:
+def test_produce_request_encoded_by_kio_is_decoded(version: int) -> None:
     message_class = load_request_schema(PRODUCE, version)
 
     @FEW
@@ -90,7 +90,7 @@ def test_a_produce_request_is_read_as_kio_wrote_it(version: int) -> None:
 
 
 @pytest.mark.parametrize("version", range(4, 19))
-def test_a_fetch_request_is_read_as_kio_wrote_it(version: int) -> None:
+def test_fetch_request_encoded_by_kio_is_decoded(version: int) -> None:
     message_class = load_request_schema(FETCH, version)
 
     @FEW
@@ -128,12 +128,12 @@ endpoints = st.lists(st.builds(NodeEndpoint, int32, st.text(max_size=20), int32,
 
 
 @pytest.mark.parametrize("version", range(3, 14))
-def test_kio_reads_the_produce_response_that_we_write(version: int) -> None:
+def test_kio_reads_our_produce_response(version: int) -> None:
     message_class = load_response_schema(PRODUCE, version)
     times = st.just(-1) | st.integers(0, 2**31).map(lambda seconds: seconds * 1000)
     texts = st.none() | st.text(max_size=20)
-    refused = st.lists(st.tuples(int32, texts), max_size=3)
-    results = st.builds(ProduceResult, int32, errors, int64, times, int64, refused, texts, leaders)
+    record_errors = st.lists(st.tuples(int32, texts), max_size=3)
+    results = st.builds(ProduceResult, int32, errors, int64, times, int64, record_errors, texts, leaders)
 
     @FEW
     @given(st.lists(st.tuples(keys[version >= 13], st.lists(results))), endpoints)
@@ -150,8 +150,8 @@ def test_kio_reads_the_produce_response_that_we_write(version: int) -> None:
                 assert version < 5 or theirs.log_start_offset == result.log_start_offset
                 if version >= 8:
                     assert theirs.error_message == result.error_message
-                    told = [(e.batch_index, e.batch_index_error_message) for e in theirs.record_errors]
-                    assert told == result.record_errors
+                    decoded_errors = [(e.batch_index, e.batch_index_error_message) for e in theirs.record_errors]
+                    assert decoded_errors == result.record_errors
                 if version >= 10:
                     leader = (theirs.current_leader.leader_id, theirs.current_leader.leader_epoch)
                     assert leader == (result.current_leader or (-1, -1))
@@ -162,7 +162,7 @@ def test_kio_reads_the_produce_response_that_we_write(version: int) -> None:
 
 
 @pytest.mark.parametrize("version", range(4, 19))
-def test_kio_reads_the_fetch_response_that_we_write(version: int) -> None:
+def test_kio_reads_our_fetch_response(version: int) -> None:
     message_class = load_response_schema(FETCH, version)
     aborted = st.none() | st.lists(st.tuples(int64, int64), max_size=3)
     epoch_end = st.none() | st.tuples(int32, int64)
@@ -203,7 +203,7 @@ def assert_same_fetch_result(version: int, theirs: Any, ours: FetchResult) -> No
         assert leader == (ours.current_leader or (-1, -1))
 
 
-LEAST_AND_MOST: dict[str, tuple[Any, Any]] = {
+MIN_AND_MAX: dict[str, tuple[Any, Any]] = {
     "bool": (False, True),
     "int8": (-(2**7), 2**7 - 1),
     "int16": (-(2**15), 2**15 - 1),
@@ -223,7 +223,7 @@ LEAST_AND_MOST: dict[str, tuple[Any, Any]] = {
 
 
 def examples_of(message_class: Any) -> Iterator[Any]:
-    """Yield messages whose fields are all null where they may be, empty or smallest, largest, and of both kinds."""
+    """Yield messages with every nullable field null, with minimum values, with maximum values, and with a mix."""
     for null, sizes in ((True, (0,)), (False, (0,)), (False, (1,)), (False, (0, 1))):
         yield example(message_class, null, cycle(sizes))
 
@@ -239,9 +239,7 @@ def example(message_class: Any, null: bool, sizes: Iterator[int]) -> Any:
             values[field.name] = None
             continue
         parts = tuple(
-            example(kind, null, sizes)
-            if is_dataclass(kind)
-            else LEAST_AND_MOST[field.metadata["kafka_type"]][next(sizes)]
+            example(kind, null, sizes) if is_dataclass(kind) else MIN_AND_MAX[field.metadata["kafka_type"]][next(sizes)]
             for _ in range(count)
         )
         values[field.name] = parts if is_array else parts[0]
@@ -256,39 +254,41 @@ EVERY_VERSION = [
 
 
 @pytest.mark.parametrize(("api_key", "version"), EVERY_VERSION)
-def test_every_request_is_read_as_kio_wrote_it(api_key: int, version: int) -> None:
+def test_every_request_encoded_by_kio_is_decoded(api_key: int, version: int) -> None:
     for message in examples_of(load_request_schema(api_key, version)):
         assert decode_request(api_key, version, encoded(message)) == message
 
 
 @pytest.mark.parametrize(("api_key", "version"), EVERY_VERSION)
-def test_every_response_is_written_as_kio_writes_it(api_key: int, version: int) -> None:
+def test_every_response_is_encoded_like_kio(api_key: int, version: int) -> None:
     for message in examples_of(load_response_schema(api_key, version)):
         assert encode_response(api_key, version, asdict(message)) == encoded(message)
 
 
-def test_what_an_answer_does_not_say_has_its_default() -> None:
-    answer = encode_response(METADATA, 12, {"topics": [{"error_code": ErrorCode.LEADER_NOT_AVAILABLE, "name": "t"}]})
-    told = decoded(load_response_schema(METADATA, 12), answer)
-    assert (told.brokers, told.cluster_id, told.controller_id) == ((), None, -1)
-    assert (told.topics[0].error_code, told.topics[0].partitions) == (KioErrorCode.leader_not_available, ())
+def test_omitted_response_fields_get_defaults() -> None:
+    body = encode_response(METADATA, 12, {"topics": [{"error_code": ErrorCode.LEADER_NOT_AVAILABLE, "name": "t"}]})
+    response = decoded(load_response_schema(METADATA, 12), body)
+    assert (response.brokers, response.cluster_id, response.controller_id) == ((), None, -1)
+    assert (response.topics[0].error_code, response.topics[0].partitions) == (KioErrorCode.leader_not_available, ())
 
 
-def test_what_a_version_lacks_is_left_out_and_a_field_that_no_version_has_is_a_mistake() -> None:
+def test_newer_fields_are_dropped_and_unknown_fields_fail() -> None:
     newest = load_response_schema(METADATA, 13)
     assert "error_code" in {field.name for field in fields(newest)}
-    told = decoded(load_response_schema(METADATA, 12), encode_response(METADATA, 12, {"error_code": ErrorCode.NONE}))
-    assert told.topics == ()
+    response = decoded(
+        load_response_schema(METADATA, 12), encode_response(METADATA, 12, {"error_code": ErrorCode.NONE})
+    )
+    assert response.topics == ()
     with pytest.raises(AssertionError, match="topcis"):
         encode_response(METADATA, 13, {"topcis": ()})
 
 
-def test_null_is_refused_where_the_protocol_has_none() -> None:
+def test_null_in_non_nullable_field_raises() -> None:
     with pytest.raises(TypeError, match="host must not be null"):
         encode_response(METADATA, 12, {"brokers": [{"node_id": 1, "host": None, "port": 9092}]})
 
 
-def test_an_unknown_tagged_field_is_skipped_at_every_depth() -> None:
+def test_unknown_tagged_fields_are_skipped_at_every_depth() -> None:
     topic = MetadataRequestTopic(topic_id=None, name="orders")
     message = MetadataRequest(topics=(topic,), include_topic_authorized_operations=False)
     data = encoded(message)
@@ -300,7 +300,7 @@ def test_an_unknown_tagged_field_is_skipped_at_every_depth() -> None:
     assert decode_request(3, 12, data) == message
 
 
-def test_a_short_message_cannot_ask_for_gigabytes() -> None:
+def test_array_length_beyond_message_is_malformed() -> None:
     for body in (b"\xff\xff\xff\xff\x0f", b"\xff\xff\xff\xff\x07" + bytes(100)):
         with pytest.raises(MalformedMessage):
             decode_request(3, 12, body)
@@ -308,19 +308,19 @@ def test_a_short_message_cannot_ask_for_gigabytes() -> None:
         decode_request(3, 1, b"\x7f\xff\xff\xff")
 
 
-def test_no_string_is_longer_than_older_versions_and_the_logs_of_coordinators_can_say() -> None:
-    def asking_for(name: str) -> bytes:
+def test_string_longer_than_int16_limit_is_malformed() -> None:
+    def request_for(name: str) -> bytes:
         topic = MetadataRequestTopic(topic_id=None, name=name)
         return encoded(MetadataRequest(topics=(topic,), include_topic_authorized_operations=False))
 
-    assert decode_request(3, 12, asking_for("a" * STRING_BYTES_MAX)).topics[0].name == "a" * STRING_BYTES_MAX
+    assert decode_request(3, 12, request_for("a" * STRING_BYTES_MAX)).topics[0].name == "a" * STRING_BYTES_MAX
     with pytest.raises(MalformedMessage):
-        decode_request(3, 12, asking_for("a" * (STRING_BYTES_MAX + 1)))
+        decode_request(3, 12, request_for("a" * (STRING_BYTES_MAX + 1)))
 
 
 @FEW
 @given(st.sampled_from([item.values for item in EVERY_VERSION]), st.binary(max_size=80))
-def test_rubbish_is_malformed_and_nothing_worse(api: Any, body: bytes) -> None:
+def test_random_bytes_raise_only_malformed_message(api: Any, body: bytes) -> None:
     api_key, version = api
     decode = {
         PRODUCE: lambda: decode_produce_request(version, memoryview(body)),

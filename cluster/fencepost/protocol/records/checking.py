@@ -16,7 +16,7 @@ from fencepost.protocol.records.header import CHECKED_OFFSET, CONTROL_FLAG, HEAD
 _COMPRESSION_MAX = 4
 _MAGIC_OFFSET = 16
 _RECORD_BYTES_MIN = 14
-"""The least that a batch of any format has after its length."""
+"""The minimum size of a batch in any format, after its length field."""
 _unpack_from = HEADER.unpack_from
 _unpack_checked_from = Struct(">qiibIhi").unpack_from
 """The first fields of the header, up to the last offset delta."""
@@ -26,11 +26,11 @@ _new_header = tuple.__new__
 def check_batches(
     view: memoryview, max_batch_bytes: int, by_coordinator: bool = False
 ) -> list[tuple[int, BatchHeader]]:
-    """Check what a client wants appended; return the position and the header of every batch.
+    """Validate produced batches, and return the position and header of each (Kafka: `LogValidator`).
 
-    Raises KafkaError: CORRUPT_MESSAGE when lengths or checksum are wrong, MESSAGE_TOO_LARGE for a batch of more
-    than `max_batch_bytes`, INVALID_RECORD when the header contradicts itself or holds what only brokers may
-    write (class LogValidator). What a coordinator writes for a producer has no sequence numbers.
+    Batches written by a coordinator have no sequence numbers. Raises KafkaError: CORRUPT_MESSAGE for a wrong length or
+    checksum, MESSAGE_TOO_LARGE above `max_batch_bytes`, and INVALID_RECORD for an inconsistent header or a control
+    batch.
     """
     checked = check_copied_batches(view)
     for position, header in checked:
@@ -47,35 +47,35 @@ def check_batches(
             or attributes & CONTROL_FLAG
             or attributes & 7 > _COMPRESSION_MAX
         ):
-            _refuse(position, header)
+            _raise_invalid(position, header)
         if header.producer_id >= 0 and header.base_sequence < 0 and not by_coordinator:
-            _refuse(position, header)
+            _raise_invalid(position, header)
     return checked
 
 
 def check_copied_batches(view: memoryview) -> list[tuple[int, BatchHeader]]:
-    """Check that bytes copied from another replica are whole, undamaged batches; return positions and headers.
+    """Verify that replicated bytes are complete batches with valid checksums, and return positions and headers.
 
-    Raises KafkaError(CORRUPT_MESSAGE), or INVALID_RECORD for a format older than v2.
+    Raises KafkaError: CORRUPT_MESSAGE, or INVALID_RECORD for a format older than v2.
     """
     checked = []
     position = 0
     end = len(view)
     while position < end:
         if end - position < HEADER.size:
-            _corrupt(position, f"{end - position} bytes remain, but a header needs {HEADER.size}")
+            _raise_corrupt(position, f"{end - position} bytes remain, but a header needs {HEADER.size}")
         fields = _unpack_from(view, position)
         size_bytes = fields[1] + LENGTH_OFFSET
         if fields[3] != MAGIC:
             code = ErrorCode.INVALID_RECORD if 0 <= fields[3] < MAGIC else ErrorCode.CORRUPT_MESSAGE
             raise KafkaError(code, f"the batch at byte {position} has magic {fields[3]}, not 2")
         if size_bytes < HEADER.size or position + size_bytes > end:
-            _corrupt(position, f"it declares {size_bytes} bytes, but {end - position} remain")
+            _raise_corrupt(position, f"it declares {size_bytes} bytes, but {end - position} remain")
         crc = crc32c(view[position + CHECKED_OFFSET : position + size_bytes])
         if crc != fields[4]:
-            _corrupt(position, f"its stored checksum is {fields[4]:#010x}, but the computed one is {crc:#010x}")
+            _raise_corrupt(position, f"its stored checksum is {fields[4]:#010x}, but the computed one is {crc:#010x}")
         if fields[6] < 0:
-            _corrupt(position, f"its last offset delta is {fields[6]}")
+            _raise_corrupt(position, f"its last offset delta is {fields[6]}")
         # Not BatchHeader(...): the generated constructor costs more than the checksum of a small batch.
         checked.append((position, _new_header(BatchHeader, (fields[0], size_bytes, *fields[2:]))))
         position += size_bytes
@@ -83,10 +83,10 @@ def check_copied_batches(view: memoryview) -> list[tuple[int, BatchHeader]]:
 
 
 def only_batch(view: memoryview) -> memoryview:
-    """Return the one batch that a produce request may have for a partition, without the few bytes behind it.
+    """Return the single batch of a partition in a produce request, dropping any incomplete trailing bytes.
 
-    Raises KafkaError: INVALID_RECORD when there is none, or another, or an older format, CORRUPT_MESSAGE when a length
-    or a magic byte cannot be.
+    Raises KafkaError: INVALID_RECORD unless there is exactly one v2 batch, and CORRUPT_MESSAGE for an invalid length or
+    magic byte.
     """
     size_bytes = _size_of_next(view)
     if size_bytes == 0:
@@ -102,27 +102,27 @@ def only_batch(view: memoryview) -> memoryview:
 
 
 def _size_of_next(view: memoryview) -> int:
-    """Return the size of the batch that a view begins with, 0 when there is no whole one."""
+    """Return the size of the first batch, or 0 if it is incomplete."""
     if len(view) <= _MAGIC_OFFSET:
         return 0
     size_bytes = int.from_bytes(view[8:12], "big", signed=True) + LENGTH_OFFSET
     if size_bytes < _RECORD_BYTES_MIN + LENGTH_OFFSET:
-        _corrupt(0, f"it declares {size_bytes} bytes")
+        _raise_corrupt(0, f"it declares {size_bytes} bytes")
     if view[_MAGIC_OFFSET] > MAGIC:
-        _corrupt(0, f"its magic is {view[_MAGIC_OFFSET]}")
+        _raise_corrupt(0, f"its magic is {view[_MAGIC_OFFSET]}")
     return size_bytes if size_bytes <= len(view) else 0
 
 
 def measure_sound(view: Buffer, offset: int, end_offset: int, epoch_at: Callable[[int], int], *, has_gaps: bool) -> int:
-    """Return how many bytes from the start are batches as a log has them, from the one of `offset` up to `end_offset`.
+    """Return the size of the valid prefix of batches read from a log, from `offset` up to `end_offset`.
 
-    Beside its checksum each has what that leaves out: an offset that continues the last one, without gaps unless
-    compaction leaves some, and the leader epoch that is known for it. Every read comes here: it costs what the checksum
-    does and half a microsecond a batch.
+    Besides the checksum, this checks the two fields that it does not cover: offsets must be contiguous unless the log
+    is compacted, and the leader epoch must match `epoch_at`. It runs on every read, and adds about half a microsecond
+    per batch to the cost of the checksum.
     """
     view = memoryview(view)
     position, end = 0, len(view)
-    last_position, last_offset_wanted = 0, offset
+    last_position, last_expected_offset = 0, offset
     known_epoch = NO_EPOCH
     while position < end:
         base_offset, length, leader_epoch, magic, crc, _, last_offset_delta = _unpack_checked_from(view, position)
@@ -134,28 +134,28 @@ def measure_sound(view: Buffer, offset: int, end_offset: int, epoch_at: Callable
             return position
         follows = last_offset >= offset if position == 0 else base_offset >= offset
         if not follows or last_offset >= end_offset or (base_offset > offset and not has_gaps):
-            # Where offsets may be left out, it can be the one before that claims too high an offset.
-            return last_position if has_gaps and last_offset_wanted <= base_offset < offset else position
+            # With gaps allowed, the corrupt batch may be the previous one, whose offset is too high.
+            return last_position if has_gaps and last_expected_offset <= base_offset < offset else position
         if leader_epoch != known_epoch:
             return position
-        last_position, last_offset_wanted = position, offset
+        last_position, last_expected_offset = position, offset
         offset = last_offset + 1
         position = batch_end
     return position
 
 
-def _corrupt(position: int, reason: str) -> NoReturn:
+def _raise_corrupt(position: int, reason: str) -> NoReturn:
     raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the batch at byte {position} is damaged: {reason}")
 
 
-def _refuse(position: int, header: BatchHeader) -> NoReturn:
+def _raise_invalid(position: int, header: BatchHeader) -> NoReturn:
     if header.is_control:
         reason = "clients may not write control batches"
     elif header.record_count <= 0 or header.last_offset_delta != header.record_count - 1:
         reason = f"it declares {header.record_count} records for {header.last_offset_delta + 1} offsets"
     elif header.compression > _COMPRESSION_MAX:
         text = f"the batch at byte {position} has the unknown compression codec {header.compression}"
-        raise KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, text)  # as Kafka answers
+        raise KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, text)  # the error that Kafka returns
     else:
         reason = f"producer {header.producer_id} sent sequence {header.base_sequence} in epoch {header.producer_epoch}"
     raise KafkaError(ErrorCode.INVALID_RECORD, f"the batch at byte {position} is not valid: {reason}")

@@ -19,17 +19,17 @@ from fencepost.protocol.records.compression import XERIAL_HEADER, XERIAL_MAGIC, 
 from fencepost.protocol.records.header import HEADER, BatchHeader
 
 AT_ONCE_BYTES = 1024 * 1024
-"""What unpacks to no more than this is unpacked in one go."""
+"""A batch that decompresses to at most this size is decompressed in one call."""
 
 PIECE_BYTES = 256 * 1024
-"""How much of anything larger is unpacked at once; a piece has more when one record has."""
+"""The chunk size for larger batches. A chunk is larger only if a single record is."""
 
 PIECE_RECORDS = 10_000
-"""How many records a piece has at most."""
+"""The maximum number of records in a chunk."""
 
 
 class RecordChunk(NamedTuple):
-    """Some whole records of a batch as they were before compression; none while a large one is being unpacked."""
+    """Decompressed bytes of whole records. Empty while a large record is still being decompressed."""
 
     plain: bytes
     record_count: int
@@ -38,28 +38,28 @@ class RecordChunk(NamedTuple):
 def record_pieces(
     view: Buffer, position: int, header: BatchHeader, bytes_max: int | None = None
 ) -> Iterator[RecordChunk]:
-    """Yield the records of one batch, some at a time. Bytes that are no whole record come last, as one.
+    """Yield the records of a batch in chunks. An incomplete record at the end is yielded as the last chunk.
 
-    Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, or MESSAGE_TOO_LARGE when they unpack to more than
-    `bytes_max` bytes, or one of them to more than any may have.
+    Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, or MESSAGE_TOO_LARGE if the records decompress to
+    more than `bytes_max` or a single record exceeds RECORDS_UNPACKED_BYTES_MAX.
     """
     packed = memoryview(view)[position + HEADER.size : position + header.size_bytes]
     whole = _unpack_small(header.compression, packed)
     if whole is not None and header.record_count <= PIECE_RECORDS and len(whole) <= (bytes_max or len(whole)):
         yield RecordChunk(whole, header.record_count)
         return
-    is_packed = header.compression != Compression.NONE  # otherwise the size of the request is the limit
+    is_compressed = header.compression != Compression.NONE  # otherwise the request size is the limit
     rest = bytearray()
-    wanted = 1
+    needed_bytes = 1
     total_bytes = 0
     for plain in _unpack_large(header.compression, packed) if whole is None else (whole,):
         total_bytes += len(plain)
-        if is_packed and bytes_max is not None and total_bytes > bytes_max:
+        if is_compressed and bytes_max is not None and total_bytes > bytes_max:
             raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"the records decompress to more than {bytes_max} bytes")
         rest += plain
         start = 0
-        while len(rest) - start >= wanted:
-            end, count, wanted = _measure(rest, start)
+        while len(rest) - start >= needed_bytes:
+            end, count, needed_bytes = _measure(rest, start)
             if count:
                 with memoryview(rest) as unpacked:
                     piece = bytes(unpacked[start:end])
@@ -68,25 +68,25 @@ def record_pieces(
         if start:
             del rest[:start]
         else:
-            yield _NOTHING_YET
-        if is_packed and wanted > RECORDS_UNPACKED_BYTES_MAX:
-            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"a record of {wanted} bytes exceeds the size limit")
+            yield _EMPTY_CHUNK
+        if is_compressed and needed_bytes > RECORDS_UNPACKED_BYTES_MAX:
+            raise KafkaError(ErrorCode.MESSAGE_TOO_LARGE, f"a record of {needed_bytes} bytes exceeds the size limit")
     if rest:
         yield RecordChunk(bytes(rest), 1)
 
 
-_NOTHING_YET = RecordChunk(b"", 0)
+_EMPTY_CHUNK = RecordChunk(b"", 0)
 
 
 def _measure(plain: bytearray, start: int) -> tuple[int, int, int]:
-    """Return where the last whole record ends, how many there are, and how many bytes the next one needs to be whole.
+    """Return the end of the last complete record, the record count, and the bytes needed for the next record.
 
-    Raises KafkaError(CORRUPT_MESSAGE) for a length that cannot be.
+    Raises KafkaError(CORRUPT_MESSAGE) for an invalid length.
     """
     position, end = start, len(plain)
     for count in range(PIECE_RECORDS):
         cursor, raw, shift = position, 0, 0
-        while cursor < end:  # a length: a zigzag varint
+        while cursor < end:  # the length, as a zigzag varint
             byte = plain[cursor]
             cursor += 1
             raw |= (byte & 0x7F) << shift
@@ -105,13 +105,13 @@ def _measure(plain: bytearray, start: int) -> tuple[int, int, int]:
 
 
 def unpack(codec: int, packed: Buffer) -> Iterator[bytes]:
-    """Yield what was compressed, some at a time. Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE."""
+    """Decompress in chunks. Raises KafkaError: CORRUPT_MESSAGE or UNSUPPORTED_COMPRESSION_TYPE."""
     whole = _unpack_small(codec, packed)
     return _unpack_large(codec, packed) if whole is None else iter((whole,))
 
 
 def _unpack_small(codec: int, packed: Buffer) -> bytes | None:
-    """Return all of it; None when that is large."""
+    """Decompress in one call, or return None if the result would exceed AT_ONCE_BYTES."""
     if codec == Compression.NONE:
         return bytes(packed) if len(packed) <= AT_ONCE_BYTES else None
     try:
@@ -130,16 +130,16 @@ def _unpack_large(codec: int, packed: Buffer) -> Iterator[bytes]:
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the records are not valid {name}: {error}") from error
 
 
-def _cut(plain: Buffer) -> Iterator[bytes]:
+def _split(plain: Buffer) -> Iterator[bytes]:
     for start in range(0, len(plain), PIECE_BYTES):
         yield bytes(plain[start : start + PIECE_BYTES])
 
 
 def _unpack_gzip(packed: Buffer) -> Iterator[bytes]:
     stream = zlib.decompressobj(wbits=31)
-    for data in _cut(packed):
+    for data in _split(packed):
         while data:
-            if stream.eof:  # one member may follow another
+            if stream.eof:  # a gzip stream can have several members
                 stream = zlib.decompressobj(wbits=31)
             plain = stream.decompress(data, PIECE_BYTES)
             data = stream.unused_data if stream.eof else stream.unconsumed_tail  # noqa: PLW2901
@@ -163,7 +163,7 @@ def _unpack_lz4(packed: Buffer) -> Iterator[bytes]:
     import lz4.frame  # noqa: PLC0415 - see above
 
     stream = lz4.frame.LZ4FrameDecompressor()
-    for data in _cut(packed):
+    for data in _split(packed):
         if stream.eof:
             return
         yield stream.decompress(data, PIECE_BYTES)
@@ -172,9 +172,9 @@ def _unpack_lz4(packed: Buffer) -> Iterator[bytes]:
 
 
 def _unpack_snappy(packed: Buffer) -> Iterator[bytes]:
-    """One block after the other; a raw one has no parts, but is at most twenty times smaller than what it holds."""
+    """Decompress block by block. Raw snappy is a single block, but expands at most about twentyfold."""
     if bytes(packed[: len(XERIAL_MAGIC)]) != XERIAL_MAGIC:
-        yield from _cut(bytes(cramjam.snappy.decompress_raw(packed, max_output_size=RECORDS_UNPACKED_BYTES_MAX)))
+        yield from _split(bytes(cramjam.snappy.decompress_raw(packed, max_output_size=RECORDS_UNPACKED_BYTES_MAX)))
         return
     position = len(XERIAL_HEADER)
     while position < len(packed):
@@ -182,12 +182,12 @@ def _unpack_snappy(packed: Buffer) -> Iterator[bytes]:
         if end > len(packed):
             raise ValueError("a block is truncated")
         block = packed[position + 4 : end]
-        yield from _cut(bytes(cramjam.snappy.decompress_raw(block, max_output_size=RECORDS_UNPACKED_BYTES_MAX)))
+        yield from _split(bytes(cramjam.snappy.decompress_raw(block, max_output_size=RECORDS_UNPACKED_BYTES_MAX)))
         position = end
 
 
 _UNPACKERS: dict[int, Callable[[Buffer], Iterator[bytes]]] = {
-    Compression.NONE: _cut,
+    Compression.NONE: _split,
     Compression.GZIP: _unpack_gzip,
     Compression.SNAPPY: _unpack_snappy,
     Compression.LZ4: _unpack_lz4,

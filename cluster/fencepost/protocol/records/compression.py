@@ -13,7 +13,7 @@ from fencepost.base.ports import Buffer
 
 
 class Compression(IntEnum):
-    """The codec's number in the attributes of a batch."""
+    """The codec ID in a batch's attributes."""
 
     NONE = 0
     GZIP = 1
@@ -22,14 +22,14 @@ class Compression(IntEnum):
     ZSTD = 4
 
 
-# Java's snappy stream (xerial): this header, two int32 versions, then blocks, each after its int32 length.
-# librdkafka writes one raw snappy block without any of that; readers must take both.
+# Java's snappy stream (xerial) has this magic, two int32 versions, and then blocks with int32 length prefixes.
+# librdkafka writes one raw snappy block instead, so readers must accept both.
 XERIAL_MAGIC = b"\x82SNAPPY\x00"
 XERIAL_HEADER = XERIAL_MAGIC + b"\x00\x00\x00\x01" * 2
 _XERIAL_BLOCK_BYTES = 32 * 1024
 
-# Java's lz4 reader refuses blocks that refer to earlier ones, which is all that the library's frames have. So a
-# frame is put together here: magic, flags (version 1, independent blocks), 64 KiB blocks, checksum of those two.
+# Java's lz4 reader rejects linked blocks, which is the only kind that cramjam's frames have. So the frame is built
+# here: magic, flags (version 1, independent blocks), a block size of 64 KiB, and the checksum of those two bytes.
 _LZ4_HEADER = b"\x04\x22\x4d\x18\x60\x40\x82"
 _LZ4_BLOCK_BYTES = 64 * 1024
 _LZ4_IS_PLAIN = 1 << 31
@@ -37,7 +37,7 @@ _LZ4_END = bytes(4)
 
 
 def compress(codec: int, plain: Buffer, level: int | None = None) -> bytes:
-    """Return `plain` in the codec's format, at its usual level unless one is given.
+    """Compress `plain`, at the codec's default level unless one is given.
 
     Raises KafkaError(UNSUPPORTED_COMPRESSION_TYPE) for an unknown codec.
     """
@@ -48,10 +48,10 @@ def compress(codec: int, plain: Buffer, level: int | None = None) -> bytes:
 
 
 def decompress(codec: int, packed: Buffer, bytes_max: int | None = None) -> bytes:
-    """Return what was compressed.
+    """Decompress `packed`.
 
-    Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, or MESSAGE_TOO_LARGE when there are more than
-    `bytes_max` bytes; no more than these are unpacked.
+    Raises KafkaError: CORRUPT_MESSAGE, UNSUPPORTED_COMPRESSION_TYPE, or MESSAGE_TOO_LARGE as soon as the output would
+    exceed `bytes_max`.
     """
     if codec == Compression.NONE:
         return bytes(packed)
@@ -98,7 +98,7 @@ class StreamCompressor:
                 _check_codec(codec)
 
     def add(self, plain: Buffer) -> None:
-        """Take what comes next."""
+        """Compress the next part of the input."""
         if self._stream is not None:
             self._stream.compress(bytes(plain))
         elif not self._block_bytes:
@@ -110,7 +110,7 @@ class StreamCompressor:
             del self._rest[:whole_bytes]
 
     def finish(self) -> bytes:
-        """Return everything that was added, compressed."""
+        """Finish the stream and return the compressed bytes."""
         if self._stream is not None:
             return bytes(self._stream.finish())
         self._pack_blocks(len(self._rest))

@@ -25,7 +25,7 @@ _COMMIT = 1
 
 
 class EndMarker(NamedTuple):
-    """How a producer's transaction ended. `coordinator_epoch` is the leader epoch under which that was decided."""
+    """A commit or abort marker. `coordinator_epoch` is the leader epoch of the coordinator that decided it."""
 
     producer_id: int
     producer_epoch: int
@@ -34,7 +34,7 @@ class EndMarker(NamedTuple):
 
 
 def build_marker(marker: EndMarker, timestamp_ms: int) -> bytearray:
-    """Build the batch of a marker, ready to be appended by a leader."""
+    """Build the control batch for a marker, ready for a leader to append."""
     key = _KEY.pack(_VERSION, _COMMIT if marker.is_commit else _ABORT)
     return build_batch(
         [(key, _VALUE.pack(_VERSION, marker.coordinator_epoch), ())],
@@ -47,7 +47,7 @@ def build_marker(marker: EndMarker, timestamp_ms: int) -> bytearray:
 
 
 def read_marker(view: Buffer, position: int, header: BatchHeader) -> EndMarker | None:
-    """Read a control batch; None when it is not about a transaction. Raises KafkaError(CORRUPT_MESSAGE)."""
+    """Read a control batch. Returns None if it is not a transaction marker. Raises KafkaError(CORRUPT_MESSAGE)."""
     for record in read_batch_records(view, position, header):
         try:
             _, kind = _KEY.unpack_from(record.key or b"")

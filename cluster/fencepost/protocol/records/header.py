@@ -32,7 +32,7 @@ HEADER = Struct(">qiibIhiqqqhii")
 """All fields of the header, in order."""
 
 LENGTH_OFFSET = 12
-"""The batch length does not count the bytes up to here."""
+"""The number of leading bytes that the batch length excludes."""
 
 CRC_OFFSET = 17
 CHECKED_OFFSET = 21
@@ -45,7 +45,7 @@ LOG_APPEND_TIME_FLAG = 0x08
 TRANSACTIONAL_FLAG = 0x10
 CONTROL_FLAG = 0x20
 DELETE_HORIZON_FLAG = 0x40
-"""The base timestamp is not the first record's: from then on compaction may drop the tombstones (KIP-534)."""
+"""The base timestamp holds the time from which compaction may remove the batch's tombstones (KIP-534)."""
 
 SEQUENCE_MAX = 2**31 - 1
 
@@ -59,11 +59,11 @@ assert HEADER.size == RECORD_BATCH_OVERHEAD_BYTES
 
 
 class BatchHeader(NamedTuple):
-    """What the header says. A named tuple, because one is made for every batch that passes through a broker."""
+    """A decoded batch header. It is a named tuple for speed, because a broker creates one for every batch."""
 
     base_offset: int
     size_bytes: int
-    """The whole batch, the first 12 bytes included."""
+    """The size of the whole batch, including the first 12 bytes."""
     leader_epoch: int
     magic: int
     crc: int
@@ -83,37 +83,37 @@ class BatchHeader(NamedTuple):
 
     @property
     def next_offset(self) -> int:
-        """The base offset of the batch that follows."""
+        """The offset after the last record."""
         return self.base_offset + self.last_offset_delta + 1
 
     @property
     def last_sequence(self) -> int:
-        """The sequence number of the last record; after 2^31 - 1 comes 0."""
+        """The sequence number of the last record. Sequences wrap from 2^31 - 1 to 0."""
         return advance_sequence(self.base_sequence, self.last_offset_delta)
 
     @property
     def compression(self) -> int:
-        """The codec's number: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."""
+        """The codec ID: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."""
         return self.attributes & COMPRESSION_MASK
 
     @property
     def uses_log_append_time(self) -> bool:
-        """Whether the broker's clock stamped the records: all have `max_timestamp`."""
+        """Whether the timestamp type is LogAppendTime, in which case every record has `max_timestamp`."""
         return bool(self.attributes & LOG_APPEND_TIME_FLAG)
 
     @property
     def is_transactional(self) -> bool:
-        """Whether the records count only once their transaction is committed."""
+        """Whether the batch is part of a transaction."""
         return bool(self.attributes & TRANSACTIONAL_FLAG)
 
     @property
     def is_control(self) -> bool:
-        """Whether this is a transaction marker rather than somebody's data."""
+        """Whether this is a control batch, such as a transaction marker."""
         return bool(self.attributes & CONTROL_FLAG)
 
     @property
     def delete_horizon_ms(self) -> int | None:
-        """When compaction may drop the batch's tombstones; None when it has not met the batch yet (KIP-534)."""
+        """The time from which compaction may remove the tombstones, or None if it is not set yet (KIP-534)."""
         return self.base_timestamp if self.attributes & DELETE_HORIZON_FLAG else None
 
     @property
@@ -123,12 +123,12 @@ class BatchHeader(NamedTuple):
 
 
 def advance_sequence(sequence: int, step: int) -> int:
-    """Return the sequence number `step` records later, wrapping round to 0 (DefaultRecordBatch.incrementSequence)."""
+    """Add `step` to a sequence number, wrapping around to 0 (Kafka: `DefaultRecordBatch.incrementSequence`)."""
     return (sequence + step) & SEQUENCE_MAX if sequence >= 0 else sequence
 
 
 def read_header(view: Buffer, position: int = 0) -> BatchHeader:
-    """Read the header that starts at `position`. Raises ValueError when the bytes end before it does."""
+    """Read the header at `position`. Raises ValueError if it is truncated."""
     if len(view) - position < HEADER.size:
         raise ValueError(f"a batch header needs {HEADER.size} bytes, there are {len(view) - position}")
     fields = HEADER.unpack_from(view, position)
@@ -136,7 +136,7 @@ def read_header(view: Buffer, position: int = 0) -> BatchHeader:
 
 
 def iterate_headers(view: Buffer) -> Iterator[tuple[int, BatchHeader]]:
-    """Yield the position and the header of each whole batch; stop where the bytes hold no further whole batch."""
+    """Yield the position and header of each batch, stopping at the first incomplete one."""
     position = 0
     end = len(view)
     while end - position >= HEADER.size:
@@ -154,16 +154,15 @@ def stamp_batch(view: Buffer, position: int, base_offset: int, leader_epoch: int
 
 
 def stamp_append_time(view: memoryview, position: int, header: BatchHeader, now_ms: int) -> BatchHeader:
-    """Let the broker's clock stamp all records of a batch (message.timestamp.type=LogAppendTime).
+    """Set a batch's timestamp to the broker's time (LogAppendTime), and return the updated header.
 
-    Unlike the offset stamp this changes bytes under the CRC, so the checksum is computed again.
-    Returns the header as it is now.
+    Unlike the offset, the timestamp is covered by the CRC, so that is recomputed.
     """
     return _stamp_times(view, position, header, header.attributes | LOG_APPEND_TIME_FLAG, now_ms)
 
 
 def stamp_create_time(view: memoryview, position: int, header: BatchHeader, latest_ms: int) -> BatchHeader:
-    """Let the producer's times count, of which this is the latest. Returns the header as it is now."""
+    """Set a batch's timestamp type to CreateTime and its maximum timestamp, and return the updated header."""
     return _stamp_times(view, position, header, header.attributes & ~LOG_APPEND_TIME_FLAG, latest_ms)
 
 
@@ -178,6 +177,6 @@ def _stamp_times(
 
 
 def compute_crc(view: memoryview, position: int, size_bytes: int) -> int:
-    """Return the CRC-32C that the batch of this size at this position should carry."""
+    """Compute the CRC-32C of the batch at `position`."""
     crc: int = crc32c(view[position + CHECKED_OFFSET : position + size_bytes])
     return crc

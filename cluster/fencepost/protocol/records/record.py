@@ -46,9 +46,9 @@ class Record(Struct, frozen=True):
 
 
 def read_records(view: Buffer) -> Iterator[Record]:
-    """Yield every record of every whole batch, decompressed. Control batches hold nobody's data and are skipped.
+    """Yield the records of every complete batch, skipping control batches.
 
-    Raises KafkaError(CORRUPT_MESSAGE) when a batch holds something else than its header says.
+    Raises KafkaError(CORRUPT_MESSAGE) if a batch's records do not match its header.
     """
     for position, header in iterate_headers(view):
         if not header.is_control:
@@ -56,28 +56,28 @@ def read_records(view: Buffer) -> Iterator[Record]:
 
 
 def read_batch_records(view: Buffer, position: int, header: BatchHeader) -> Iterator[Record]:
-    """Yield the records of one batch, whatever its kind. Raises KafkaError(CORRUPT_MESSAGE)."""
+    """Yield the records of one data or control batch. Raises KafkaError(CORRUPT_MESSAGE)."""
     for records in read_in_pieces(view, position, header):
         yield from records
 
 
 def read_in_pieces(view: Buffer, position: int, header: BatchHeader) -> Iterator[Iterator[Record]]:
-    """Yield the records of one batch, some at a time, so that others may go on in between.
+    """Yield the records of one batch in chunks, so that the caller can let other tasks run in between.
 
-    Each piece must be read before the next is asked for. Raises KafkaError(CORRUPT_MESSAGE).
+    Each chunk must be consumed before the next is requested. Raises KafkaError(CORRUPT_MESSAGE).
     """
     missing = header.record_count
     for piece in record_pieces(view, position, header):
         if missing <= 0:
             return
-        yield _read_some(piece.plain, min(piece.record_count, missing), header)
+        yield _read_chunk(piece.plain, min(piece.record_count, missing), header)
         missing -= piece.record_count
     if missing > 0:
         text = f"batch at offset {header.base_offset}: {missing} of {header.record_count} records are missing"
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, text)
 
 
-def _read_some(plain: bytes, count: int, header: BatchHeader) -> Iterator[Record]:
+def _read_chunk(plain: bytes, count: int, header: BatchHeader) -> Iterator[Record]:
     cursor = 0
     try:
         for _ in range(count):
@@ -116,10 +116,10 @@ def build_batch(
 
 
 def rebuild_batch(header: BatchHeader, records: Sequence[Record], delete_horizon_ms: int | None = None) -> bytearray:
-    """Build a batch again with only some of its records, for compaction; there may be none left.
+    """Rebuild a batch with a subset of its records, possibly none, for compaction.
 
-    Offsets, sequence numbers, leader epoch and producer stay what they were, so that nothing that counts on them is
-    disturbed. `delete_horizon_ms` is written down for the tombstones in it; what is there already stays (KIP-534).
+    Offsets, sequence numbers, the leader epoch and the producer fields are preserved. `delete_horizon_ms` sets the
+    delete horizon for its tombstones. Otherwise any existing horizon is kept (KIP-534).
     """
     rebuilt = RebuiltBatch(header, delete_horizon_ms)
     finish(rebuilt.add(records))
@@ -127,7 +127,7 @@ def rebuild_batch(header: BatchHeader, records: Sequence[Record], delete_horizon
 
 
 class RebuiltBatch:
-    """The same for records that come some at a time."""
+    """An incremental version of `rebuild_batch`."""
 
     def __init__(self, header: BatchHeader, delete_horizon_ms: int | None = None) -> None:
         if delete_horizon_ms is not None:
@@ -139,7 +139,7 @@ class RebuiltBatch:
         self._latest_ms = NO_TIMESTAMP
 
     def add(self, records: Iterable[Record]) -> LongWork[None]:
-        """Write what comes next."""
+        """Append the next records."""
         base_offset, base_timestamp = self._header.base_offset, self._header.base_timestamp
         body = bytearray()
         for record in records:
@@ -153,7 +153,7 @@ class RebuiltBatch:
             self._packer.add(body[start : start + PIECE_BYTES])
 
     def finish(self) -> bytearray:
-        """Return the batch."""
+        """Finish compression and return the batch."""
         header = self._header
         if not self._count:
             attributes = header.attributes & ~(COMPRESSION_MASK | DELETE_HORIZON_FLAG)
@@ -166,7 +166,7 @@ class RebuiltBatch:
 def recompress_batch(
     view: Buffer, position: int, header: BatchHeader, codec: int, level: int | None
 ) -> LongWork[bytearray]:
-    """Build a batch again with another codec; everything else stays."""
+    """Rebuild a batch with another codec, preserving everything else."""
     packer = StreamCompressor(codec, level)
     packed = memoryview(view)[position + HEADER.size : position + header.size_bytes]
     for number, plain in enumerate(unpack(header.compression, packed)):
@@ -177,7 +177,7 @@ def recompress_batch(
 
 
 def pack_batch(header: BatchHeader, packed: bytes) -> bytearray:
-    """Put a batch together; length and checksum in the header are computed here."""
+    """Assemble a batch, computing its length and checksum."""
     size_bytes = HEADER.size + len(packed)
     batch = bytearray(HEADER.size)
     HEADER.pack_into(batch, 0, header.base_offset, size_bytes - LENGTH_OFFSET, *header[2:])
@@ -188,7 +188,7 @@ def pack_batch(header: BatchHeader, packed: bytes) -> bytearray:
 
 
 def _read_record(plain: bytes, cursor: int, header: BatchHeader) -> tuple[Record, int]:
-    cursor += 1  # attributes of a record: unused since v2
+    cursor += 1  # skip the record attributes, which are unused in v2
     timestamp_delta, cursor = read_varint(plain, cursor)
     offset_delta, cursor = read_varint(plain, cursor)
     key, cursor = _read_bytes(plain, cursor)
@@ -241,9 +241,9 @@ def _write_bytes(target: bytearray, content: bytes | None) -> None:
 
 
 def read_varint(plain: Buffer, cursor: int) -> tuple[int, int]:
-    """Read a zigzag varint (protobuf's sint64), as all numbers inside a record are written."""
+    """Read a zigzag varint (protobuf's sint64), the encoding of every number inside a record."""
     byte = plain[cursor]
-    if byte < 0x80:  # nine of ten: small deltas and short lengths
+    if byte < 0x80:  # the common case: small deltas and short lengths
         return (byte >> 1) ^ -(byte & 1), cursor + 1
     raw = 0
     for index in range(_VARINT_BYTES_MAX):

@@ -15,7 +15,7 @@ _UNREADABLE = BatchHeader(-1, 0, -1, MAGIC, 0, 0, -1, -1, -1, -1, -1, -1, 0)
 
 
 def claimed_header(records: Buffer | None) -> BatchHeader:
-    """Return the header of a batch that has not been validated; one without records if it has none to read."""
+    """Return the header of an unvalidated batch, or a placeholder without records if it is unreadable."""
     if records is None or len(records) < HEADER.size:
         return _UNREADABLE
     header = read_header(records)

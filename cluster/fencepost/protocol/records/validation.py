@@ -23,7 +23,7 @@ NO_TIMESTAMP = -1
 
 @dataclass(frozen=True, slots=True)
 class RecordRules:
-    """What a topic wants of a record. With `stamps_append_time` the producer's time does not matter."""
+    """A topic's record validation configs. With `stamps_append_time`, the producer's timestamps are ignored."""
 
     needs_keys: bool = False
     stamps_append_time: bool = False
@@ -32,18 +32,20 @@ class RecordRules:
 
 
 def check_records(view: Buffer, position: int, header: BatchHeader, rules: RecordRules, now_ms: int) -> LongWork[int]:
-    """Check the records of a produced batch, some at a time; return the time of the latest.
+    """Validate the records of a produced batch in chunks, and return their maximum timestamp.
 
-    Raises KafkaError: INVALID_RECORD, or INVALID_TIMESTAMP when that is wrong with one of them, which are named (of a
-    large batch the first ones); UNKNOWN_SERVER_ERROR, as Kafka, when they do not unpack; MESSAGE_TOO_LARGE when they
-    become too many bytes.
+    Raises KafkaError:
+
+    - INVALID_RECORD or INVALID_TIMESTAMP, listing the invalid records (of a large batch, only the first ones).
+    - UNKNOWN_SERVER_ERROR if decompression fails, as in Kafka.
+    - MESSAGE_TOO_LARGE if the decompressed records exceed the size limit.
     """
     seen, latest_ms = 0, NO_TIMESTAMP
     try:
         for number, piece in enumerate(record_pieces(view, position, header, RECORDS_UNPACKED_BYTES_MAX)):
             if number:
                 yield
-            latest_ms = max(latest_ms, _check_some(piece, seen, header, rules, now_ms))
+            latest_ms = max(latest_ms, _check_chunk(piece, seen, header, rules, now_ms))
             seen += piece.record_count
     except KafkaError as error:
         if error.code is not ErrorCode.CORRUPT_MESSAGE:
@@ -51,47 +53,47 @@ def check_records(view: Buffer, position: int, header: BatchHeader, rules: Recor
         code = ErrorCode.UNKNOWN_SERVER_ERROR if header.compression else ErrorCode.INVALID_RECORD
         raise KafkaError(code, error.message) from error
     if seen != header.record_count:
-        raise _miscounted(header)
+        raise _count_mismatch(header)
     return latest_ms
 
 
-def _miscounted(header: BatchHeader) -> KafkaError:
+def _count_mismatch(header: BatchHeader) -> KafkaError:
     text = f"the batch does not hold the {header.record_count} records that its header declares"
     return KafkaError(ErrorCode.INVALID_RECORD, text)
 
 
-def _check_some(piece: RecordChunk, first: int, header: BatchHeader, rules: RecordRules, now_ms: int) -> int:
-    """Check some records, of which the first has this number; return the time of the latest. Raises KafkaError."""
+def _check_chunk(piece: RecordChunk, first: int, header: BatchHeader, rules: RecordRules, now_ms: int) -> int:
+    """Validate a chunk that starts at record index `first`, and return its maximum timestamp. Raises KafkaError."""
     latest_delta_ms = _latest_delta(piece.plain, piece.record_count)
     if latest_delta_ms is None:
-        raise _miscounted(header)
+        raise _count_mismatch(header)
     latest_ms = NO_TIMESTAMP if header.base_timestamp < 0 else header.base_timestamp + latest_delta_ms
-    has_foreign_stamp = rules.stamps_append_time and header.uses_log_append_time
+    has_invalid_timestamp_type = rules.stamps_append_time and header.uses_log_append_time
     upper_ms = LONG_MAX if rules.stamps_append_time else now_ms + rules.after_max_ms
     lower_ms = 0 if rules.stamps_append_time else max(now_ms - rules.before_max_ms, 0)
-    if not (rules.needs_keys or has_foreign_stamp or lower_ms or latest_ms > upper_ms):
+    if not (rules.needs_keys or has_invalid_timestamp_type or lower_ms or latest_ms > upper_ms):
         return latest_ms
-    keyless, untimely = [], []
+    keyless, invalid_times = [], []
     for index, (timestamp, has_key) in enumerate(_times_and_keys(piece, header), first):
         if rules.needs_keys and not has_key:
             keyless.append((index, "a compacted topic cannot accept a record without a key"))
-        elif has_foreign_stamp:
-            untimely.append((index, "a producer must not set the timestamp type to LogAppendTime"))
+        elif has_invalid_timestamp_type:
+            invalid_times.append((index, "a producer must not set the timestamp type to LogAppendTime"))
         elif timestamp != NO_TIMESTAMP and not lower_ms <= timestamp <= upper_ms:
             text = f"its timestamp {timestamp} is outside the topic's allowed range, {lower_ms} to {upper_ms}"
-            untimely.append((index, text))
-    found = sorted(keyless + untimely)
+            invalid_times.append((index, text))
+    found = sorted(keyless + invalid_times)
     if found:
-        error = ErrorCode.INVALID_TIMESTAMP if untimely else ErrorCode.INVALID_RECORD
+        error = ErrorCode.INVALID_TIMESTAMP if invalid_times else ErrorCode.INVALID_RECORD
         first_text = f"record {found[0][0]}: {found[0][1]}"
         raise KafkaError(error, f"{len(found)} of {header.record_count} records were rejected; {first_text}", found)
     return latest_ms
 
 
 def _latest_delta(plain: bytes, count: int) -> int | None:
-    """Return how much later than the first the latest record is; None unless there are so many and nothing else.
+    """Return the largest timestamp delta, or None unless `plain` is exactly `count` records.
 
-    Each record begins with its length, its attributes and its time; most numbers have one or two bytes.
+    Each record starts with its length, attributes and timestamp delta. Varints of one or two bytes are decoded inline.
     """
     position, latest = 0, 0
     try:
@@ -110,7 +112,7 @@ def _latest_delta(plain: bytes, count: int) -> int | None:
             delta = plain[position + 1]
             if delta >= 0x80:
                 delta = read_varint(plain, position + 1)[0] << 1
-            if delta > latest and not delta & 1:  # odd numbers stand for negative ones
+            if delta > latest and not delta & 1:  # odd zigzag values are negative
                 latest = delta
             position += length >> 1
     except (IndexError, ValueError):
@@ -125,7 +127,7 @@ def _times_and_keys(piece: RecordChunk, header: BatchHeader) -> Iterator[tuple[i
         for _ in range(piece.record_count):
             length, start = read_varint(plain, position)
             position = start + length
-            delta, cursor = read_varint(plain, start + 1)  # after its attributes
+            delta, cursor = read_varint(plain, start + 1)  # skip the attributes
             _, cursor = read_varint(plain, cursor)
             key_bytes, _ = read_varint(plain, cursor)
             yield (NO_TIMESTAMP if header.base_timestamp < 0 else header.base_timestamp + delta), key_bytes >= 0

@@ -24,7 +24,7 @@ NODE_ENDPOINTS_FROM = 16
 
 
 class FetchPartition(NamedTuple):
-    """One partition that is asked for; -1 stands for what an older version does not say."""
+    """A partition in a fetch request. Fields that an older version lacks are -1."""
 
     partition: int
     fetch_offset: int
@@ -35,7 +35,7 @@ class FetchPartition(NamedTuple):
 
 
 class FetchRequest(NamedTuple):
-    """What a consumer asks for. `replica_id` is -1 for consumers."""
+    """A decoded fetch request. `replica_id` is -1 for consumers."""
 
     replica_id: int
     max_wait_ms: int
@@ -51,7 +51,7 @@ class FetchRequest(NamedTuple):
 
 @dataclass(slots=True)
 class FetchResult:
-    """One partition's part of a response."""
+    """A partition in a fetch response."""
 
     partition: int
     error: ErrorCode
@@ -63,15 +63,15 @@ class FetchResult:
     """The last epoch that both logs share, and its end offset (KIP-595)."""
     current_leader: tuple[int, int] | None = None
     aborted: Sequence[tuple[int, int]] | None = None
-    """Aborted transactions as producer id and first offset; None for whoever reads uncommitted records."""
+    """The producer ID and first offset of each aborted transaction. None for read_uncommitted."""
     preferred_read_replica: int = -1
-    """The follower from which the consumer should read on (KIP-392); -1: from whom it asked."""
+    """The replica that the consumer should fetch from next (KIP-392), or -1 to stay with this one."""
     encoded: bytes = field(default=b"", compare=False, repr=False)
-    """The whole entry, set only by `empty_result`."""
+    """The pre-encoded entry, set only by `empty_result`."""
 
 
 def empty_result(version: int, partition: int, end_offset: int, start_offset: int, read_committed: bool) -> FetchResult:
-    """Return the result for a reader at the end of a log that is wholly stable. It may be sent repeatedly."""
+    """Return a reusable result for a consumer at the end of a log that has no open transactions."""
     result = FetchResult(partition, ErrorCode.NONE, end_offset, end_offset, start_offset)
     result.aborted = () if read_committed else None
     flexible = version >= FLEXIBLE_FROM
@@ -82,7 +82,7 @@ def empty_result(version: int, partition: int, end_offset: int, start_offset: in
 
 
 def decode_fetch_request(version: int, body: memoryview) -> FetchRequest:
-    """Read a request. Raises MalformedMessage."""
+    """Decode a request body. Raises MalformedMessage."""
     flexible = version >= FLEXIBLE_FROM
     cursor = request_cursor(body)
     replica_id = cursor.number(INT32) if version < REPLICA_STATE_FROM else -1
@@ -170,7 +170,7 @@ def encode_fetch_response(
     *,
     throttle_ms: int = 0,
 ) -> list[Buffer]:
-    """Write a response's body as chunks. Chunks of records are the very objects that were given."""
+    """Encode a response body as chunks. The record buffers are included without copying."""
     flexible = version >= FLEXIBLE_FROM
     chunks: list[Buffer] = []
     head: list[bytes] = [_HEAD.pack(throttle_ms, error, session_id) if version >= 7 else throttle_ms.to_bytes(4, "big")]

@@ -13,17 +13,17 @@ _START_BYTES = 64 * 1024
 _ROOM_BYTES_MIN = 8 * 1024
 
 _BUSY_BYTES = 1024 * 1024
-"""A connection that fills its buffer in one read gets up to this much, so that one read brings many batches."""
+"""The size up to which a buffer grows when reads keep filling it, so that one read brings many batches."""
 
 _TLS_HANDSHAKE = 0x1603
-"""What a client begins with that wants to speak TLS."""
+"""The first two bytes of a TLS handshake."""
 
 _KEPT_BYTES_MAX = 8 * 1024 * 1024
-"""A buffer that one huge request has grown beyond this is given back once it is empty."""
+"""A buffer that a huge request has grown beyond this size is freed once it is empty."""
 
 
 class FrameBuffer:
-    """Bytes received on one connection and not yet served. Frames are `int32 size, size bytes`."""
+    """The unprocessed bytes of one connection. A frame is an int32 size followed by that many bytes."""
 
     __slots__ = ("_busy", "_data", "_end", "_frame_bytes_max", "_start", "_view")
 
@@ -37,11 +37,11 @@ class FrameBuffer:
 
     @property
     def capacity_bytes(self) -> int:
-        """Memory that the buffer holds at present."""
+        """The current size of the buffer."""
         return len(self._data)
 
     def room(self) -> memoryview:
-        """Return where the next bytes go. Frames that were handed out before are void from here on."""
+        """Return the free space to receive into. This invalidates all frames returned so far."""
         if self._start == self._end:
             self._start = self._end = 0
             if len(self._data) > _KEPT_BYTES_MAX:
@@ -53,27 +53,27 @@ class FrameBuffer:
         return self._view[self._end :]
 
     def give_away(self) -> None:
-        """Leave the memory to those who have frames of it, and go on with other."""
+        """Switch to a new buffer, so that the frames returned so far stay valid."""
         pending = self._end - self._start
         self._move_to(max(_START_BYTES, pending + _ROOM_BYTES_MIN))
 
     def release(self) -> None:
-        """Give the memory back: the connection is gone, and something may still hold on to it."""
+        """Free the buffer of a closed connection, because this object may still be referenced."""
         self._data = bytearray(_ROOM_BYTES_MIN)
         self._view = memoryview(self._data)
         self._start = self._end = 0
         self._busy = False
 
     def received(self, size_bytes: int) -> None:
-        """Take note that so many bytes were put into the room."""
+        """Record that `size_bytes` were written to the view from `room`."""
         self._busy = size_bytes == len(self._data) - self._end
         self._end += size_bytes
         assert self._end <= len(self._data)
 
     def next_frame(self) -> memoryview | None:
-        """Return the next request without its size, or None until more has come.
+        """Return the next frame without its size prefix, or None if it is incomplete.
 
-        Raises MalformedMessage for a size that cannot be; nothing after it can be understood either.
+        Raises MalformedMessage for an invalid size, after which the rest of the stream cannot be parsed.
         """
         if self._end - self._start < 4:
             return None
@@ -89,9 +89,9 @@ class FrameBuffer:
         return self._view[begin : self._start]
 
     def _make_room(self) -> None:
-        """Move what is pending to the front; double the buffer when that alone would not help.
+        """Move the pending bytes to the front, or double the buffer if they fill more than half of it.
 
-        It grows as bytes arrive, not by the size that a frame claims to have: claims cost nothing to make.
+        The buffer grows only as bytes arrive, because the size that a frame declares cannot be trusted.
         """
         if self._end - self._start > len(self._data) // 2:
             self._move_to(2 * len(self._data))

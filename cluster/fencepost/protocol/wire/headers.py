@@ -19,7 +19,7 @@ _RESPONSE_WITH_TAGS = Struct(">iix")
 
 
 class RequestHeader(msgspec.Struct, frozen=True):
-    """The first bytes of every request. `size_bytes` is how long the part is whose form all versions share."""
+    """A request header. `size_bytes` is the size of the part that is common to all header versions."""
 
     api_key: int
     version: int
@@ -29,9 +29,9 @@ class RequestHeader(msgspec.Struct, frozen=True):
 
 
 def read_request_header(frame: memoryview) -> RequestHeader:
-    """Read key, version, correlation id and client id. Tagged fields, if any, follow. Raises MalformedMessage.
+    """Read a header up to its tagged fields, if any. Raises MalformedMessage.
 
-    The client id has a 16-bit length in all versions, so this much can be read even of a version we do not know.
+    The client ID has a 16-bit length in every version, so this also works for unsupported versions.
     """
     try:
         api_key, version, correlation_id, length = _REQUEST.unpack_from(frame)
@@ -52,7 +52,7 @@ def read_request_header(frame: memoryview) -> RequestHeader:
 
 
 def body_of(frame: memoryview, header: RequestHeader, flexible: bool) -> memoryview:
-    """Return what follows the header, whose tagged fields are skipped. Raises MalformedMessage."""
+    """Return the request body, skipping the header's tagged fields. Raises MalformedMessage."""
     if not flexible:
         return frame[header.size_bytes :]
     cursor = Cursor(frame, header.size_bytes)
@@ -61,9 +61,9 @@ def body_of(frame: memoryview, header: RequestHeader, flexible: bool) -> memoryv
 
 
 def frame_response(api_key: int, flexible: bool, correlation_id: int, body: Sequence[Buffer]) -> list[Buffer]:
-    """Return the chunks of a whole frame: size, header, body.
+    """Return the chunks of a response frame: size, header and body.
 
-    ApiVersions answers without tagged fields whatever its version, so that any client can read the answer.
+    The ApiVersions response header never has tagged fields, so that any client can parse it.
     """
     size_bytes = sum(map(len, body))
     if flexible and api_key != API_VERSIONS_KEY:

@@ -21,9 +21,9 @@ Write = Callable[[Any], bytes]
 
 
 def write_message(message_class: Any, values: Mapping[str, Any], *, has_all_fields: bool = False) -> bytes:
-    """Write a message. What its version does not have is left out, what was not given gets its default.
+    """Encode a message. Fields that its version lacks are dropped, and omitted fields get their defaults.
 
-    `has_all_fields` says that the version has all fields there are, so that an unknown one is a mistake.
+    Set `has_all_fields` for the newest version, where an unknown field is a bug.
     """
     return _writer_of(message_class, has_all_fields)(values)
 
@@ -50,7 +50,7 @@ def _writer_of(entity: Any, has_all_fields: bool) -> Write:
     flexible: bool = entity.__flexible__
 
     def write(values: Mapping[str, Any]) -> bytes:
-        # A misspelt field would be dropped in silence; the newest version has them all.
+        # Catch misspelled fields, which would otherwise be dropped silently.
         assert not has_all_fields or values.keys() <= names, (entity, list(values))
         parts = [write_field(values[name]) if name in values else default for name, write_field, default in plain]
         if flexible:
@@ -76,7 +76,7 @@ def _field_writer(entity: Any, field: Field[Any], is_tagged: bool, has_all_field
     flexible: bool = entity.__flexible__
     kind, optional = without_none(field.type)
     if get_origin(kind) is not tuple:
-        # What is tagged and null is left out, so that a value that is there needs no mark.
+        # A null tagged field is omitted, so a present one needs no null marker.
         return _value_writer(field, kind, optional and not is_tagged, flexible, has_all_fields)
     write_element = _value_writer(field, without_none(get_args(kind)[0])[0], False, flexible, has_all_fields)
 
@@ -122,12 +122,12 @@ def _data_writer(field: Field[Any], optional: bool, flexible: bool) -> Write:
 
 
 def _nullable_structure(write: Write) -> Write:
-    """A structure that may be null is preceded by one byte, negative for null (KIP-893)."""
+    """A nullable struct is preceded by one byte, which is negative for null (KIP-893)."""
     return lambda value: b"\xff" if value is None else b"\x01" + write(value)
 
 
 def _time(value: datetime | int | None) -> bytes:
-    if isinstance(value, int):  # as it was read
+    if isinstance(value, int):  # the decoder returns timestamps as integers
         return INT64.pack(value)
     return INT64.pack(round(value.timestamp() * 1000) if value else -1)
 

@@ -30,19 +30,19 @@ Message = Any
 """A decoded request: an instance of kio's class for its version, with the fields of that version."""
 
 Fields = Mapping[str, Any]
-"""A response, or a part of one, as field names and values; parts are mappings in turn, arrays are sequences."""
+"""A response or a nested struct, by field name. Nested structs are mappings, and arrays are sequences."""
 
 
 @lru_cache(maxsize=128)
 def version_range(api_key: int) -> tuple[int, int]:
-    """Return the oldest and the newest version that kio knows of an API."""
+    """Return the oldest and newest versions of an API that kio supports."""
     versions = schema_name_map[api_key_map[api_key]]
     return min(versions), max(versions)
 
 
 @lru_cache(maxsize=128)
 def api_name(api_key: int) -> str:
-    """Return Kafka's name of an API, such as `ListOffsets`; the key itself when kio knows none."""
+    """Return Kafka's name for an API, such as `ListOffsets`, or the key itself if it is unknown."""
     return "".join(word.capitalize() for word in api_key_map.get(api_key, str(api_key)).split("_"))
 
 
@@ -53,18 +53,18 @@ def is_flexible(api_key: int, version: int) -> bool:
 
 
 def decode_request(api_key: int, version: int, body: Buffer) -> Message:
-    """Read a request's body. Bytes after it are ignored, as Kafka does. Raises MalformedMessage."""
+    """Decode a request body. Trailing bytes are ignored, as in Kafka. Raises MalformedMessage."""
     return read_message(load_request_schema(api_key, version), request_cursor(body))
 
 
 def encode_response(api_key: int, version: int, response: Fields) -> bytes:
-    """Write a response's body, without the header."""
+    """Encode a response body, without the header."""
     is_newest = version == version_range(api_key)[1]
     return write_message(load_response_schema(api_key, version), response, has_all_fields=is_newest)
 
 
 def encode_message(message: Message) -> bytes:
-    """Write the body of a request or an answer that was read."""
+    """Re-encode the body of a decoded request or response."""
     return write_message(type(message), _as_fields(message))
 
 
@@ -76,12 +76,12 @@ def _as_fields(value: Any) -> Any:
 
 
 def read_answer(api_key: int, version: int, body: Buffer) -> Message:
-    """Read the body of an answer, without a header."""
+    """Decode a response body, without the header."""
     return read_message(load_response_schema(api_key, version), Cursor(body))
 
 
 def encode_request(api_key: int, version: int, correlation_id: int, client_id: str, request: Fields) -> bytes:
-    """Write a whole request with its header, without the frame's size; for who asks a broker something."""
+    """Encode a request with its header, but without the size prefix."""
     message_class = load_request_schema(api_key, version)
     name = client_id.encode()
     header = _REQUEST_HEADER.pack(api_key, version, correlation_id, len(name)) + name
@@ -91,16 +91,16 @@ def encode_request(api_key: int, version: int, correlation_id: int, client_id: s
 
 
 def decode_response(api_key: int, version: int, frame: Buffer) -> Message:
-    """Read an answer with its header. Raises MalformedMessage."""
+    """Decode a response with its header. Raises MalformedMessage."""
     message_class = load_response_schema(api_key, version)
     cursor = Cursor(frame, 4)
-    if message_class.__flexible__ and api_key != API_VERSIONS_KEY:  # its header is older
+    if message_class.__flexible__ and api_key != API_VERSIONS_KEY:  # ApiVersions always uses header v0
         cursor.tags()
     return read_message(message_class, cursor)
 
 
 def part_class_of(kind: Any) -> type[Any] | None:
-    """Return the class of a field's parts, None for a field that holds a plain value or plain values."""
+    """Return the class of a field's nested structs, or None for a primitive or an array of primitives."""
     candidates = [kind, *get_args(kind)]
     for candidate in candidates:
         inner = get_args(candidate)[0] if get_origin(candidate) is tuple else candidate

@@ -24,18 +24,18 @@ INT64 = Struct(">q")
 FLOAT64 = Struct(">d")
 
 NO_TAGS = b"\x00"
-"""The tagged fields of a structure that has none."""
+"""The encoding of an empty set of tagged fields."""
 
 _VARINT_BITS_MAX = 35
 _BYTES = tuple(bytes((value,)) for value in range(0x80))
 
 
 class MalformedMessage(Exception):
-    """Bytes that are not the message they claim to be: the peer's fault, never the broker's."""
+    """The bytes are not a valid message. This is the peer's fault, never the broker's."""
 
 
 class Cursor:
-    """A position in a message that moves forward as values are read. Every method raises MalformedMessage."""
+    """Reads values from a message in sequence. Every method can raise MalformedMessage."""
 
     __slots__ = ("buffer", "elements_left", "position")
 
@@ -43,7 +43,7 @@ class Cursor:
         self.buffer = memoryview(buffer)
         self.position = position
         self.elements_left = elements_max
-        """How many elements all further arrays may have together."""
+        """The remaining budget of elements for all further arrays."""
 
     def number(self, form: Struct) -> int:
         """Read one fixed-size integer."""
@@ -73,12 +73,12 @@ class Cursor:
         return value
 
     def unsigned_varint(self) -> int:
-        """Read a number of at most 32 bits, seven bits a byte, low bits first."""
+        """Read an unsigned varint of at most 32 bits."""
         try:
             value = self.buffer[self.position]
         except IndexError as error:
             raise MalformedMessage(f"truncated varint at byte {self.position}") from error
-        if value < 0x80:  # nearly all of them
+        if value < 0x80:  # the common case
             self.position += 1
             return value
         return self._long_varint()
@@ -106,7 +106,7 @@ class Cursor:
         return view
 
     def length(self, flexible: bool) -> int:
-        """Read the length of bytes or of an array; -1 stands for null."""
+        """Read the length of a byte string or an array, which is -1 for null."""
         if flexible:
             return self.unsigned_varint() - 1
         size_bytes = self.number(INT32)
@@ -121,7 +121,7 @@ class Cursor:
             if size_bytes < -1:
                 raise MalformedMessage(f"invalid length {size_bytes} at byte {self.position}")
             return None
-        if size_bytes > STRING_BYTES_MAX:  # only a flexible version can say so; Kafka refuses it, too
+        if size_bytes > STRING_BYTES_MAX:  # possible only in a flexible version, and also rejected by Kafka
             raise MalformedMessage(f"invalid string length {size_bytes} at byte {self.position}")
         try:
             return str(self.take(size_bytes), "utf-8")
@@ -141,7 +141,7 @@ class Cursor:
         return None if size_bytes < 0 else self.take(size_bytes)
 
     def count(self, flexible: bool) -> int:
-        """Read the number of elements of an array; -1 stands for null."""
+        """Read the length of a nullable array, which is -1 for null."""
         elements = self.length(flexible)
         if elements > len(self.buffer) - self.position:
             raise MalformedMessage(f"an array of {elements} at byte {self.position} is longer than the message")
@@ -164,7 +164,7 @@ class Cursor:
             raise MalformedMessage(f"its lists have more than {REQUEST_ELEMENTS_MAX} entries: split the request")
 
     def topic_id(self) -> TopicId:
-        """Read a topic id; the zero id is returned as it is."""
+        """Read a topic ID. The zero ID is not converted to None."""
         return topic_id_of(bytes(self.take(16)))
 
     def tags(self) -> Sequence[tuple[int, memoryview]]:
@@ -186,12 +186,12 @@ def request_cursor(body: Buffer) -> Cursor:
 
 @lru_cache(maxsize=4096)
 def topic_id_of(data: bytes) -> TopicId:
-    """Return the id that 16 bytes stand for. Cached: every fetch names the same few topics."""
+    """Convert 16 bytes to a topic ID. Cached, because every fetch names the same few topics."""
     return UUID(bytes=data)
 
 
 def unsigned_varint(value: int) -> bytes:
-    """Write a number seven bits a byte, low bits first."""
+    """Write an unsigned varint."""
     assert value >= 0, value
     if value < 0x80:
         return _BYTES[value]
@@ -214,7 +214,7 @@ def string(value: str | None, flexible: bool) -> bytes:
 
 
 def length(size: int, flexible: bool) -> bytes:
-    """Write the length of an array or of records; -1 stands for null."""
+    """Write the length of an array or of records, which is -1 for null."""
     return unsigned_varint(size + 1) if flexible else INT32.pack(size)
 
 

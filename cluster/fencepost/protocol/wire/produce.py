@@ -30,14 +30,14 @@ LEADER_HINTS_FROM = 10
 TOPIC_IDS_FROM = 13
 
 TopicKey = str | TopicId
-"""How a request names a topic: by name, or by id in newer versions."""
+"""A topic name or, in newer versions, a topic ID."""
 
 _ACKS_AND_TIMEOUT = Struct(">hi")
 _RESULT = Struct(">ihqq")
 
 
 class ProduceRequest(msgspec.Struct, frozen=True):
-    """Batches for partitions. `records` of a partition are writable views of the receive buffer, None when null."""
+    """A decoded produce request. Each partition's records are a writable view of the receive buffer, or None."""
 
     transactional_id: str | None
     acks: int
@@ -46,7 +46,7 @@ class ProduceRequest(msgspec.Struct, frozen=True):
 
 
 class ProduceResult(msgspec.Struct):
-    """What became of one partition's batches. Not frozen: it is filled in when the batches are committed."""
+    """A partition in a produce response. It is mutable, because it is completed when the batches are committed."""
 
     partition: int
     error: ErrorCode = NO_ERROR
@@ -56,11 +56,11 @@ class ProduceResult(msgspec.Struct):
     record_errors: RecordErrors = ()
     error_message: str | None = None
     current_leader: tuple[int, int] | None = None
-    """The leader and its epoch, when they are known and are not this broker."""
+    """The leader's ID and epoch, if the leader is known and is another broker."""
 
 
 class NodeEndpoint(msgspec.Struct, frozen=True):
-    """Where a broker listens: sent along with errors that name another leader (KIP-951)."""
+    """A broker's address, sent with errors that name another leader (KIP-951)."""
 
     node_id: int
     host: str
@@ -69,7 +69,7 @@ class NodeEndpoint(msgspec.Struct, frozen=True):
 
 
 def decode_produce_request(version: int, body: memoryview) -> ProduceRequest:
-    """Read a request without copying records. Raises MalformedMessage."""
+    """Decode a request body without copying its records. Raises MalformedMessage."""
     flexible = version >= FLEXIBLE_FROM
     by_id = version >= TOPIC_IDS_FROM
     cursor = request_cursor(body)
@@ -97,7 +97,7 @@ def encode_produce_response(
     node_endpoints: Sequence[NodeEndpoint] = (),
     throttle_ms: int = 0,
 ) -> bytes:
-    """Write a response's body."""
+    """Encode a response body."""
     flexible = version >= FLEXIBLE_FROM
     parts: list[Buffer] = [length(len(topics), flexible)]
     for key, results in topics:
@@ -129,7 +129,7 @@ def _encode_result(parts: list[Buffer], version: int, result: ProduceResult) -> 
 
 
 def topic_key(key: TopicKey, flexible: bool) -> bytes:
-    """Write a topic the way the request named it."""
+    """Encode a topic name or ID."""
     return string(key, flexible) if isinstance(key, str) else key.bytes
 
 
@@ -137,12 +137,12 @@ _LEADER = Struct(">iix")
 
 
 def encode_leader(leader: tuple[int, int]) -> bytes:
-    """Write who leads under which epoch (KIP-951)."""
+    """Encode a leader's ID and epoch (KIP-951)."""
     return _LEADER.pack(*leader)
 
 
 def encode_endpoints(endpoints: Sequence[NodeEndpoint]) -> bytes:
-    """Write where the leaders that were named listen (KIP-951)."""
+    """Encode the endpoints of the leaders that a response names (KIP-951)."""
     parts = [unsigned_varint(len(endpoints) + 1)]
     for endpoint in endpoints:
         parts += (INT32.pack(endpoint.node_id), string(endpoint.host, True), INT32.pack(endpoint.port))

@@ -15,7 +15,7 @@ _SMALL_BYTES_MAX = 256
 
 
 def response_errors(api_key: int, version: int, body: bytes) -> tuple[ErrorCode, ...]:
-    """Return every error other than NONE, once for each place in the body that has it."""
+    """Return every error code other than NONE, once per occurrence."""
     # Most responses repeat: heartbeats, offset commits, metadata.
     find = _cached_small if len(body) <= _SMALL_BYTES_MAX else _cached if len(body) <= _CACHED_BYTES_MAX else _decoded
     return find(api_key, version, body)

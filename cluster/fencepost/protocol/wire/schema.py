@@ -43,7 +43,7 @@ def _reader_of(entity: Any) -> Read:
         values = {name: read_field(cursor) for name, read_field in plain}
         if flexible:
             for tag, value in cursor.tags():
-                if tag in tagged:  # others come from a newer client and mean nothing to us
+                if tag in tagged:  # skip unknown tags from newer clients
                     name, read_field = tagged[tag]
                     values[name] = read_field(Cursor(value, elements_max=cursor.elements_left))
         return entity(**values)
@@ -53,12 +53,12 @@ def _reader_of(entity: Any) -> Read:
 
 def _field_reader(entity: type[Any], field: Field[Any]) -> Read:
     flexible: bool = entity.__flexible__
-    # What is tagged and absent is left out; a value that is there is never null.
+    # A null tagged field is omitted, so a present one is never null.
     kind, optional = without_none(field.type)
     if get_origin(kind) is not tuple:
         return _value_reader(field, kind, optional, flexible)
     element, element_optional = without_none(get_args(kind)[0])
-    # kio writes the null of an array of primitives on its element.
+    # For an array of primitives, kio marks the element type as nullable instead of the array.
     optional = optional or (element_optional and not is_dataclass(element))
     read_element = _value_reader(field, element, False, flexible)
 
@@ -96,12 +96,12 @@ def _copied(view: memoryview | None) -> bytes | None:
 
 
 def _nullable_structure(read: Read) -> Read:
-    """A structure that may be null is preceded by one byte, negative for null (KIP-893)."""
+    """A nullable struct is preceded by one byte, which is negative for null (KIP-893)."""
     return lambda cursor: None if cursor.number(INT8) < 0 else read(cursor)
 
 
 def without_none(kind: Any) -> tuple[Any, bool]:
-    """Return the type of a field without its None, and whether it had one."""
+    """Return a field's type without None, and whether it was optional."""
     if get_origin(kind) is not UnionType:
         return kind, False
     inner = [part for part in get_args(kind) if part is not NoneType]
@@ -119,16 +119,16 @@ def _milliseconds(cursor: Cursor) -> timedelta:
 
 
 def _long_milliseconds(cursor: Cursor) -> timedelta:
-    """A duration that has 64 bits in the protocol; what is longer than Python can say is as good as for ever."""
+    """Read a 64-bit duration, clamped to the range of `timedelta`."""
     return timedelta(milliseconds=max(min(cursor.number(INT64), _DURATION_MS_MAX), -_DURATION_MS_MAX))
 
 
 _DURATION_MS_MAX = 86_399_999_913_600_000
-"""What `timedelta` can say in both directions, 2.7 million years."""
+"""The largest magnitude that `timedelta` supports in both directions, 2.7 million years."""
 
 
 def _error_code(cursor: Cursor) -> ErrorCode:
-    """An error that a newer broker may have and we have no name for is an error all the same."""
+    """Read an error code. An unknown one, as from a newer broker, becomes UNKNOWN_SERVER_ERROR."""
     number = cursor.number(INT16)
     return ErrorCode(number) if number in _ERROR_CODES else ErrorCode.UNKNOWN_SERVER_ERROR
 
@@ -147,13 +147,13 @@ _FIXED: dict[str, Read] = {
     "uuid": _uuid,
     "timedelta_i32": _milliseconds,
     "timedelta_i64": _long_milliseconds,
-    # Milliseconds since 1970 as they are: kio's own type has no place for the -1 of what never was.
+    # Raw epoch milliseconds, because kio's datetime type cannot represent -1 (no timestamp).
     "datetime_i64": lambda cursor: cursor.number(INT64),
 }
 
 
 def default_of(field: Field[Any]) -> Any:
-    """Return what a field of a response holds when the handler says nothing: kio's default, else zero or empty."""
+    """Return the value of an omitted field: kio's default, or else zero or empty."""
     if field.default is not MISSING:
         return field.default
     kind, optional = without_none(field.type)
