@@ -44,7 +44,7 @@ class ClientConfig:
                 raise ValueError(f"{name}: not a config of this client")
             if problem := refusal(name, text):
                 raise ValueError(f"{name}: {text!r}: {problem}")
-            kind = type(defaults[name])
+            kind: type = type(defaults[name])
             value = text.lower() == "true" if kind is bool else int(text) if kind is int else text
             values[name.replace(".", "_")] = value
         return cls(**cls.resolve(values))

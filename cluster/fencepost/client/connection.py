@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
 from collections import deque
 from collections.abc import Callable
 from typing import NamedTuple
@@ -76,13 +77,10 @@ class Connection(asyncio.Protocol):
         """Connect the socket. Raises Disconnect or Authentication."""
         try:
             await asyncio.get_running_loop().create_connection(lambda: self, host, port, ssl=security.tls)
-        except OSError as error:
-            if problem := getattr(error, "verify_message", None):
-                cause = f"Cannot verify the certificate of {host}:{port}: {problem}."
-                remedy = "Set ssl.ca.location to the certificate of the CA that signed it."
-                raise Authentication(cause, remedy) from error
-            raise Disconnect(error) from error
-        except UnicodeError as error:  # not a host name
+        except ssl.SSLCertVerificationError as error:
+            cause = f"Cannot verify the certificate of {host}:{port}: {getattr(error, 'verify_message', error)}."
+            raise Authentication(cause, "Set ssl.ca.location to the certificate of the CA that signed it.") from error
+        except (OSError, UnicodeError) as error:  # the latter for an invalid host name
             raise Disconnect(error) from error
 
     async def set_up(self, security: Security, api_versions_version: int = NEWEST) -> None:

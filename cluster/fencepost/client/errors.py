@@ -79,6 +79,11 @@ class ClientError(Exception):
         return f"{type(self).__name__}Exception"
 
     @property
+    def root_cause(self) -> ClientError:
+        """The earlier error that this one only repeats, or else this one."""
+        return self.args[0].root_cause if self.args and isinstance(self.args[0], ClientError) else self
+
+    @property
     def is_retriable(self) -> bool:
         """Whether the same request may succeed later."""
         return self.code in RETRIABLE

@@ -53,7 +53,7 @@ def test_producing_to_a_partition_that_no_longer_exists_is_no_crash() -> None:
         await lab.produce(topic="orders", partition=1)
 
     run = tell(story, clients="{}", topics="{orders: {partitions: 2}}")
-    assert [each.event.error for each in events(run, RecordUnknown)] == ["UnknownTopicOrPartitionError"]
+    assert [each.event.error for each in events(run, RecordUnknown)] == ["UnknownTopicOrPartitionException"]
 
 
 def test_a_group_is_reset_only_without_members_and_then_reads_again() -> None:

@@ -178,7 +178,7 @@ def test_named_keys_are_partitioned_as_in_java_and_values_are_really_serialized(
 @pytest.mark.parametrize(
     ("client", "error"),
     [
-        ("produce: orders, config: {retries: 1}", "needs library: librdkafka"),
+        ("produce: orders, config: {retries: 1}", "needs library: java or librdkafka"),
         ("produce: orders, config: {acks: 1}", "use the key acks"),
         ("produce: orders, library: librdkafka, config: {plugin.library.paths: x}", "not a config of this client"),
         ("produce: orders, size: 1GB", "clients/x/size"),

@@ -23,6 +23,7 @@ from fencepost.protocol.wire.produce import TOPIC_IDS_FROM
 
 _COORDINATOR_MOVED = (ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_NOT_AVAILABLE)
 _LEADER_MOVED = (ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.FENCED_LEADER_EPOCH)
+_NO_TOPIC_ID = TopicId(int=0)
 
 _Sent = dict[tuple[str | TopicId, int], Batch]
 """The batches of a request, by the topic name or ID and the partition that the response has."""
@@ -92,7 +93,7 @@ class Sender:
         topics: dict[str | TopicId, list[Fields]] = {}
         for batch in batches:
             name, number = batch.partition
-            topic = self._network.metadata.topic_ids.get(name, TopicId(int=0)) if by_id else name
+            topic = self._network.metadata.topic_ids.get(name, _NO_TOPIC_ID) if by_id else name
             records = batch.encode(self._accumulator.codec, is_transactional=config.transactional_id is not None)
             topics.setdefault(topic, []).append({"index": number, "records": records})
             sent[topic, number] = batch
@@ -118,8 +119,9 @@ class Sender:
                 self._accumulator.on_success(batch, NO_OFFSET)
             return
         for topic in response.responses:
+            key = topic.name if hasattr(topic, "name") else topic.topic_id or _NO_TOPIC_ID
             for each in topic.partition_responses:
-                if found := sent.get((getattr(topic, "topic_id", None) or getattr(topic, "name", ""), each.index)):
+                if found := sent.get((key, each.index)):
                     self._on_partition_response(found, each, getattr(response, "node_endpoints", ()))
 
     def _on_partition_response(self, batch: Batch, response: Message, endpoints: Any) -> None:
@@ -139,6 +141,8 @@ class Sender:
         if transactions.error is not None:
             is_fatal = transactions.state == State.FATAL_ERROR
             accumulator.abort(transactions.error, lambda batch: is_fatal or _is_unsent(batch))
+            if transactions.recover_from_denied_id():
+                self.alarm.set(now_ms() + self._config.retry_backoff_ms)
         if request is not None:
             self._attempt = asyncio.create_task(self._send_to_coordinator(transactions, request))
 
@@ -148,10 +152,9 @@ class Sender:
         if request.backoff_ms:
             await asyncio.sleep(request.backoff_ms / 1000)
         try:
-            if key is None:
-                node = await network.any_node()
-            elif (node := self._coordinators.get(key)) is None:
-                node = self._coordinators[key] = await network.find_coordinator(*key)
+            if key is not None and key not in self._coordinators:
+                self._coordinators[key] = await network.find_coordinator(*key)
+            node = await network.any_node() if key is None else self._coordinators[key]
             if network.is_unavailable(node):
                 raise Disconnect(ConnectionError("waiting to reconnect"))
             response = await network.request(node, request.api, request.fields, max_version=request.max_version)

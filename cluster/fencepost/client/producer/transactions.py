@@ -215,6 +215,15 @@ class Transactions:
                 error = BrokerError(ErrorCode.TRANSACTION_ABORTABLE, str(error))
             self._abortable(error, bump_epoch=not self.is_ending)
 
+    def recover_from_denied_id(self) -> bool:
+        """Return whether only a missing ACL prevented initialization, and if so allow another attempt."""
+        is_denied = (
+            self.state == State.ABORTABLE_ERROR and self.error is not None and self.error.code in _NOT_AUTHORIZED
+        )
+        if is_denied:
+            self._move_to(State.UNINITIALIZED)
+        return is_denied
+
     def fail(self, error: ClientError) -> None:
         """Make every call fail from now on."""
         self._move_to(State.FATAL_ERROR, error)
@@ -256,6 +265,8 @@ class Transactions:
             self.fail(error := BrokerError(ErrorCode.PRODUCER_FENCED))
         elif code in (ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.ILLEGAL_GENERATION):
             self._abortable(error := CommitFailed(f"the group has rebalanced: {code.name}"))
+        elif code in _NOT_AUTHORIZED and api == ApiKey.INIT_PRODUCER_ID:
+            self._abortable(error)
         elif code in _FATAL or not isinstance(error, BrokerError):
             self.fail(error)
         elif api == ApiKey.END_TXN and self.state == State.ABORTING:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fencepost.base.config.client_configs import refusal
+from fencepost.client.producer.config import ProducerConfig
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.client_schema import Client
 
@@ -68,12 +69,19 @@ LIBRDKAFKA_CONSUMER = frozenset(
     {*CONSUMER_CONFIGS, *_LIBRDKAFKA_COMMON, "group.protocol", "group.remote.assignor"} - _AIOKAFKA_ONLY
 )
 
+JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id"}
+JAVA_CONSUMER = LIBRDKAFKA_CONSUMER
+
+_PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
+_CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
+
 _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group.protocol", "group.remote.assignor"}
 _FIXED_IN_A_COPY = {"enable.auto.commit", "enable.idempotence", "isolation.level", "auto.offset.reset"}
 _CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
 _SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
-_SESSION_TIMEOUT_MS = {"aiokafka": 10_000, "librdkafka": 45_000}
+_SESSION_TIMEOUT_MS = {"java": 45_000, "aiokafka": 10_000, "librdkafka": 45_000}
 _LIBRARY_ASSIGNORS = {
+    "java": ("range", "roundrobin", "sticky", "cooperative-sticky"),
     "aiokafka": ("range", "roundrobin", "sticky"),
     "librdkafka": ("range", "roundrobin", "cooperative-sticky"),
 }
@@ -89,9 +97,9 @@ def accepted_configs(client: Client, library: str) -> set[str]:
     """Return the configs that a client can set with a library."""
     accepted: set[str] = set()
     if client.writes:
-        accepted.update(PRODUCER_CONFIGS if library == "aiokafka" else LIBRDKAFKA_PRODUCER)
+        accepted.update(_PRODUCERS[library])
     if client.reads:
-        accepted.update(CONSUMER_CONFIGS if library == "aiokafka" else LIBRDKAFKA_CONSUMER)
+        accepted.update(_CONSUMERS[library])
     if client.transactional_id is not None:
         accepted.add(DELIVERY_TIMEOUT)
     return accepted - _FIXED_IN_A_COPY - _MEMBERSHIP if client.reads and client.writes else accepted
@@ -116,6 +124,15 @@ def check_client(client: Client, topics: Mapping[str, int]) -> None:
         raise ValueError(f"config/heartbeat.interval.ms: {heartbeat} must be less than session.timeout.ms, {session}")
     if client.produce is not None and client.is_idempotent and client.acks != "all":
         raise ValueError(f"{'transactional-id' if client.is_transactional else 'enable.idempotence'} needs acks: all")
+    if client.library == "java" and client.writes:
+        try:
+            ProducerConfig.from_properties(client.producer_properties | _transactions_of_a_copy(client))
+        except ValueError as error:
+            raise ValueError(f"config/{error}") from None
+
+
+def _transactions_of_a_copy(client: Client) -> dict[str, str]:
+    return {} if client.transact is None else {"acks": "all", "transactional.id": "copy"}
 
 
 def _name_problem(client: Client, name: str) -> str:
@@ -124,7 +141,7 @@ def _name_problem(client: Client, name: str) -> str:
         return f"not a config of this client: use the key {_SCENARIO_KEYS[name]}, next to config"
     if name not in accepted:
         others = [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]
-        hint = f"; it needs library: {others[0]}" if others else did_you_mean(name, sorted(accepted))
+        hint = f"; it needs library: {' or '.join(others)}" if others else did_you_mean(name, sorted(accepted))
         return f"not a config of this client{hint}"
     if client.group is None and (name in _MEMBERSHIP or (name == "enable.auto.commit" and client.is_enabled(name))):
         return "needs a consumer group: add group: NAME"
@@ -142,6 +159,6 @@ def _value_problem(client: Client, name: str, value: str) -> str:
         return "a scenario's clients start at the earliest or the latest offset"
     if name == "rebalance.timeout.ms" and not value.isdecimal():
         return "write a number of milliseconds"
-    if name == "max.in.flight.requests.per.connection" and client.is_idempotent and int(value) > 5:
-        return "an idempotent producer allows at most 5"
+    if name == "max.in.flight.requests.per.connection" and client.library == "librdkafka":
+        return "an idempotent producer allows at most 5" if client.is_idempotent and int(value) > 5 else ""
     return "must not be empty" if name == "group.instance.id" and not value else ""

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, model_validator
 
+from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.field_types import (
     ConfigText,
     DurationUs,
@@ -41,7 +42,9 @@ class Client(Strict):
     consume: str | None = None
     transact: str | None = None
     to: str | None = None
-    library: Literal["aiokafka", "librdkafka"] = "aiokafka"
+    library: Literal["java", "aiokafka", "librdkafka"] = Field(
+        default="aiokafka", description="With lab: v2 the default is java, the built-in model of Kafka's Java client."
+    )
     rack: ConfigText = ""
     starts: DurationUs = 0
     partition: int | None = Field(default=None, ge=0)
@@ -124,7 +127,16 @@ class Client(Strict):
     @property
     def is_idempotent(self) -> bool:
         """Whether brokers discard its retried batches."""
+        if self.library == "java" and self.produce is not None and "enable.idempotence" not in self.config:
+            return self.is_transactional or (self.acks == "all" and int(self.config.get("retries", 1)) != 0)
         return self.is_transactional or self.is_enabled("enable.idempotence")
+
+    @property
+    def producer_properties(self) -> dict[str, str]:
+        """The configs of its producer, if `library` is java."""
+        names = ProducerConfig.names()
+        properties = {name: value for name, value in self.config.items() if name in names} | {"acks": str(self.acks)}
+        return properties if self.transactional_id is None else properties | {"transactional.id": self.transactional_id}
 
     @property
     def commits_offsets(self) -> bool:

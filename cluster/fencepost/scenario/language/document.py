@@ -119,7 +119,7 @@ def read_document(text: str) -> Document:
     """
     document = _constructed(text)
     if not isinstance(document, dict):
-        raise ScenarioError(["a scenario is a mapping that begins with lab: v1"])
+        raise ScenarioError(["a scenario is a mapping that begins with lab: v2"])
     return {key: value for key, value in document.items() if value is not None}
 
 

@@ -95,7 +95,8 @@ class Found(Strict):
 class Scenario(Strict):
     """One cluster, some clients, one fault schedule and the checks."""
 
-    lab: Literal["v1"]
+    lab: Literal["v1", "v2"]
+    """They differ only in the clients' default `library`: aiokafka in v1, java in v2."""
     name: Identifier
     description: str = ""
     lesson: Lesson | None = None
@@ -134,6 +135,17 @@ class Scenario(Strict):
         """Every client that a step can address: workloads, programs and their instances."""
         instances = [one for name, program in self.programs.items() for one in program.instance_names(name)]
         return (*self.all_clients, *instances)
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_library(cls, given: Any) -> Any:
+        if not isinstance(given, dict) or given.get("lab") != "v2" or not isinstance(given.get("clients"), dict):
+            return given
+        clients = {
+            name: {"library": "java", **client} if isinstance(client, dict) and "run" not in client else client
+            for name, client in given["clients"].items()
+        }
+        return {**given, "clients": clients}
 
     @field_validator("duration")
     @classmethod

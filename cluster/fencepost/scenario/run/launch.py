@@ -28,6 +28,7 @@ from fencepost.scenario.language.target_support import complaints, with_few_cont
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.runner import Run, run_plan
+from fencepost.scenario.workloads.libraries import library_of
 
 World = Literal["sim", "local", "docker", "kafka"]
 
@@ -123,6 +124,10 @@ def run_in_simulation(
         return await run_plan(plan, SimTarget(simulation, plan.cluster), seed, replay, tap)
 
     import_module("fencepost.server.node.node")  # import time is not part of the run
+    for client in plan.clients.values():
+        library_of(client)
+    if plan.script is not None:
+        import_module("aiokafka")  # a simulation patches it only if it is loaded
     began_s = time.perf_counter()
     simulated = run_simulation(
         main,

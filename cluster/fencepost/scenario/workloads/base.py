@@ -15,19 +15,14 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
-from aiokafka import errors as kafka_errors
-
+from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import TraceEvent
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.lab.faults.clients import CoroutineClient
-from fencepost.scenario.language.client_configs import CONSUMER_CONFIGS
 from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.workloads.libraries import aiokafka_clients, librdkafka_clients
-from fencepost.scenario.workloads.libraries.aiokafka_clients import RETRY_S
+from fencepost.scenario.workloads.libraries import RETRY_S, error_name, library_of
 
-FENCED = (kafka_errors.ProducerFenced, kafka_errors.InvalidProducerEpoch)
 _CLOSE_TIMEOUT_S = 5.0
 _WIND_DOWN_S = 10.0
 
@@ -40,10 +35,8 @@ class Workload(CoroutineClient, ABC):
 
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, self._run_process, self._on_stop_request)
-        if client.library == "librdkafka":
-            librdkafka_clients.check_support(target, name, client)
-        else:
-            aiokafka_clients.check_installed_version(name, client)
+        self.library = library_of(client)
+        self.library.check(target, name, client)
         self.target = target
         self.emit: Callable[[TraceEvent], None] = partial(target.emit, name)
         self.client = client
@@ -53,7 +46,7 @@ class Workload(CoroutineClient, ABC):
         self._is_stop_requested = False
         self._delay_us = client.starts
         self._recovery_deadline_us: int | None = None
-        self._children: list[librdkafka_clients.RemoteClient] = []
+        self._children: list[Any] = []  # librdkafka clients, which have processes of their own
 
     @classmethod
     @abstractmethod
@@ -84,34 +77,37 @@ class Workload(CoroutineClient, ABC):
             seconds -= RETRY_S
         await asyncio.sleep(min(seconds, RETRY_S))
 
-    def new_producer(self, client: Client) -> AIOKafkaProducer:
+    def new_producer(self, client: Client) -> Any:
         """Return an unstarted producer of the client's library."""
-        if client.library == "librdkafka":
-            self._children.append(librdkafka_clients.RemoteProducer(self.target, self.name, client))
-            return self._children[-1]
-        return aiokafka_clients.make_producer(self.target, self.name, client)
+        return self._adopt(self.library.producer(self.target, self.name, client))
 
-    def new_consumer(self, client: Client) -> AIOKafkaConsumer:
+    def new_consumer(self, client: Client) -> Any:
         """Return an unstarted consumer of the client's library."""
-        if client.library == "librdkafka":
-            self._children.append(librdkafka_clients.RemoteConsumer(self.target, self.name, client))
-            return self._children[-1]
-        options = aiokafka_clients.arguments(client.config, CONSUMER_CONFIGS)
-        return aiokafka_clients.make_consumer(self.target, self.name, client.group, **options)
+        return self._adopt(self.library.consumer(self.target, self.name, client))
+
+    def is_fenced(self, error: BaseException) -> bool:
+        """Return whether an error means that another producer has taken over the transactional ID."""
+        return self.library.code_of(error) == ErrorCode.PRODUCER_FENCED
 
     async def connect(self, client: Any) -> bool:
         """Start a producer or consumer, retrying on errors. Return False if the workload stopped first."""
         while self.should_run:
             try:
                 await client.start()
-            except FENCED:
-                raise
-            except kafka_errors.KafkaError as error:
-                self.problem = f"cannot connect: {type(error).__name__}"
+            except self.library.error as error:
+                if self.is_fenced(error):
+                    raise
+                self.problem = f"cannot connect: {error_name(error)}"
                 await asyncio.sleep(RETRY_S)
             else:
                 return True
         return False
+
+    async def close_quietly(self, client: Any) -> None:
+        """Close a client that may be broken. Its successor or the coordinator ends any open transaction."""
+        with suppress(self.library.error, TimeoutError):
+            async with asyncio.timeout(_CLOSE_TIMEOUT_S):
+                await client.stop()
 
     def stop_sending(self) -> None:
         """Begin no new work, except to recover from a problem. Called just before all faults are healed."""
@@ -164,6 +160,11 @@ class Workload(CoroutineClient, ABC):
         while self._children:
             self._children.pop().kill()
 
+    def _adopt(self, client: Any) -> Any:
+        if self.client.library == "librdkafka":
+            self._children.append(client)
+        return client
+
     def _on_stop_request(self) -> None:
         self._is_stop_requested = True
 
@@ -179,10 +180,3 @@ class Workload(CoroutineClient, ABC):
                 self.problem = ""  # it never started, so it has nothing to recover from
         await self.run()
         self._on_exit("cancelled")
-
-
-async def close_quietly(client: Any) -> None:
-    """Close a producer or consumer that may be broken. Its successor or the coordinator ends any open transaction."""
-    with suppress(kafka_errors.KafkaError, TimeoutError):
-        async with asyncio.timeout(_CLOSE_TIMEOUT_S):
-            await client.stop()

@@ -14,7 +14,7 @@ from fencepost.lab import Target
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
-from fencepost.scenario.workloads.libraries.aiokafka_clients import RETRY_S
+from fencepost.scenario.workloads.libraries import RETRY_S
 
 POLL_MS = 500
 _OFFSET_TIMEOUT_S = 5.0

@@ -6,16 +6,14 @@ import asyncio
 from collections.abc import Mapping
 from functools import partial
 
-from aiokafka import errors as kafka_errors
-
 from fencepost.base.trace.events import RecordAcknowledged
+from fencepost.client.errors import ClientError
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
-from fencepost.scenario.language.client_schema import Client
+from fencepost.lab.targets.producers import new_producer
 from fencepost.scenario.language.cluster_schema import PREFILL, Topic
 from fencepost.scenario.language.keyed_records import compacted_topics
-from fencepost.scenario.workloads.base import close_quietly
-from fencepost.scenario.workloads.libraries.aiokafka_clients import make_producer
+from fencepost.scenario.workloads.libraries import error_name
 from fencepost.scenario.workloads.records import outgoing
 
 _CHUNK_RECORDS = 500
@@ -30,12 +28,10 @@ async def prefill(target: Target, topics: Mapping[str, Topic]) -> None:
 
 
 async def _fill(target: Target, name: str, topic: Topic) -> None:
-    config = {"enable.idempotence": "true", "max.request.size": str(topic.record_size + 2**20)}
-    producer = make_producer(target, PREFILL, Client(produce=name, config=config))
+    limit = topic.record_size + 2**20
+    producer = new_producer(target, PREFILL, {"max.request.size": str(limit), "buffer.memory": str(limit + 2**25)})
     needs_keys = name in compacted_topics(target.spec)
     try:
-        async with asyncio.timeout(_CHUNK_TIMEOUT_S):
-            await producer.start()
         for first in range(0, topic.records, _CHUNK_RECORDS):
             async with asyncio.timeout(_CHUNK_TIMEOUT_S):
                 pending = []
@@ -47,8 +43,8 @@ async def _fill(target: Target, name: str, topic: Topic) -> None:
                     pending.append((record.event, await producer.send(name, **record.arguments)))
                 for sent, delivery in pending:
                     target.emit(PREFILL, RecordAcknowledged(name, sent.partition, sent.value, (await delivery).offset))
-    except (kafka_errors.KafkaError, TimeoutError) as error:
+    except (ClientError, TimeoutError) as error:
         remedy = "Check records and record-size against max.message.bytes and the disk capacity."
-        raise LabError(f"Could not fill the topic {name}: {type(error).__name__}.", remedy) from error
+        raise LabError(f"Could not fill the topic {name}: {error_name(error)}.", remedy) from error
     finally:
-        await close_quietly(producer)
+        producer.close_now()

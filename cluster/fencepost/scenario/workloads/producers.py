@@ -6,15 +6,13 @@ import asyncio
 from functools import partial
 from typing import Any
 
-from aiokafka import AIOKafkaProducer
-from aiokafka import errors as kafka_errors
-
+from fencepost.base.errors import ErrorCode
 from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
 from fencepost.lab import Target
-from fencepost.lab.operations.produce import FAILURES
+from fencepost.lab.targets.producers import REJECTIONS
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.base import Workload
-from fencepost.scenario.workloads.libraries.aiokafka_clients import RETRY_S
+from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.records import Outgoing, RecordSource
 
 _TICK_S = 0.002
@@ -28,7 +26,7 @@ class Producer(Workload):
         super().__init__(target, name, client, seed)
         self._records = RecordSource(name, client, seed)
         self._pending: dict[str, RecordSent] = {}
-        self._errors: dict[int, type[BaseException]] = {}  # by partition, until a later record is delivered
+        self._errors: dict[int, BaseException] = {}  # by partition, until a later record is delivered
         self._partitions = next((topic.partitions for topic in target.spec.topics if topic.name == client.topic), 1)
 
     @classmethod
@@ -49,7 +47,7 @@ class Producer(Workload):
                     break
         await producer.stop()
 
-    async def _produce(self, producer: AIOKafkaProducer) -> None:
+    async def _produce(self, producer: Any) -> None:
         loop = asyncio.get_running_loop()
         due_s = loop.time()
         per_tick = max(1, int(self.client.rate * _TICK_S))
@@ -65,7 +63,7 @@ class Producer(Workload):
     def _may_send(self) -> bool:
         return not (self.is_run_ending or self._is_stop_requested or self._records.is_exhausted)
 
-    async def _probe(self, producer: AIOKafkaProducer) -> bool:
+    async def _probe(self, producer: Any) -> bool:
         """Send to the partitions that failed. Return False if another attempt is pointless."""
         is_cluster_healthy = self._recovery_deadline_us is not None
         for partition in list(self._errors) or [0]:
@@ -73,21 +71,21 @@ class Producer(Workload):
         await producer.flush()
         await asyncio.sleep(RETRY_S)
         # aiokafka never resets its sequence numbers, so every later record would be rejected too.
-        errors = set(self._errors.values())
-        is_permanent = self.client.library != "librdkafka" and errors == {kafka_errors.OutOfOrderSequenceNumber}
+        codes = set(map(self.library.code_of, self._errors.values()))
+        is_permanent = self.client.library == "aiokafka" and codes == {ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER}
         return not (is_cluster_healthy and is_permanent)
 
-    async def _send_next(self, producer: AIOKafkaProducer, partition: int | None = None) -> None:
+    async def _send_next(self, producer: Any, partition: int | None = None) -> None:
         record: Outgoing | None = None
         try:
             self._partitions = len(await producer.partitions_for(self.client.topic)) or self._partitions
             record = self._begin(partition)
             if record.event.partition >= self._partitions:
-                raise kafka_errors.UnknownTopicOrPartitionError
+                raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             future = await producer.send(self.client.topic, **record.arguments)
-        except kafka_errors.KafkaError as error:  # no metadata, or no room in a batch: the record never left
+        except self.library.error as error:  # no metadata, or no room in a batch: the record never left
             sent = (record or self._begin(partition)).event
-            self._complete(RecordFailed(sent.topic, sent.partition, sent.value, type(error).__name__), error)
+            self._complete(RecordFailed(sent.topic, sent.partition, sent.value, error_name(error)), error)
         else:
             future.add_done_callback(partial(self._on_response, record.event))
 
@@ -105,10 +103,10 @@ class Producer(Workload):
         if error is None:
             metadata = future.result()
             self._complete(RecordAcknowledged(*record, -1 if metadata is None else metadata.offset), None)
-        elif isinstance(error, FAILURES):
-            self._complete(RecordFailed(*record, type(error).__name__), error)
+        elif self.library.code_of(error) in REJECTIONS:
+            self._complete(RecordFailed(*record, error_name(error)), error)
         else:
-            self._complete(RecordUnknown(*record, type(error).__name__), error)
+            self._complete(RecordUnknown(*record, error_name(error)), error)
 
     def _complete(
         self, outcome: RecordAcknowledged | RecordFailed | RecordUnknown, error: BaseException | None
@@ -116,14 +114,14 @@ class Producer(Workload):
         if self._pending.pop(outcome.value, None) is None:
             return
         self.emit(outcome)
-        if error is None or isinstance(error, FAILURES):  # a definite rejection shows that the client works
+        if error is None or self.library.code_of(error) in REJECTIONS:  # a rejection shows that the client works
             self._errors.pop(outcome.partition, None)
         else:
-            self._errors[outcome.partition] = type(error)
+            self._errors[outcome.partition] = error
         self.problem = ""
         if self._errors:
             partition, cause = next(iter(self._errors.items()))
-            self.problem = f"cannot write to {outcome.topic}-{partition}: {cause.__name__}"
+            self.problem = f"cannot write to {outcome.topic}-{partition}: {error_name(cause)}"
 
     def abandon_pending(self, reason: str) -> None:
         """Report the records that were still in flight."""

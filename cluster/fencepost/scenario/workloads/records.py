@@ -7,10 +7,10 @@ import time
 from random import Random
 from typing import Any
 
-from aiokafka.partitioner import murmur2
 from msgspec import Struct
 
 from fencepost.base.trace.events import RecordSent
+from fencepost.client.producer.partitioner import key_hash
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.keyed_records import NAME_HEADER
 from fencepost.scenario.workloads.value_formats import sample_order, serialize
@@ -60,18 +60,18 @@ class RecordSource:
     def next(self, partitions: int, suffix: str = "", prefer: int | None = None) -> Outgoing:
         """Return the next record, for the partition `prefer` if one of the keys belongs there.
 
-        The partition is chosen here, because the libraries' partitioners are not seeded.
+        The partition is chosen here, so that the trace has it before the record is sent.
         """
         client, number = self._client, self._number
         self._number += 1
         name = f"{self._name}-{number:06d}{suffix}"
-        key, key_hash = self._key(number)
+        key, hashed = self._key(number)
         if prefer is not None:
             fitting = (
                 one for one in map(self._key_at, range(self._key_count or partitions)) if one[1] % partitions == prefer
             )
-            key, key_hash = next(fitting, (key, key_hash))
-        partition = key_hash % partitions if client.partition is None else client.partition
+            key, hashed = next(fitting, (key, hashed))
+        partition = hashed % partitions if client.partition is None else client.partition
         value, decoded = self._value(name, key, number)
         record = outgoing(client.topic, partition, name, key, value, decoded=decoded)
         if client.timestamp:
@@ -89,7 +89,7 @@ class RecordSource:
         keys = self._client.keys
         if isinstance(keys, list):
             key = keys[index % len(keys)]
-            return key, murmur2(key.encode()) & 0x7FFFFFFF
+            return key, key_hash(key.encode())
         return "" if keys is None else f"k{index:03d}", index
 
     def _value(self, name: str, key: str, number: int) -> tuple[bytes | None, str]:

@@ -6,8 +6,6 @@ import asyncio
 from collections.abc import Callable
 from typing import Any, Literal
 
-from aiokafka import AIOKafkaProducer
-
 from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown, TraceEvent
 from fencepost.base.trace.transactions import TransactionDecided, TransactionResolved
 from fencepost.scenario.workloads.records import Outgoing
@@ -22,26 +20,30 @@ class TransactionLog:
         self._sent: list[RecordSent] = []
         self.deliveries: list[asyncio.Future[Any]] = []
         self.attempt = 0
+        self.may_commit = False
+        """Whether a commit was requested. Until then, the transaction can only end in an abort."""
 
     @property
     def suffix(self) -> str:
         """The end of a record's name, which distinguishes an aborted record from its rewritten copy."""
         return f"@{self._identity}.{self.attempt}"
 
-    async def begin(self, producer: AIOKafkaProducer) -> None:
+    async def begin(self, producer: Any) -> None:
         """Begin the next transaction."""
         self.attempt += 1
+        self.may_commit = False
         await producer.begin_transaction()
 
-    async def send(self, producer: AIOKafkaProducer, record: Outgoing) -> None:
+    async def send(self, producer: Any, record: Outgoing) -> None:
         """Add a record to the transaction."""
         self._emit(record.event)
         self._sent.append(record.event)
         self.deliveries.append(await producer.send(record.event.topic, **record.arguments))
 
-    async def end(self, producer: AIOKafkaProducer, *, commit: bool, reason: str = "aborted") -> None:
+    async def end(self, producer: Any, *, commit: bool, reason: str = "aborted") -> None:
         """Commit or abort. If this raises, the caller must `resolve` the transaction."""
         self._emit(TransactionDecided(self._identity, self.attempt, commit))
+        self.may_commit |= commit
         await (producer.commit_transaction() if commit else producer.abort_transaction())
         self.resolve("committed" if commit else "aborted", reason)
 

@@ -12,16 +12,16 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator, Sequence
+from typing import Any
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRecord, TopicPartition
-from aiokafka import errors as kafka_errors
-
+from fencepost.base.errors import ErrorCode
 from fencepost.lab import Target
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.keyed_records import consumed
-from fencepost.scenario.workloads.base import Workload, close_quietly
+from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import partitions_to_read
+from fencepost.scenario.workloads.libraries import error_name
 from fencepost.scenario.workloads.records import Outgoing, outgoing
 from fencepost.scenario.workloads.transaction_log import TransactionLog
 
@@ -44,7 +44,7 @@ class TransactionalCopy(Workload):
     def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
         super().__init__(target, name, client, seed)
         self._log = TransactionLog(name, self.emit)
-        self._committed: set[TopicPartition] = set()
+        self._committed: set[tuple[str, int]] = set()
         config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
         if client.library == "aiokafka":
             config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
@@ -69,19 +69,19 @@ class TransactionalCopy(Workload):
                     consumer.assign(await partitions_to_read(self, consumer))
                     found = await consumer.seek_to_committed()
                     if any(found.get(partition) is None for partition in self._committed):
-                        raise kafka_errors.GroupCoordinatorNotAvailableError
+                        raise self.library.error_for(ErrorCode.COORDINATOR_NOT_AVAILABLE)
                 await self._copy_all(producer, consumer)
-            except (kafka_errors.KafkaError, TimeoutError) as error:
-                self.abandon_pending(type(error).__name__)
+            except (self.library.error, TimeoutError) as error:
+                self.abandon_pending(error_name(error))
                 await asyncio.sleep(RETRY_S)
-            await close_quietly(producer)
-            await close_quietly(consumer)
+            await self.close_quietly(producer)
+            await self.close_quietly(consumer)
 
     def abandon_pending(self, reason: str) -> None:
         """Report the open transaction."""
         self._log.resolve("unknown", reason)
 
-    async def _copy_all(self, producer: AIOKafkaProducer, consumer: AIOKafkaConsumer) -> None:
+    async def _copy_all(self, producer: Any, consumer: Any) -> None:
         idle_polls = 0
         while self.should_run:
             idle_polls = 0 if await self._copy_batch(producer, consumer) else idle_polls + 1
@@ -91,7 +91,7 @@ class TransactionalCopy(Workload):
                 return
             await self.idle(1.0 / self.client.rate)
 
-    async def _copy_batch(self, producer: AIOKafkaProducer, consumer: AIOKafkaConsumer) -> bool:
+    async def _copy_batch(self, producer: Any, consumer: Any) -> bool:
         """Copy the available records in one transaction. Return whether there were any."""
         limit = int(self.client.config.get("max.poll.records", RECORDS_MAX))
         polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=limit)
@@ -114,7 +114,7 @@ class TransactionalCopy(Workload):
                 consumer.seek(partition, polled[partition][0].offset)
         return True
 
-    def _copies(self, records: Sequence[ConsumerRecord]) -> Iterator[Outgoing]:
+    def _copies(self, records: Sequence[Any]) -> Iterator[Outgoing]:
         """Yield copies with the same keys. The name of a duplicate in the input includes its offset."""
         assert self.client.to is not None, "the schema requires it"
         seen: set[tuple[int, str]] = set()
@@ -126,7 +126,7 @@ class TransactionalCopy(Workload):
             yield outgoing(self.client.to, original.partition, name, original.key, value)
 
 
-async def _is_at_the_end(consumer: AIOKafkaConsumer) -> bool:
+async def _is_at_the_end(consumer: Any) -> bool:
     async with asyncio.timeout(CALL_TIMEOUT_S):
         partitions = sorted(consumer.assignment())
         ends = await consumer.end_offsets(partitions)

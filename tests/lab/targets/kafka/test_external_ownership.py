@@ -18,7 +18,7 @@ from fencepost.lab.targets.kafka.ownership import NotOwned, Ownership
 from fencepost.protocol.wire import ApiKey
 from fencepost.scenario import make_plan, read_document
 from fencepost.scenario.run.external import ownership_problems, run_on_external
-from fencepost.scenario.workloads.guarded_producer import new_producer
+from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 from fencepost.tools.client.protocol_client import ProtocolClient
 
 WAIT = {"timeout": timedelta(seconds=60)}

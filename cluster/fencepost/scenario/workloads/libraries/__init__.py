@@ -1,1 +1,48 @@
-"""The Kafka client libraries behind the workloads. Both are used through aiokafka's interface."""
+"""The client libraries that workloads run on. Each has the part of aiokafka's interface that workloads use.
+
+A library's module is imported only if a client needs it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from importlib import import_module
+from typing import Any
+
+from fencepost.base.errors import ErrorCode
+from fencepost.client.errors import ClientError
+from fencepost.lab import Target
+from fencepost.scenario.language.client_schema import Client
+
+RETRY_S = 0.5
+
+
+@dataclass(frozen=True, slots=True)
+class Library:
+    """What differs between libraries. Each module `NAME_clients` defines one as `LIBRARY`."""
+
+    check: Callable[[Target, str, Client], None]
+    """Raises LabError if a client cannot run on a backend."""
+    producer: Callable[[Target, str, Client], Any]
+    consumer: Callable[[Target, str, Client], Any]
+    partition: Callable[[str, int], Any]
+    """Its class for a topic and a partition number."""
+    error: type[Exception]
+    """The base class of its errors."""
+    error_for: Callable[[ErrorCode], Exception]
+    code_of: Callable[[BaseException], ErrorCode]
+    """Returns NONE for an error without a Kafka error code."""
+
+
+def library_of(client: Client) -> Library:
+    """Return a client's library. Call this before a simulation starts, so that aiokafka is patched."""
+    library: Library = import_module(f"{__name__}.{client.library}_clients").LIBRARY
+    return library
+
+
+def error_name(error: BaseException) -> str:
+    """Return the name that the library's users know an error by."""
+    if isinstance(error, ClientError):
+        return error.root_cause.name
+    return type(error).__name__

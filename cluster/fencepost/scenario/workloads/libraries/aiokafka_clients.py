@@ -7,12 +7,13 @@ import inspect
 from collections.abc import Mapping
 from typing import Any
 
-from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
 from aiokafka import errors as kafka_errors
 from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 from aiokafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssignor
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
 
+from fencepost.base.errors import ErrorCode
 from fencepost.lab import Target
 from fencepost.lab.client.metadata_backoff import back_off_without_leader
 from fencepost.lab.client.request_timeouts import report_timeouts
@@ -27,9 +28,8 @@ from fencepost.scenario.language.client_configs import (
     assignor_names,
 )
 from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.workloads.guarded_producer import new_producer
-
-RETRY_S = 0.5
+from fencepost.scenario.workloads.libraries import RETRY_S, Library
+from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 
 _ASSIGNORS = {one.name: one for one in (RangePartitionAssignor, RoundRobinPartitionAssignor, StickyPartitionAssignor)}
 
@@ -73,7 +73,7 @@ def _argument(name: str, value: str, kind: type) -> object:
     return value.lower() == "true" if kind is bool else kind(value)
 
 
-def check_installed_version(name: str, client: Client) -> None:
+def check_installed_version(_: Target, name: str, client: Client) -> None:
     """Raise LabError if the installed aiokafka is too old for one of the client's configs."""
     supported = inspect.signature(AIOKafkaConsumer).parameters
     for config in client.config:
@@ -90,3 +90,24 @@ async def connect(client: AIOKafkaProducer | AIOKafkaConsumer, pause_s: float = 
             await asyncio.sleep(pause_s)
         else:
             return
+
+
+def _workload_consumer(target: Target, name: str, client: Client) -> AIOKafkaConsumer:
+    return make_consumer(target, name, client.group, **arguments(client.config, CONSUMER_CONFIGS))
+
+
+def _code_of(error: BaseException) -> ErrorCode:
+    if isinstance(error, kafka_errors.ProducerFenced | kafka_errors.InvalidProducerEpoch):
+        return ErrorCode.PRODUCER_FENCED  # aiokafka cannot recover from either
+    return ErrorCode(error.errno) if isinstance(error, kafka_errors.BrokerResponseError) else ErrorCode.NONE
+
+
+LIBRARY = Library(
+    check=check_installed_version,
+    producer=make_producer,
+    consumer=_workload_consumer,
+    partition=TopicPartition,
+    error=kafka_errors.KafkaError,
+    error_for=lambda code: kafka_errors.for_code(code)(),
+    code_of=_code_of,
+)

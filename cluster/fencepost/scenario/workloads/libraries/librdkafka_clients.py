@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
 from functools import cache
 from itertools import count
 from pathlib import Path
@@ -28,6 +29,7 @@ from fencepost.scenario.language.client_configs import (
     assignor_names,
 )
 from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.workloads.libraries import aiokafka_clients
 
 _SCRIPT = Path(__file__).with_name("librdkafka_process.py")
 _RENAMED = {
@@ -57,10 +59,10 @@ def check_support(target: Target, name: str, client: Client) -> None:
     """Raise LabError if librdkafka cannot run on the backend or rejects the client's configs."""
     if target.kind == "sim":
         cause = f"{name} uses librdkafka, which needs real threads and sockets and cannot run in the simulator."
-        raise LabError(cause, "Run the scenario with --on local, or use library: aiokafka.", USAGE)
-    if isinstance(target, ExternalCluster):  # the guards for its topics and transactions hook into aiokafka
+        raise LabError(cause, "Run the scenario with --on local, or use library: java.", USAGE)
+    if isinstance(target, ExternalCluster):  # the guards for its topics and transactions cannot reach into it
         cause = f"{name}: librdkafka workloads cannot run on an external cluster."
-        raise LabError(cause, "Use library: aiokafka.", USAGE)
+        raise LabError(cause, "Use library: java.", USAGE)
     import confluent_kafka  # noqa: PLC0415  # slow to import, and most runs do not need it
 
     try:  # these clients have no address, so they connect to nothing
@@ -305,3 +307,6 @@ class RemoteConsumer(RemoteClient):
             start, end = await self._call("watermarks", tuple(partition))
             offset = end if self._config["auto.offset.reset"] == "latest" else start
         return offset
+
+
+LIBRARY = replace(aiokafka_clients.LIBRARY, check=check_support, producer=RemoteProducer, consumer=RemoteConsumer)

@@ -1,0 +1,100 @@
+"""Runs workloads on `fencepost.client`, the model of Kafka's Java client."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import Any
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.client.errors import BrokerError, ClientError, Kafka, Timeout
+from fencepost.client.producer import RecordMetadata
+from fencepost.lab import Target
+from fencepost.lab.targets.producers import new_producer
+from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.workloads.libraries import Library
+
+
+class JavaProducer:
+    """Uses a `Producer` as a careful Java application does."""
+
+    def __init__(self, target: Target, name: str, client: Client) -> None:
+        self._new = partial(new_producer, target, name, client.producer_properties)
+        self._is_transactional = client.is_transactional
+        self._producer = self._new()
+
+    async def start(self) -> None:
+        """Initialize transactions. A later call resumes after a timeout, and starts over after another error."""
+        if self._is_transactional:
+            try:
+                await self._producer.init_transactions()
+            except Timeout:
+                raise
+            except ClientError:
+                self._replace()
+                raise
+
+    async def stop(self) -> None:
+        """Flush, abort an open transaction, and disconnect."""
+        await self._producer.close()
+
+    async def flush(self) -> None:
+        """Wait until every record has an outcome."""
+        await self._producer.flush()
+
+    async def partitions_for(self, topic: str) -> range:
+        """Return the partitions of a topic."""
+        return await self._producer.partitions_for(topic)
+
+    async def send(self, topic: str, **record: Any) -> asyncio.Future[RecordMetadata]:
+        """Queue a record. A producer without transactions is replaced after a fatal error."""
+        try:
+            return await self._producer.send(topic, **record)
+        except Kafka:
+            if not self._is_transactional:
+                self._replace()
+            raise
+
+    async def begin_transaction(self) -> None:
+        """Begin a transaction."""
+        self._producer.begin_transaction()
+
+    async def send_offsets_to_transaction(self, offsets: Mapping[TopicPartition, int], group: str) -> None:
+        """Commit a group's offsets as part of the open transaction."""
+        await self._producer.send_offsets(offsets, group)
+
+    async def commit_transaction(self) -> None:
+        """Commit the open transaction."""
+        await _repeat_on_timeout(self._producer.commit_transaction)
+
+    async def abort_transaction(self) -> None:
+        """Abort the open transaction."""
+        await _repeat_on_timeout(self._producer.abort_transaction)
+
+    def _replace(self) -> None:
+        self._producer.close_now()
+        self._producer = self._new()
+
+
+async def _repeat_on_timeout(call: Callable[[], Awaitable[None]]) -> None:
+    while True:
+        with suppress(Timeout):
+            return await call()
+
+
+def _consumer(target: Target, name: str, client: Client) -> Any:
+    raise NotImplementedError
+
+
+LIBRARY = Library(
+    check=lambda *_: None,  # it runs on every backend
+    producer=JavaProducer,
+    consumer=_consumer,
+    partition=TopicPartition,
+    error=ClientError,
+    error_for=BrokerError,
+    code_of=lambda error: error.code if isinstance(error, ClientError) else ErrorCode.NONE,
+)
