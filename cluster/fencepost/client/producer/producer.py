@@ -45,6 +45,10 @@ class Producer:
         """Return the partitions of a topic. Raises ClientError."""
         return range(await self._wait_for_metadata(topic, 0, now_ms() + self._config.max_block_ms))
 
+    def sticky_partition(self, topic: str) -> int:
+        """Return the partition of the next record without a key. The topic must be in the metadata."""
+        return self._partitioner(topic).partition(self._accumulator.has_open_batch).partition
+
     async def send(
         self,
         topic: str,
@@ -164,10 +168,7 @@ class Producer:
             cause = f"a record of {size_bytes} bytes exceeds max.request.size or buffer.memory"
             raise BrokerError(ErrorCode.MESSAGE_TOO_LARGE, cause)
         capacity_bytes = min(max(config.batch_size, size_bytes), config.buffer_memory)
-        if number is None:
-            partition = self._partitioner(topic).partition(accumulator.has_open_batch)
-        else:
-            partition = TopicPartition(topic, number)
+        partition = TopicPartition(topic, self.sticky_partition(topic) if number is None else number)
         while True:
             if accumulator.transactions is not None and accumulator.transactions.add_partition(partition):
                 self._sender.alarm.set_now()

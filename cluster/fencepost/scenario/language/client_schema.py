@@ -54,6 +54,7 @@ class Client(Strict):
     acks: Annotated[Literal[0, 1, "all"], BeforeValidator(_acks)] = "all"
     count: int | None = Field(default=None, ge=1, description="Stop after this many records.")
     keys: Annotated[int | list[ConfigText], BeforeValidator(_keys)] | None = None
+    partitioner: Literal["round-robin", "sticky"] = Field(default="round-robin", description="Without keys.")
     tombstones: Share = 0.0
     size: RecordSize = Field(default=0, description="Pad each value to this size.")
     format: ValueFormat = "text"
@@ -81,6 +82,7 @@ class Client(Strict):
             raise ValueError("transactional-id and transaction (how long each stays open) must be used together")
         if self.produce is None:
             self._reject("a producer: produce: TOPIC", "transactional_id keys count size format timestamp poison")
+            self._reject("a producer: produce: TOPIC", "partitioner")
         if not self.is_transactional:
             self._reject("a client with transactions", "abort_every")
         return self
@@ -91,6 +93,10 @@ class Client(Strict):
             raise ValueError("tombstones needs keys, because a tombstone deletes a key")
         if self.group is not None and self.partition is not None:
             raise ValueError("a group assigns partitions to its members: leave partition out")
+        if self.partitioner == "sticky" and (self.keys is not None or self.partition is not None):
+            raise ValueError("partitioner is for records without keys or a partition")
+        if self.partitioner == "sticky" and self.library != "java":
+            raise ValueError("partitioner: sticky needs library: java")
         if self.size and self.format != "text":
             raise ValueError("size pads text values: leave out either size or format")
         if self.transaction == 0:

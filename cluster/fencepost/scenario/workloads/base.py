@@ -85,6 +85,10 @@ class Workload(CoroutineClient, ABC):
         """Return an unstarted consumer of the client's library."""
         return self._adopt(self.library.consumer(self.target, self.name, client))
 
+    def sticky_partition(self, producer: Any) -> int | None:
+        """Return the partition of the next record, if the producer chooses it."""
+        return producer.sticky_partition(self.client.topic) if self.client.partitioner == "sticky" else None
+
     def is_fenced(self, error: BaseException) -> bool:
         """Return whether an error means that another producer has taken over the transactional ID."""
         return self.library.code_of(error) == ErrorCode.PRODUCER_FENCED

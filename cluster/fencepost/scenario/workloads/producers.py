@@ -79,7 +79,7 @@ class Producer(Workload):
         record: Outgoing | None = None
         try:
             self._partitions = len(await producer.partitions_for(self.client.topic)) or self._partitions
-            record = self._begin(partition)
+            record = self._begin(partition, self.sticky_partition(producer) if partition is None else None)
             if record.event.partition >= self._partitions:
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             future = await producer.send(self.client.topic, **record.arguments)
@@ -89,8 +89,8 @@ class Producer(Workload):
         else:
             future.add_done_callback(partial(self._on_response, record.event))
 
-    def _begin(self, partition: int | None) -> Outgoing:
-        record = self._records.next(self._partitions, prefer=partition)
+    def _begin(self, partition: int | None, sticky: int | None = None) -> Outgoing:
+        record = self._records.next(self._partitions, prefer=partition, sticky=sticky)
         if partition not in (None, record.event.partition):
             self._errors.pop(partition or 0, None)  # the topic has changed, and no record goes there any more
         self._pending[record.event.value] = record.event

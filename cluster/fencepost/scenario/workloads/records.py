@@ -57,10 +57,11 @@ class RecordSource:
         """Whether the client's `count` has been reached."""
         return self._client.count is not None and self._number >= self._client.count
 
-    def next(self, partitions: int, suffix: str = "", prefer: int | None = None) -> Outgoing:
+    def next(self, partitions: int, suffix: str = "", prefer: int | None = None, sticky: int | None = None) -> Outgoing:
         """Return the next record, for the partition `prefer` if one of the keys belongs there.
 
-        The partition is chosen here, so that the trace has it before the record is sent.
+        The partition is chosen here, so that the trace has it before the record is sent. `sticky` is the partition
+        that the producer's own partitioner is going to choose.
         """
         client, number = self._client, self._number
         self._number += 1
@@ -73,7 +74,9 @@ class RecordSource:
             key, hashed = next(fitting, (key, hashed))
         partition = hashed % partitions if client.partition is None else client.partition
         value, decoded = self._value(name, key, number)
-        record = outgoing(client.topic, partition, name, key, value, decoded=decoded)
+        record = outgoing(client.topic, partition if sticky is None else sticky, name, key, value, decoded=decoded)
+        if sticky is not None:
+            record.arguments["partition"] = None
         if client.timestamp:
             record.arguments["timestamp_ms"] = max(1, int(time.time() * 1000) + client.timestamp // 1000)
         return record

@@ -115,14 +115,15 @@ class TransactionalCopy(Workload):
         return True
 
     def _copies(self, records: Sequence[Any]) -> Iterator[Outgoing]:
-        """Yield copies with the same keys. The name of a duplicate in the input includes its offset."""
+        """Yield copies with the same keys and sizes. The name of a duplicate in the input includes its offset."""
         assert self.client.to is not None, "the schema requires it"
         seen: set[tuple[int, str]] = set()
-        for original in map(consumed, records):
+        for record in records:
+            original = consumed(record)
             identity = (original.partition, original.value)
             name = original.value + (f"@{original.offset}" if identity in seen else "") + self._log.suffix
             seen.add(identity)
-            value = None if original.tombstone else name.encode()
+            value = None if original.tombstone else name.encode().ljust(len(record.value or b""), b".")
             yield outgoing(self.client.to, original.partition, name, original.key, value)
 
 

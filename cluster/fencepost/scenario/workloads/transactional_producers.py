@@ -97,7 +97,8 @@ class TransactionalProducer(Workload):
             if partitions <= (self.client.partition or 0):
                 raise self.library.error_for(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
             if not self._records.is_exhausted:
-                await self._log.send(producer, self._records.next(partitions, self._log.suffix))
+                record = self._records.next(partitions, self._log.suffix, sticky=self.sticky_partition(producer))
+                await self._log.send(producer, record)
             await self.idle(1.0 / self.client.rate)
             if loop.time() >= end_s or self.is_run_ending or not self.should_run:
                 return

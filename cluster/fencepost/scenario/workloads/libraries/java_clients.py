@@ -49,6 +49,10 @@ class JavaProducer:
         """Return the partitions of a topic."""
         return await self._producer.partitions_for(topic)
 
+    def sticky_partition(self, topic: str) -> int:
+        """Return the partition that the next record without a key or partition goes to."""
+        return self._producer.sticky_partition(topic)
+
     async def send(self, topic: str, **record: Any) -> asyncio.Future[RecordMetadata]:
         """Queue a record. A producer without transactions is replaced after a fatal error."""
         try:
