@@ -15,7 +15,8 @@ from fencepost.lab.private_files import write_privately
 DEFAULT_NAME = "default"
 SOCKET_FILE = "control.sock"
 SUPERVISOR_LOG = "supervisor.log"
-EVENTS_FILE = "events.jsonl"
+TRACE_DIRECTORY = "trace"
+_OLD_TRACE_FILE = "events.jsonl"
 _DATA_PATH_FILE = "data-directory"
 _START_FILE = "start.json"
 
@@ -94,10 +95,20 @@ def forget_empty_home(name: str) -> None:
         cluster_home(name).rmdir()
 
 
+def remove_merged_trace(name: str) -> None:
+    """Remove the trace of a cluster's last start."""
+    directory = cluster_home(name) / TRACE_DIRECTORY
+    with suppress(OSError):
+        for file in (cluster_home(name) / _OLD_TRACE_FILE, *directory.glob("[0-9]*.jsonl")):
+            file.unlink(missing_ok=True)
+        directory.rmdir()
+
+
 def remove_cluster_home(name: str) -> None:
     """Remove Fencepost's own files from a cluster's directory, and the directory if that empties it."""
-    for file in (SOCKET_FILE, SUPERVISOR_LOG, _DATA_PATH_FILE, _START_FILE, EVENTS_FILE):
+    for file in (SOCKET_FILE, SUPERVISOR_LOG, _DATA_PATH_FILE, _START_FILE):
         (cluster_home(name) / file).unlink(missing_ok=True)
+    remove_merged_trace(name)
     forget_empty_home(name)
 
 

@@ -72,7 +72,8 @@ class Cluster(FaultVerbs[Fault]):
 
     `topics` maps names to partition counts, and `config` has broker configs. `profile` is `fast` (a tenth of Kafka's
     timeouts) or `kafka`. A `with` statement or `open()` starts it. With `security` (`sasl`, `tls` or `both`), clients
-    also need `client_properties`, which has entries for `java`, `librdkafka` and `python`.
+    also need `client_properties`, which has entries for `java`, `librdkafka` and `python`. A check is inconclusive
+    if the trace since the last `mark()` exceeds `trace_limit`.
     """
 
     _default_victim = "victim"
@@ -89,6 +90,7 @@ class Cluster(FaultVerbs[Fault]):
         port: int = 0,
         name: str = "",
         security: str = "",
+        trace_limit: str = "500MB",
     ) -> None:
         self.name = name or f"python-{os.getpid()}-{next(_numbers)}"
         self.bootstrap = ""
@@ -107,7 +109,7 @@ class Cluster(FaultVerbs[Fault]):
         for key, value in (config or {}).items():
             words += ["--config", f"{key}={config_text(value)}"]
         words += ["--security", security] if security else []
-        self._words = words
+        self._words = [*words, "--trace-limit", trace_limit]
 
     def open(self) -> Self:
         """Start it; it accepts acks=all when this returns. Raises LabError."""

@@ -16,15 +16,15 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
-from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.fault_hits import describe_miss
 from fencepost.analysis.model.metrics.prometheus import prometheus_text
-from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import SelectorError
 from fencepost.lab.supervisor.server import Command, Supervisor
+from fencepost.lab.supervisor.trace_log import MARK, Checkpoint
 from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.testing.timeline import Entry, Timeline, section
 from fencepost.testing.variables import unbound_variable
@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from fencepost.testing.live_checks import LiveChecks
 
 _SAMPLE_S = 0.1
+_DELAYED_TRACE_S = 2.0
 _LOG_BYTES_READ_MAX = 1 << 16
 _LOG_LINES_MAX = 15
 _LOG_LINE = re.compile(r"(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) ")
@@ -54,12 +55,11 @@ class ConditionService:
         }
         self._supervisor = supervisor
         self._target = supervisor.target
-        spec = self._target.spec
-        brokers = [broker.name for broker in spec.brokers]
-        self.state = ClusterState(spec.node_ids, brokers, spec.controllers, racks=spec.racks)
+        assert supervisor.tracing.log is not None
+        self._log = supervisor.tracing.log
+        self.state = self._log.state
         self._timeline = Timeline(self.state.name)
         self._since_us = 0
-        self._event_count = 0
         self._changed = asyncio.Event()
         self._loading: asyncio.Future[ModuleType] | None = None
         self._target.subscribe(self._on_event)
@@ -75,8 +75,6 @@ class ConditionService:
         return self._loading
 
     def _on_event(self, traced: Traced) -> None:
-        self._event_count += 1
-        self.state.apply(traced)
         self._timeline.on_event(traced)
         self._changed.set()
 
@@ -123,21 +121,28 @@ class ConditionService:
 
     async def _mark(self, _request: dict[str, Any]) -> dict[str, Any]:
         """Limit later checks and reports to what happens from now on."""
-        self._target.emit(LAB, PhaseBegan("test"))  # resets the counters of clients
-        self._since_us = self._target.now_us() + 1
+        deadline_s = time.monotonic() + _DELAYED_TRACE_S
+        while self._target.is_trace_delayed and time.monotonic() < deadline_s:  # a full disk may have room again
+            await self._target.settle()
+        self._target.emit(LAB, MARK)
+        self._since_us = self._target.now_us()
         return {}
 
     @cached_property
     def _checks(self) -> LiveChecks:
         from fencepost.testing.live_checks import LiveChecks
 
-        return LiveChecks(self._supervisor, self.state, lambda: self._event_count)
+        return LiveChecks(self._supervisor, self._log)
 
     async def _check(self, request: dict[str, Any]) -> dict[str, Any]:
         vocabulary = await self._vocabulary()
         return await self._checks.check(
-            request["checks"], vocabulary, _bindings(request), self._since_us, request["timeout_s"]
+            request["checks"], vocabulary, _bindings(request), self._start(), request["timeout_s"]
         )
+
+    def _start(self) -> Checkpoint:
+        """Return where checks begin: at the last mark, or else when the cluster became ready."""
+        return self._log.mark if self._log.mark.time_us else Checkpoint(time_us=self._since_us)
 
     async def _misses(self, request: dict[str, Any]) -> list[str]:
         """Describe those of the given faults that have had no effect."""
@@ -147,7 +152,7 @@ class ConditionService:
 
     async def _report(self, _request: dict[str, Any]) -> str:
         vocabulary = await self._vocabulary()
-        return await self._checks.report(vocabulary, self._since_us)
+        return await self._checks.report(vocabulary, self._start())
 
     async def _metrics(self, request: dict[str, Any]) -> str:
         await self._target.settle()

@@ -1,24 +1,29 @@
-"""Evaluates checks on a running cluster, inside its supervisor. It heals nothing and writes to no topic."""
+"""Evaluates checks on a running cluster, inside its supervisor. It heals nothing and writes to no topic.
+
+A check replays the snapshot of the last mark and the events since then. If any of those events are missing, it is
+inconclusive.
+"""
 
 from __future__ import annotations
 
 import asyncio
 import time
 from bisect import bisect_left
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from pydantic import ValidationError
 
-from fencepost.analysis.model import ClusterState
-from fencepost.analysis.report import terminal_text
+from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.report import CheckResult, RunResult, terminal_text
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceAppended
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.lab import LAB, USAGE, LabError, StoredReplica
-from fencepost.lab.home import EVENTS_FILE, cluster_home
-from fencepost.lab.supervisor.event_log import follow_events
 from fencepost.lab.supervisor.server import Supervisor
+from fencepost.lab.supervisor.trace_log import Checkpoint, TraceLog
+from fencepost.lab.supervisor.trace_segments import HistoryGone
 from fencepost.scenario import Run
 from fencepost.scenario.language.check_planner import plan_check
 from fencepost.scenario.language.expressions import Vocabulary
@@ -26,28 +31,23 @@ from fencepost.scenario.language.plan import PlannedCheck
 from fencepost.scenario.language.schema import Check
 from fencepost.scenario.language.step_planner import StepPlanner
 from fencepost.scenario.language.validation_errors import what_is_wrong
-from fencepost.scenario.run.evaluation import evaluate_trace
+from fencepost.scenario.run.evaluation import evaluate_trace, named_check
 from fencepost.testing.expectations import DEFAULT_CHECK
 from fencepost.testing.html_report import render_report
 
 _RETRY_S = 0.2
-_FLUSH_S = 0.02
-_FLUSH_TIMEOUT_S = 10.0
 
 Bindings = Mapping[str, tuple[str, ...]]
 
 
 class LiveChecks:
-    """Reads the trace from the event log, so that a cluster that is never checked does not hold it in memory."""
+    """Reads the events from disk for each evaluation, so that the supervisor does not hold them in memory."""
 
-    def __init__(self, supervisor: Supervisor, state: ClusterState, event_count: Callable[[], int]) -> None:
+    def __init__(self, supervisor: Supervisor, log: TraceLog) -> None:
         self._supervisor = supervisor
         self._target = supervisor.target
-        self._state = state
-        self._event_count = event_count
-        self._path = cluster_home(supervisor.name) / EVENTS_FILE
-        self._log = follow_events(self._path)
-        self._trace: list[Traced] = []
+        self._log = log
+        self._state = log.state
         self._latest: dict[int, tuple[Sequence[PlannedCheck], Bindings]] = {}  # by mark, for the report
 
     async def check(
@@ -55,25 +55,26 @@ class LiveChecks:
         entries: Sequence[Mapping[str, Any]],
         vocabulary: Vocabulary,
         bindings: Bindings,
-        since_us: int,
+        start: Checkpoint,
         timeout_s: float,
     ) -> dict[str, Any]:
         """Evaluate entries of `expect:`, and wait for elections and replication that decide them. Raises LabError."""
         planner = StepPlanner(vocabulary, [fault.fault_id for fault in self._supervisor.faults.history], bindings)
         checks = [_plan(entry, planner) for entry in entries]
-        self._latest = {since_us: (checks, bindings)}
+        self._latest = {start.time_us: (checks, bindings)}
         deadline_s = time.monotonic() + timeout_s
         while True:
-            result = (await self._evaluate(checks, bindings, since_us)).result
+            result = (await self._evaluate(checks, bindings, start)).result
             if not any(check.pending for check in result.checks) or time.monotonic() >= deadline_s:
                 return {**result.to_json(), "text": terminal_text(result)}
             await asyncio.sleep(_RETRY_S)
 
-    async def report(self, vocabulary: Vocabulary, since_us: int) -> str:
+    async def report(self, vocabulary: Vocabulary, start: Checkpoint) -> str:
         """Return the HTML report, with the latest checks evaluated again."""
-        checks, bindings = self._latest.get(since_us, ([DEFAULT_CHECK], {}))
-        run = await self._evaluate(checks, bindings, since_us)
-        written = {partition.topic for partition in self._written(since_us)}
+        since_us = start.time_us
+        checks, bindings = self._latest.get(since_us, ([named_check(DEFAULT_CHECK)], {}))
+        run = await self._evaluate(checks, bindings, start)
+        written = {partition.topic for partition in _first_offsets(run.trace, since_us)}
         topics = {
             name: {"partitions": count, "replication-factor": len(self._state.replicas(TopicPartition(name, 0)))}
             for name, count in vocabulary.topics.items()
@@ -82,59 +83,78 @@ class LiveChecks:
         spec = self._target.spec
         cluster = {"brokers": len(spec.brokers), "controllers": len(spec.controllers), "topics": topics}
         document = {"lab": "v1", "name": self._supervisor.name, "cluster": cluster | {"profile": spec.profile}}
-        start = bisect_left(run.trace, since_us, key=lambda traced: traced.time_us)
-        trace = [
-            *run.trace[:start],
-            Traced(since_us, LAB, PhaseBegan("faults")),
-            *run.trace[start:],
-        ]  # the report's 0 s
+        index = bisect_left(run.trace, since_us, key=lambda traced: traced.time_us)
+        began = Traced(since_us, LAB, PhaseBegan("faults"))  # the report's 0 s
+        trace = [*run.trace[:index], began, *run.trace[index:]]
         return await asyncio.to_thread(render_report, document, Run(run.result, trace))
 
-    async def _evaluate(self, checks: Sequence[str | PlannedCheck], bindings: Bindings, since_us: int) -> Run:
-        faults = self._supervisor.faults
-        await faults.refresh()
-        await self._catch_up()
-        now_us = self._target.now_us()
+    async def _evaluate(self, checks: Sequence[PlannedCheck], bindings: Bindings, start: Checkpoint) -> Run:
+        await self._supervisor.faults.refresh()
+        await self._target.settle()
+        try:
+            if (gap := self._target.trace_gap) is not None and gap.until_us >= start.time_us:
+                raise HistoryGone(gap.cause)
+            return await self._replay(checks, bindings, start, await self._log.events_since(start))
+        except HistoryGone as gone:
+            run = await self._replay(checks, bindings, self._log.checkpoint(), [])
+            return Run(_without_history(run.result, str(gone)), run.trace)
+
+    async def _replay(
+        self, checks: Sequence[PlannedCheck], bindings: Bindings, start: Checkpoint, events: Sequence[Traced]
+    ) -> Run:
+        faults, now_us = self._supervisor.faults, self._target.now_us()
         counting = [one.fault for one in faults.active if one.fault.is_counting]
         missed = [Traced(now_us, LAB, fault.report(final=True)) for fault in counting if fault.has_missed]
-        trace = [*self._trace, *missed]
+        trace = [*start.snapshot, *events, *missed]
         result = await asyncio.to_thread(
             evaluate_trace,
             self._target.spec,
             trace,
             checks,
-            since_us=since_us,
+            since_us=start.time_us,
+            state_at_mark=start.state(),
             name=self._supervisor.name,
             backend=self._target.kind,
-            replicas=await self._leader_logs(since_us),
+            replicas=await self._read_logs(checks, _first_offsets(events, start.time_us)),
             bindings=bindings,
             optional_steps=[one.fault_id for one in faults.history if one.request.written.get("optional")],
         )
         return Run(result, trace)
 
-    async def _catch_up(self) -> None:
-        await self._target.settle()
-        wanted, progress_s = self._event_count(), time.monotonic()
-        while len(self._trace) < wanted:
-            events = next(self._log, [])
-            self._trace += events
-            if events:
-                progress_s = time.monotonic()
-            elif time.monotonic() - progress_s > _FLUSH_TIMEOUT_S:
-                raise LabError(f"Events are missing from {self._path}.", "Check that its disk is not full.")
-            await asyncio.sleep(0 if events else _FLUSH_S)
+    async def _read_logs(
+        self, checks: Sequence[PlannedCheck], first_offsets: Mapping[TopicPartition, int]
+    ) -> dict[TopicPartition, dict[str, StoredReplica]]:
+        """Read the new batches from each leader, or all running replicas whole for a check that compares disks."""
+        needs_disks = any(check.invariant and INVARIANTS[check.invariant].needs_disks for check in checks)
+        logs = {}
+        for partition, first_offset in sorted(first_offsets.items()):
+            if (leader := self._state.leader(partition)) is not None:
+                nodes = filter(self._target.is_running, self._state.replicas(partition)) if needs_disks else [leader]
+                from_offset = 0 if needs_disks else first_offset
+                logs[partition] = {
+                    node: await self._target.read_replica(node, partition, from_offset) for node in nodes
+                }
+        return logs
 
-    def _written(self, since_us: int) -> list[TopicPartition]:
-        """Return the partitions that clients have produced to."""
-        recent = (traced.event for traced in self._trace if traced.time_us >= since_us)
-        return sorted({TopicPartition(one.topic, one.partition) for one in recent if isinstance(one, ProduceAppended)})
 
-    async def _leader_logs(self, since_us: int) -> dict[TopicPartition, dict[str, StoredReplica]]:
-        return {
-            partition: {leader: await self._target.read_replica(leader, partition)}
-            for partition in self._written(since_us)
-            if (leader := self._state.leader(partition)) is not None
-        }
+def _first_offsets(events: Sequence[Traced], since_us: int) -> dict[TopicPartition, int]:
+    """Return the lowest offset that clients have produced to in each partition."""
+    offsets: dict[TopicPartition, int] = {}
+    for traced in events:
+        if type(event := traced.event) is ProduceAppended and traced.time_us >= since_us:
+            partition = TopicPartition(event.topic, event.partition)
+            offsets[partition] = min(event.base_offset, offsets.get(partition, event.base_offset))
+    return offsets
+
+
+def _without_history(result: RunResult, cause: str) -> RunResult:
+    """Return a result in which nothing is decided."""
+    remedy = "Set a mark before the activity to check; a longer history needs a higher --trace-limit"
+    detail = f"the history since the last mark is incomplete: {cause}. {remedy}"
+    checks = tuple(
+        CheckResult(check.id, check.kind, check.statement, "unknown", check.expected, detail) for check in result.checks
+    )
+    return replace(result, checks=checks, verdict="inconclusive")
 
 
 def _plan(entry: Mapping[str, Any], planner: StepPlanner) -> PlannedCheck:

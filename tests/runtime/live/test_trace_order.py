@@ -12,8 +12,9 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.base.trace.events import BatchAppended, FollowerProgressed, HighWatermarkAdvanced, Traced, TraceEvent
+from fencepost.base.trace_lines import decode_lines
 from fencepost.lab.targets.trace_merge import TraceMerge
-from fencepost.runtime.live.trace_file import TraceFile
+from fencepost.runtime.live.trace_file import TraceFile, TraceFileReader
 
 APPENDED = BatchAppended("orders", 0, "follower", 5, 5, 1)
 COUNTED = FollowerProgressed("orders", 0, 2, 6, 1)
@@ -65,6 +66,54 @@ def test_a_full_disk_delays_events_and_loses_none(tmp_path: Path, monkeypatch: A
     trace.emit(COMMITTED)
     rows = [json.loads(line) for line in (tmp_path / "b1").read_text().splitlines()]
     assert [Traced.from_json(row).event for row in rows] == [APPENDED, COUNTED, COMMITTED]
+
+
+def test_reader_follows_segments_and_restarts_and_deletes_what_it_has_read(tmp_path):
+    path = tmp_path / "trace.jsonl"
+    reader, found = TraceFileReader(path), []
+    for process in range(3):
+        trace = TraceFile(path, "b1", segment_bytes=500)
+        for offset in range(process * 50, process * 50 + 50):
+            trace.emit(BatchAppended("orders", 0, "leader", offset, offset, 1))
+            if offset % 17 == 0:
+                found += decode_lines(reader.read_lines())
+        trace.close()
+    found += decode_lines(reader.read_lines())
+    reader.close()
+    assert [traced.event.base_offset for traced in found] == list(range(150))
+    assert list(tmp_path.iterdir()) == [path]
+
+
+def test_events_that_a_node_never_wrote_leave_a_gap_and_later_events_are_read(tmp_path, monkeypatch):
+    path = tmp_path / "trace.jsonl"
+
+    async def main():
+        merge, received = TraceMerge([path]), []
+        merge.tolerates_gaps = True
+        merge.subscribe(received.append)
+        merge.start()
+        with monkeypatch.context() as patch:
+            patch.setattr(os, "write", FullDisk(room_bytes=30).write)
+            killed = TraceFile(path, "b1")
+            killed.emit(APPENDED)
+            killed.close()
+        await merge.settle()
+        assert merge.is_delayed
+        assert "disk may be full" in merge.gap.cause
+
+        merge.writer_exited(path)
+        restarted = TraceFile(path, "b1")
+        restarted.emit(COMMITTED)
+        restarted.close()
+        await merge.settle()
+        recovered_us = merge.now_us()
+        await merge.settle()
+        assert not merge.is_delayed
+        assert merge.gap.until_us <= recovered_us
+        await merge.close()
+        return [traced.event for traced in received]
+
+    assert asyncio.run(main()) == [COMMITTED]
 
 
 class FullDisk:

@@ -12,10 +12,11 @@ import pytest
 from fencepost.analysis.model import ClusterState, Frames, read_trace
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
 from fencepost.base.trace.events import BatchAppended, FollowerProgressed, HighWatermarkAdvanced, LogTruncated
-from fencepost.lab.home import EVENTS_FILE
+from fencepost.lab.home import TRACE_DIRECTORY
 from fencepost.lab.spec import TopicSpec, numbered_cluster
 from fencepost.lab.supervisor.manual_faults import ManualFaults
-from fencepost.lab.supervisor.trace_subscriptions import WATCHED, TraceSubscriptions
+from fencepost.lab.supervisor.trace_segments import follow_segments
+from fencepost.lab.supervisor.trace_subscriptions import TraceSubscriptions
 from fencepost.lab.targets.local.target import LocalTarget
 from fencepost.runtime.live.watched_trace import WatchedTrace
 
@@ -86,13 +87,13 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
 @pytest.mark.live
 def test_a_running_cluster_is_watched_from_how_it_stands(tmp_path: Path) -> None:
     """Nodes of a cluster that was started without a trace."""
-    events = tmp_path / EVENTS_FILE
+    events = tmp_path / TRACE_DIRECTORY
+    steps = Frames()
 
-    async def state_when(key: str, value: object) -> dict[str, Any]:
+    async def state_when(batches: Any, key: str, value: object) -> dict[str, Any]:
         async with asyncio.timeout(20):
             while True:
-                steps = Frames()
-                steps.take(read_trace(line for line in events.read_text().splitlines(True) if line.endswith("\n")))
+                steps.take(next(batches))
                 if steps.state.get(key) == value:
                     return steps.state
                 await asyncio.sleep(0.02)
@@ -107,21 +108,20 @@ def test_a_running_cluster_is_watched_from_how_it_stands(tmp_path: Path) -> None
             files = [target.directory(name) / "trace.jsonl" for name in target.node_names]
             assert not any(path.exists() for path in files)
 
-            assert not await watching.ask()
-            state = await state_when("phase", WATCHED)
-            assert state["controller"] == "c1"
+            batches = follow_segments(events, (await watching.subscribe())["position"])
+            state = await state_when(batches, "controller", "c1")
             assert state["controller/c1/end"] > 3
             leader = state["partition/orders-0/leader"]
             assert sorted(state["partition/orders-0/isr"]) == ["b1", "b2", "b3"]
             assert not any(state.get(f"node/{name}/fenced") for name in ("b1", "b2", "b3"))
 
             await target.kill(leader)
-            await state_when(f"node/{leader}/state", "killed")
+            await state_when(batches, f"node/{leader}/state", "killed")
             await target.start_node(leader)
-            await state_when(f"node/{leader}/ready", True)  # it traces as the others do
+            await state_when(batches, f"node/{leader}/ready", True)  # it traces as the others do
 
             await watching.end()
-            assert not events.exists()
+            assert not any(events.iterdir())
             sizes = [path.stat().st_size for path in files]
             await target.create_topics([TopicSpec("payments", 1, 3)])
             assert [path.stat().st_size for path in files] == sizes

@@ -18,6 +18,10 @@ _UPDATES = clients.UPDATES | groups.UPDATES | metadata.UPDATES | nodes.UPDATES |
 class ClusterState(ClusterView):
     """A view of a cluster that events update."""
 
+    def restore(self, other: ClusterState) -> None:
+        """Take over the state of another, which must not be used afterwards. The setting stays."""
+        vars(self).update(vars(other), setting=self.setting)
+
     def apply(self, traced: Traced) -> None:
         """Apply one event."""
         self.now_us = traced.time_us

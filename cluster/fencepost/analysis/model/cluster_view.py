@@ -5,6 +5,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from fencepost.analysis.model.acked_ranges import AckedRange
@@ -62,8 +63,8 @@ class ClusterView:
         self.observed: dict[str, ObservedClient] = {}
         """Every client by its client ID, as brokers saw it. This includes the built-in workloads."""
 
-        self.meters: dict[str, dict[tuple[str, ...], Meter]] = defaultdict(lambda: defaultdict(Meter))
-        self.timers: dict[str, dict[tuple[str, ...], Timer]] = defaultdict(lambda: defaultdict(Timer))
+        self.meters: dict[str, dict[tuple[str, ...], Meter]] = defaultdict(partial(defaultdict, Meter))
+        self.timers: dict[str, dict[tuple[str, ...], Timer]] = defaultdict(partial(defaultdict, Timer))
         """Counters and latencies by metric name and label values. The first label is the node."""
 
         self.partitions: dict[TopicPartition, Partition] = {}

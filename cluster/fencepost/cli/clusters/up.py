@@ -27,6 +27,7 @@ from fencepost.cli.show import say, show_json
 from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.home import SUPERVISOR_LOG, cluster_home
+from fencepost.lab.quantities import parse_size_bytes
 from fencepost.lab.security.credentials import java_properties_text, properties_text, security_protocol
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
 
 _REPLICATION_FACTOR = 3
 _INTERRUPTED = 130
+_TRACE_LIMIT_BYTES_MIN = 1_000_000
 _SET_BY_SCENARIO = ("brokers", "controllers", "combined", "rack")
 
 
@@ -92,7 +94,12 @@ def up(
     as_version: Annotated[
         str, typer.Option("--as-version", help="Advertise the API versions of an older Kafka, such as 2.8.")
     ] = "",
-    trace: Annotated[bool, typer.Option("--trace", help="Record each node's events in trace.jsonl.")] = False,
+    trace: Annotated[
+        bool, typer.Option("--trace", help="Record the nodes' events, for conditions and checks.")
+    ] = False,
+    trace_limit: Annotated[
+        str, typer.Option(metavar="SIZE", help="Disk space for the trace; older events are deleted.")
+    ] = "50MB",
     ui: Annotated[bool, typer.Option("--ui", help="Serve the web UI and print its URL.")] = False,
     http: Annotated[
         int | None,
@@ -135,6 +142,7 @@ def up(
         several = with_published(several, published, len(spec.brokers))
     lifetime = Lifetime(until_exit_of, None if for_ is None else duration_us(for_, "--for") / US_PER_SECOND, temporary)
     lifetime.check()
+    trace_limit_bytes = _trace_limit_bytes(trace_limit)
     if detach and not prestart.is_detached():
         prestart.detach()  # now, because `-d` was written together with others, as in -dn3
     server = None
@@ -157,13 +165,25 @@ def up(
 
     kept = "removed" if temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
-    start = _Start(name, spec, data_dir, port, several, trace, ui, lifetime, image, users, server, published)
+    start = _Start(
+        name, spec, data_dir, port, several, trace, trace_limit_bytes, ui, lifetime, image, users, server, published
+    )
     was_ready = _run(start, on_ready)
     gc.freeze()  # `down` waits for this process, and the collection at exit is slow
     if not was_ready:
         say(f"Interrupted before the cluster was ready; the data is {kept}.")
         raise typer.Exit(_INTERRUPTED)
     say(f"Stopped; the data is {kept}.")
+
+
+def _trace_limit_bytes(text: str) -> int:
+    try:
+        limit_bytes = parse_size_bytes(text)
+    except ValueError:
+        limit_bytes = 0
+    if limit_bytes < _TRACE_LIMIT_BYTES_MIN:
+        raise LabError(f"--trace-limit {text!r} is not a size of 1MB or more.", "Write a size such as 200MB.", USAGE)
+    return limit_bytes
 
 
 def _spec(
@@ -233,6 +253,7 @@ class _Start(NamedTuple):
     port: int
     listeners: Sequence[Listener]
     trace: bool
+    trace_limit_bytes: int
     ui: bool
     lifetime: Lifetime
     image: str
@@ -257,6 +278,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
             listeners=start.listeners,
             users_file=start.users,
             trace=start.trace,
+            trace_limit_bytes=start.trace_limit_bytes,
             is_watched=start.ui,
             make_target=_target_type(start.image),
             on_crash=lambda end: say(f"{end.name} exited unexpectedly. Restart it: fencepost break start {end.name}"),

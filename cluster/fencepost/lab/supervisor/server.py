@@ -22,8 +22,8 @@ from fencepost.base.security.listeners import Listener
 from fencepost.lab.errors import COULD_NOT_START, USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.home import (
-    EVENTS_FILE,
     SOCKET_FILE,
+    TRACE_DIRECTORY,
     cluster_home,
     forget_empty_home,
     last_start,
@@ -32,12 +32,13 @@ from fencepost.lab.home import (
     note_start,
     own_data_directory,
     remove_cluster_home,
+    remove_merged_trace,
 )
 from fencepost.lab.spec import ClusterSpec, TopicSpec, check_topic
 from fencepost.lab.supervisor.client import is_running, reachable_socket
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.supervisor.manual_faults import BreakRequest, ManualFault, ManualFaults
-from fencepost.lab.supervisor.trace_subscriptions import TraceSubscriptions
+from fencepost.lab.supervisor.trace_subscriptions import TRACE_LIMIT_BYTES, TraceSubscriptions
 from fencepost.lab.targets.local.data_directory import remove_data
 from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.local.rpc import TooFewBrokers
@@ -64,6 +65,7 @@ class Supervisor:
         listeners: Sequence[Listener] = (),
         users_file: Path | None = None,
         trace: bool,
+        trace_limit_bytes: int = TRACE_LIMIT_BYTES,
         is_watched: bool = False,
         make_target: Callable[..., LocalTarget] = LocalTarget,
         on_crash: Callable[[NodeExit], None] = lambda _end: None,
@@ -100,9 +102,12 @@ class Supervisor:
         note_data_directory(name, directory)
         self._on_crash = on_crash
         self.faults = ManualFaults(self.target)
-        self._watching = TraceSubscriptions(self.target, self.faults, cluster_home(name) / EVENTS_FILE)
+        remove_merged_trace(name)
+        self.tracing = TraceSubscriptions(
+            self.target, self.faults, self._directory / TRACE_DIRECTORY, trace_limit_bytes
+        )
         if trace or is_watched:
-            self._watching.begin_with_the_cluster()
+            self.tracing.trace_permanently()
         self.commands: dict[str, Command] = {
             "ps": self._ps_now,
             "down": self._down,
@@ -115,6 +120,7 @@ class Supervisor:
             "topic-rm": self._topic_rm,
             "topic-describe": self._topic_describe,
             "watch": self._watch,
+            "renew-watch": self._renew_watch,
         }
         self.ready = asyncio.Event()
         self._stopping = asyncio.Event()
@@ -305,7 +311,10 @@ class Supervisor:
         }
 
     async def _watch(self, _request: dict[str, Any]) -> dict[str, Any]:
-        return {"from_start": await self._watching.ask()}
+        return await self.tracing.subscribe()
+
+    async def _renew_watch(self, _request: dict[str, Any]) -> None:
+        await self.tracing.renew()
 
     async def _topic_create(self, request: dict[str, Any]) -> dict[str, Any]:
         topic = TopicSpec(**request["topic"])

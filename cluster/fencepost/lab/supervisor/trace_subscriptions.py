@@ -1,71 +1,87 @@
-"""Traces a running cluster for as long as a web UI is open on it.
+"""Traces a running cluster from its start, or for as long as a web UI is open on it.
 
-The UI renews its subscription every few seconds. A cluster without subscribers traces nothing.
+The UI renews its subscription every few seconds. Without subscribers, a cluster that was started without a trace
+records nothing.
 """
 
 from __future__ import annotations
 
 import asyncio
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from fencepost.base.trace.events import NodeFaulted, NodeStarted, PhaseBegan
-from fencepost.lab.supervisor.event_log import EventLog
+from fencepost.base.trace.events import NodeFaulted, NodeStarted
 from fencepost.lab.supervisor.manual_faults import ManualFaults
 from fencepost.lab.targets.interface import LAB
 from fencepost.lab.targets.local.target import LocalTarget
 
-WATCHED = "watched"
-"""The phase that begins when all nodes have traced their current state."""
+if TYPE_CHECKING:
+    from fencepost.lab.supervisor.trace_log import TraceLog
 
-ASKED_EVERY_S = 2.0
-_LASTS_S = 5 * ASKED_EVERY_S
+TRACE_LIMIT_BYTES = 50_000_000
+RENEW_EVERY_S = 2.0
+_LEASE_S = 5 * RENEW_EVERY_S
 
 
 class TraceSubscriptions:
-    """Writes the events to a file that subscribers follow."""
+    """Owns the `log` that subscribers follow."""
 
-    def __init__(self, target: LocalTarget, faults: ManualFaults, path: Path) -> None:
+    def __init__(
+        self, target: LocalTarget, faults: ManualFaults, directory: Path, limit_bytes: int = TRACE_LIMIT_BYTES
+    ) -> None:
+        self.log: TraceLog | None = None
         self._target = target
         self._faults = faults
-        self._path = path
-        self._log: EventLog | None = None
-        self._from_start = False
-        self._changing = asyncio.Lock()
-        self._end: asyncio.TimerHandle | None = None
+        self._directory = directory
+        self._limit_bytes = limit_bytes
+        self._is_permanent = False
+        self._lock = asyncio.Lock()
+        self._expiry: asyncio.TimerHandle | None = None
         self._ending: asyncio.Task[None] | None = None
 
-    def begin_with_the_cluster(self) -> None:
-        """Trace from the start, with or without subscribers."""
-        self._target.follow_nodes()
-        self._log = EventLog(self._target, self._path)
-        self._from_start = True
+    def trace_permanently(self) -> None:
+        """Trace with or without subscribers. Call it before the nodes start."""
+        self._begin()
+        self._is_permanent = True
 
-    async def ask(self) -> bool:
-        """Start or renew the subscription. Returns whether the trace began with the cluster."""
-        async with self._changing:
-            self._target.follow_nodes()
-            is_first = self._log is None
-            if self._log is None:
-                self._log = EventLog(self._target, self._path)
+    async def subscribe(self) -> dict[str, int]:
+        """Return the `position` and the `time_us` of a segment that begins at the present. Raises LabError."""
+        log = await self.renew()
+        await self._target.settle()
+        return {"position": log.begin_segment(), "time_us": log.state.now_us}
+
+    async def renew(self) -> TraceLog:
+        """Start tracing if necessary, and keep tracing for a few more seconds."""
+        async with self._lock:
+            log = self.log
+            if log is None:
+                log = self._begin()
                 self._trace_nodes()
             await self._target.watch()
-            if is_first:
-                self._target.emit(LAB, PhaseBegan(WATCHED))
-        if not self._from_start:
-            if self._end is not None:
-                self._end.cancel()
-            self._end = asyncio.get_running_loop().call_later(_LASTS_S, self._lapse)
-        return self._from_start
+        if not self._is_permanent:
+            if self._expiry is not None:
+                self._expiry.cancel()
+            self._expiry = asyncio.get_running_loop().call_later(_LEASE_S, self._expire)
+        return log
 
     async def end(self) -> None:
         """Stop tracing."""
-        async with self._changing:
-            if self._log is not None:
-                self._log.close()
-                self._log = None
+        async with self._lock:
+            if self.log is not None:
+                self._target.unsubscribe(self.log.on_event)
+                self.log.remove()
+                self.log = None
             await self._target.unwatch()
 
-    def _lapse(self) -> None:
+    def _begin(self) -> TraceLog:
+        from fencepost.lab.supervisor.trace_log import TraceLog  # the model would slow down every start
+
+        self._target.follow_nodes()
+        self.log = TraceLog(self._target.spec, self._directory, self._limit_bytes)
+        self._target.subscribe(self.log.on_event)
+        return self.log
+
+    def _expire(self) -> None:
         self._ending = asyncio.create_task(self.end())
 
     def _trace_nodes(self) -> None:

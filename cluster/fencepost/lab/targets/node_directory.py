@@ -15,7 +15,7 @@ from fencepost.runtime.live.disk import UNSYNCED_FILE
 from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.runtime.live.trace_file import TRACE_FILE
 
-_NOT_OURS = (LOG_FILE, TRACE_FILE, UNSYNCED_FILE)
+_DIAGNOSTIC_FILES = (LOG_FILE, TRACE_FILE, UNSYNCED_FILE)
 
 
 class LiveFiles(NodeFiles, Protocol):
@@ -38,7 +38,7 @@ class NodeDirectory:
         found: dict[str, tuple[int, int]] = {}
         for file in sorted(self._root.rglob("*")):
             path = file.relative_to(self._root).as_posix()
-            if path not in _NOT_OURS and file.is_file():
+            if not path.startswith(_DIAGNOSTIC_FILES) and file.is_file():
                 with suppress(FileNotFoundError):  # the node goes on working
                     size_bytes = file.stat().st_size
                     found[path] = size_bytes, min(size_bytes, synced.get(path, size_bytes))
@@ -85,7 +85,7 @@ class NodeDirectory:
         for entry in self._root.iterdir():
             if entry.is_dir():
                 shutil.rmtree(entry)
-            elif entry.name not in _NOT_OURS:
+            elif not entry.name.startswith(_DIAGNOSTIC_FILES):
                 entry.unlink()
 
     def forget_note(self) -> None:

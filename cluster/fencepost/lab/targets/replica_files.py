@@ -10,10 +10,10 @@ from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.runtime.live.disk import LiveDisk
 
 
-def read_stored_batches(directory: Path, topic_partition: TopicPartition) -> StoredReplica:
+def read_stored_batches(directory: Path, topic_partition: TopicPartition, from_offset: int = 0) -> StoredReplica:
     """Return a replica below a node's directory; empty when there is none."""
     disk = LiveDisk(directory, read_only=True)
     try:
-        return read_batches(disk, topic_partition)
+        return read_batches(disk, topic_partition, from_offset)
     finally:
         disk.close()

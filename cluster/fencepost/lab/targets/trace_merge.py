@@ -10,22 +10,30 @@ with a short delay to allow for that, and one that is later still is delivered a
 from __future__ import annotations
 
 import asyncio
-import os
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from operator import attrgetter
 from pathlib import Path
 
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.base.trace_lines import decode_lines
-from fencepost.runtime.live.trace_file import monotonic_us
+from fencepost.runtime.live.trace_file import TraceFileReader, monotonic_us
 
 _POLL_S = 0.02
 _BUSY_POLL_S = 0.1
 _BUSY_EVENTS_PER_S = 1000
 _LAG_US = 60_000
 _TIME = attrgetter("time_us")
-_READ_BYTES = 1 << 20
+_INVALID_LINE = (ValueError, KeyError, TypeError)
+
+
+@dataclass(frozen=True, slots=True)
+class TraceGap:
+    """Events up to `until_us` may be missing or out of order."""
+
+    until_us: int
+    cause: str
 
 
 class TraceMerge:
@@ -33,7 +41,12 @@ class TraceMerge:
 
     def __init__(self, paths: Sequence[Path]) -> None:
         self._origin_us = monotonic_us()
-        self._files = [_FollowedFile(path) for path in paths]
+        self._files = [TraceFileReader(path) for path in paths]
+        self._delayed: set[TraceFileReader] = set()
+        self.gap: TraceGap | None = None
+        """The latest one."""
+        self.tolerates_gaps = False
+        """Skip invalid lines instead of failing. The subscribers must then consult `gap`."""
         self._pending: list[Traced] = []
         self._delivered_until_us = 0
         self._delivered = asyncio.Event()
@@ -52,11 +65,11 @@ class TraceMerge:
         self._subscribers.append(on_event)
 
     def unsubscribe(self, on_event: Callable[[Traced], None]) -> None:
-        """Call back no more."""
+        """Remove a callback."""
         self._subscribers.remove(on_event)
 
     def emit(self, node: str, event: TraceEvent) -> None:
-        """Enter an event of the lab or a client, now."""
+        """Add an event of the lab or a client, at the current time."""
         self._pending.append(Traced(self.now_us(), node, event))
         self._has_work.set()
 
@@ -64,16 +77,28 @@ class TraceMerge:
         """Follow other files from their beginnings, in place of those before."""
         for file in self._files:
             file.close()
-        self._files = [_FollowedFile(path) for path in paths]
+        self._files = [TraceFileReader(path) for path in paths]
         self._has_work.set()
 
     def follow_also(self, path: Path) -> None:
         """Follow one more file."""
-        self._files.append(_FollowedFile(path))
+        self._files.append(TraceFileReader(path))
         self._has_work.set()
 
+    @property
+    def is_delayed(self) -> bool:
+        """Whether a node has events that it could not write, or that have not been read since it could."""
+        return bool(self._delayed) or any(file.is_delayed for file in self._files)
+
+    def writer_exited(self, path: Path) -> None:
+        """Record that the events are lost which a node's process had not been able to write."""
+        for file in self._files:
+            if file.path == path and file.is_delayed:
+                self._delayed.add(file)
+                file.writer_exited()
+
     def start(self) -> None:
-        """Begin to follow."""
+        """Start reading the files."""
         self._task = asyncio.create_task(self._follow())
         self._task.add_done_callback(lambda _: self._delivered.set())
 
@@ -118,9 +143,25 @@ class TraceMerge:
             self._deliver(until_us)
 
     def _read(self) -> None:
+        delayed = {file for file in self._files if file.is_delayed}
         for file in self._files:
-            # An earlier run may have left events in the file.
-            self._pending += [traced for traced in decode_lines(file.lines(), self._origin_us) if traced.time_us >= 0]
+            lines = file.read_lines()
+            try:
+                self._pending += decode_lines(lines, self._origin_us)
+            except _INVALID_LINE:
+                if not self.tolerates_gaps:
+                    raise
+                self._read_valid_lines(file, lines)
+            if file in delayed or file in self._delayed:
+                self.gap = TraceGap(self.now_us(), f"{file.path} could not be written in time; its disk may be full")
+        self._delayed = delayed
+
+    def _read_valid_lines(self, file: TraceFileReader, lines: bytes) -> None:
+        for line in lines.splitlines(keepends=True):
+            try:
+                self._pending += decode_lines(line, self._origin_us)
+            except _INVALID_LINE:
+                self.gap = TraceGap(self.now_us(), f"{file.path} has a damaged line")
 
     def _deliver(self, until_us: int) -> None:
         self._pending.sort(key=_TIME)
@@ -135,30 +176,3 @@ class TraceMerge:
                 subscriber(traced)
         self._delivered_until_us = max(self._delivered_until_us, until_us)
         self._delivered.set()
-
-
-class _FollowedFile:
-    """A file that grows by whole lines and may not exist yet."""
-
-    def __init__(self, path: Path) -> None:
-        self._path = path
-        self._descriptor: int | None = None
-        self._partial = b""
-
-    def lines(self) -> bytes:
-        """Return the lines that came since the last call."""
-        if self._descriptor is None:
-            try:
-                self._descriptor = os.open(self._path, os.O_RDONLY | os.O_CLOEXEC)
-            except FileNotFoundError:
-                return b""
-        content = self._partial
-        while more := os.read(self._descriptor, _READ_BYTES):
-            content += more
-        lines, newline, self._partial = content.rpartition(b"\n")
-        return lines + newline
-
-    def close(self) -> None:
-        if self._descriptor is not None:
-            os.close(self._descriptor)
-            self._descriptor = None

@@ -50,6 +50,7 @@ def evaluate_trace(
     checks: Sequence[str | PlannedCheck],
     *,
     since_us: int = 0,
+    state_at_mark: ClusterState | None = None,
     name: str = "cluster",
     backend: str = "local",
     replicas: Mapping[TopicPartition, Mapping[str, ReplicaLog]] | None = None,
@@ -58,7 +59,8 @@ def evaluate_trace(
 ) -> RunResult:
     """Evaluate invariants, given by name, and planned checks on what a running cluster has done since `since_us`.
 
-    `trace` must begin with the cluster. With `replicas`, records are compared by content and not only by checksum.
+    `trace` must begin with the cluster, or with a snapshot that ends in `state_at_mark`, the exact state at `since_us`.
+    With `replicas`, records are compared by content and not only by checksum.
     Raises ValueError for an unknown invariant.
     """
     planned = [named_check(check) if isinstance(check, str) else check for check in checks]
@@ -68,7 +70,11 @@ def evaluate_trace(
     start = next((index for index, traced in enumerate(trace) if traced.time_us >= since_us), len(trace))
     start_us = since_us or (trace[0].time_us if trace else 0)
     sampled_us = start_us
-    for traced in (*trace[:start], Traced(start_us, LAB, PhaseBegan("faults")), *trace[start:]):
+    for traced in trace[:start]:
+        observer.on_event(traced)
+    if state_at_mark is not None:
+        observer.view.restore(state_at_mark)
+    for traced in (Traced(start_us, LAB, PhaseBegan("faults")), *trace[start:]):
         while evaluation.has_watches and sampled_us + SAMPLE_US <= traced.time_us:
             sampled_us += SAMPLE_US
             observer.sample(sampled_us)

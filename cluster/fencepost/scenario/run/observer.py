@@ -13,6 +13,7 @@ from functools import partial
 
 from fencepost.analysis.checks import Invariant, InvariantSet
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.leader_gaps import LeaderGaps
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
 from fencepost.base.trace.selection import Trace
 from fencepost.lab.operations.operator import REFUSED
@@ -70,7 +71,6 @@ class Observer:
         self.view = view
         self.scope = scope
         self.moments = Moments()
-        self.leader_gaps = view.leader_gaps
         self.trace = Trace()
         self.tap: Tap = lambda _, events: events
         self.phase = ""
@@ -87,6 +87,11 @@ class Observer:
         self._backlog: list[Traced] = []
         self._samples: list[tuple[int, int]] = []  # the length of the backlog, and the time
         self._backlog_max = 0
+
+    @property
+    def leader_gaps(self) -> LeaderGaps:
+        """The periods in which partitions had no leader."""
+        return self.view.leader_gaps
 
     def consult(self, invariant: Invariant) -> None:
         """Add an invariant, and replay the trace so far to it."""

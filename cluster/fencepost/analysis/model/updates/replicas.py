@@ -97,6 +97,7 @@ def _on_log_start(cluster: ClusterView, traced: Traced, event: LogStartMoved) ->
         partition = cluster.partition(event.topic, event.partition)
         if cluster.acting_leader(partition.key) is replica:
             partition.acked_ranges.deleting_below(event.log_start_offset, replica.log)
+            del partition.markers[: bisect_left(partition.markers, event.log_start_offset)]
         replica.log.forget_below(event.log_start_offset)
         replica.log_start_offset = event.log_start_offset
 

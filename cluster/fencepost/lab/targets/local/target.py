@@ -44,12 +44,12 @@ from fencepost.lab.targets.node_layout import NodeAddress, layout, new_broker_co
 from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
-from fencepost.lab.targets.trace_merge import TraceMerge
+from fencepost.lab.targets.trace_merge import TraceGap, TraceMerge
 from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
 from fencepost.runtime.live.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
-from fencepost.runtime.live.trace_file import TRACE_FILE
+from fencepost.runtime.live.trace_file import TRACE_FILE, remove_trace
 from fencepost.runtime.live.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
 
@@ -148,6 +148,8 @@ class LocalTarget:
         self._launcher.on_gone = self._gone
         self._tracing = trace
         self._watched: dict[str, None] | None = None  # the nodes that trace what the UI shows, while there is one
+        for node_name in self.node_names:  # of an earlier start, whose clock may have been ahead of this one's
+            remove_trace(self.directory(node_name) / TRACE_FILE)
         self._trace = TraceMerge([self.directory(name) / TRACE_FILE for name in self.node_names] if trace else [])
         self._calls = NodeCalls(addresses, self.node_ids, self.access.identity)
         self.hits = HitCounter()
@@ -524,12 +526,12 @@ class LocalTarget:
 
         Raises LabError where their traces cannot be read.
         """
-        self._trace.batches_under_load = True
+        self._trace.batches_under_load = self._trace.tolerates_gaps = True
         if self._watched is None and not self._tracing:
             self._watched = {}
             paths = [self.directory(name) / TRACE_FILE for name in self.node_names]
             for path in paths:
-                path.unlink(missing_ok=True)
+                remove_trace(path)
             self._trace.follow(paths)
 
     async def watch(self) -> None:
@@ -550,9 +552,19 @@ class LocalTarget:
         if not self._tracing:
             self._trace.follow(())
 
-    async def read_replica(self, name: str, topic_partition: TopicPartition) -> StoredReplica:
-        """Read a replica straight from the node's disk."""
-        return read_stored_batches(self.directory(name), topic_partition)
+    async def read_replica(self, name: str, topic_partition: TopicPartition, from_offset: int = 0) -> StoredReplica:
+        """Read a replica straight from the node's disk. Batches before `from_offset` may be left out."""
+        return read_stored_batches(self.directory(name), topic_partition, from_offset)
+
+    @property
+    def trace_gap(self) -> TraceGap | None:
+        """The latest period in which the nodes' trace is incomplete."""
+        return self._trace.gap
+
+    @property
+    def is_trace_delayed(self) -> bool:
+        """Whether a node has events that it could not write."""
+        return self._trace.is_delayed
 
     async def settle(self) -> None:
         """Wait until subscribers have received every earlier event."""
@@ -599,6 +611,7 @@ class LocalTarget:
             raise LabError(f"{name} is not running.", f"Start it first: fencepost break start {name}.")
 
     def _exited(self, end: NodeExit) -> None:
+        self._trace.writer_exited(self.directory(end.name) / TRACE_FILE)
         if end.name not in self._expected and not self._closed:
             self.crashes[end.name] = end
             for fault, rules in self._node_rules.items():  # a disk error ends a node before its hits can be read

@@ -1,0 +1,111 @@
+"""A check or a view that starts from a snapshot sees what it would see after replaying the whole trace."""
+
+import asyncio
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.model import Frames
+from fencepost.base.trace.events import PhaseBegan, Traced
+from fencepost.lab import LAB
+from fencepost.lab.supervisor.trace_log import MARK, TraceLog
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+from fencepost.scenario.run.evaluation import evaluate_trace
+
+SCENARIOS = Path(__file__).parents[3] / "scenarios"
+SHARED_CLUSTER = """
+lab: v1
+name: shared
+duration: 5s
+cluster:
+  brokers: 3
+  controllers: 1
+  profile: fast
+  config: {offsets.topic.num.partitions: 1}
+  topics: {orders: {partitions: 1, replication-factor: 3}}
+clients:
+  p1: {produce: orders, rate: 20/s, acks: 1}
+  r1: {consume: orders, group: billing}
+steps:
+  - {id: split, at: 2s, partition: {old: ["leader(orders-0)", clients], new: [rest]}, for: 2s}
+"""
+
+
+@cache
+def brokers_view(text, variant=None):
+    """Return a cluster and its trace without the workloads' own events, and the span of the faults."""
+    plan = make_plan(read_document(text), variant)
+    trace = list(run_in_simulation(plan, 1, "again").trace)
+    phases = {one.event.phase: one.time_us for one in trace if isinstance(one.event, PhaseBegan)}
+    nodes = (*plan.cluster.node_names, LAB)
+    seen = [one for one in trace if one.node in nodes and not isinstance(one.event, PhaseBegan)]
+    return plan.cluster, seen, phases["faults"], phases["heal"]
+
+
+def marked(spec, trace, mark_us, directory):
+    """Return the whole trace with a mark, the checkpoint there, and the events that the log stored after it."""
+    before = [one for one in trace if one.time_us < mark_us]
+    whole = [*before, Traced(mark_us, LAB, MARK), *trace[len(before) :]]
+
+    async def record():
+        log = TraceLog(spec, directory, 1 << 30)
+        for traced in whole:
+            log.on_event(traced)
+        return log.mark, await log.events_since(log.mark)
+
+    return whole, *asyncio.run(record())
+
+
+def summary(result):
+    checks = {check.id: (check.outcome, check.violation_count) for check in result.checks}
+    return checks, result.acked, result.lost, result.duplicates, result.leaderless_s
+
+
+def assert_same_results(text, variant, share, directory):
+    spec, trace, start_us, end_us = brokers_view(text, variant)
+    mark_us = round(start_us + share * (end_us - start_us))
+    whole, mark, recent = marked(spec, trace, mark_us, directory)
+    names = list(INVARIANTS)
+    expected = evaluate_trace(spec, whole, names, since_us=mark_us)
+    found = evaluate_trace(spec, [*mark.snapshot, *recent], names, since_us=mark_us, state_at_mark=mark.state())
+    assert summary(found) == summary(expected)
+    return found
+
+
+@pytest.mark.parametrize(("share", "is_lost"), [(0.3, True), (0.45, True), (0.95, False)])
+def test_check_from_a_snapshot_finds_only_the_losses_since_its_mark(share, is_lost, tmp_path):
+    assert bool(assert_same_results(SHARED_CLUSTER, None, share, tmp_path).lost) == is_lost
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("name", ["exactly-once-under-kills", "group-survives-its-coordinator"])
+@pytest.mark.parametrize("share", [0.4, 0.8])
+def test_check_from_a_snapshot_equals_a_replay_of_the_whole_trace(name, share, tmp_path):
+    assert_same_results((SCENARIOS / f"{name}.yaml").read_text(), None, share, tmp_path)
+
+
+def test_snapshot_does_not_grow_with_the_number_of_records(tmp_path):
+    spec, trace, start_us, _ = brokers_view(SHARED_CLUSTER)
+    early, late = (marked(spec, trace, start_us + after_us, tmp_path)[1] for after_us in (1_300_000, 1_950_000))
+    assert len(late.snapshot) <= len(early.snapshot) + 5
+
+
+@pytest.mark.parametrize("after_us", [1_500_000, 3_500_000, 4_900_000])
+def test_view_from_a_snapshot_shows_the_same_nodes_logs_and_offsets(after_us, tmp_path):
+    spec, trace, start_us, _ = brokers_view(SHARED_CLUSTER)
+    _, mark, _ = marked(spec, trace, start_us + after_us, tmp_path)
+
+    def shown(events):
+        frames = Frames()
+        frames.take(events)
+        return {
+            key: value
+            for key, value in frames.state.items()
+            if key.startswith(("node/", "partition/", "replica/", "committed/", "owner/", "topic/"))
+            and not key.endswith(("/cut", "/lost", "/alone", "/only", "/headline", "/waits"))
+            and value
+        }
+
+    assert shown(mark.snapshot) == shown(one for one in trace if one.time_us < mark.time_us)
