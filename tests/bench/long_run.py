@@ -55,12 +55,12 @@ class Load(threading.Thread):
         super().__init__(daemon=True)
         self.sent = 0
         self.stopping = threading.Event()
-        self._bootstrap, self._rate = bootstrap, rate
+        self._servers, self._rate = bootstrap, rate
 
     def run(self):
-        producer = Producer({"bootstrap.servers": self._bootstrap, "client.id": "shop"})
+        producer = Producer({"bootstrap.servers": self._servers, "client.id": "shop"})
         consumer = Consumer(
-            {"bootstrap.servers": self._bootstrap, "group.id": "billing", "auto.offset.reset": "earliest"}
+            {"bootstrap.servers": self._servers, "group.id": "billing", "auto.offset.reset": "earliest"}
         )
         consumer.subscribe([TOPIC])
         began_s = time.monotonic()

@@ -7,6 +7,7 @@ inconclusive.
 from __future__ import annotations
 
 import asyncio
+import gc
 import time
 from bisect import bisect_left
 from collections.abc import Mapping, Sequence
@@ -49,6 +50,7 @@ class LiveChecks:
         self._log = log
         self._state = log.state
         self._latest: dict[int, tuple[Sequence[PlannedCheck], Bindings]] = {}  # by mark, for the report
+        gc.freeze()  # the loaded modules would make each collection slow
 
     async def check(
         self,
@@ -119,6 +121,7 @@ class LiveChecks:
             bindings=bindings,
             optional_steps=[one.fault_id for one in faults.history if one.request.written.get("optional")],
         )
+        gc.collect()  # the evaluation's reference cycles hold every event, and automatic collections are rare
         return Run(result, trace)
 
     async def _read_logs(
