@@ -1,0 +1,176 @@
+"""Drives a `ClassicMember` (Java: `ConsumerCoordinator`).
+
+An eager member revokes all its partitions before it joins. A cooperative one keeps consuming, revokes only what its new
+assignment lacks, and then joins again so that others can have that (KIP-429).
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Sequence
+from contextlib import suppress
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.client.consumer.background import Background
+from fencepost.client.consumer.classic_member import ClassicMember, Generation, State
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.errors import Kafka
+from fencepost.client.consumer.group import Group, RebalanceListener
+from fencepost.client.consumer.positions import Positions
+from fencepost.client.errors import ClientError
+from fencepost.client.timing import Signal, now_ms
+from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage
+
+_JOIN_TIMEOUT_MARGIN_MS = 5_000
+
+
+class ClassicGroup(Group):
+    """Rebalances start and complete only inside `poll`. Heartbeats continue in the background."""
+
+    def __init__(
+        self,
+        config: ConsumerConfig,
+        background: Background,
+        positions: Positions,
+        listener: RebalanceListener,
+        topics: Sequence[str],
+    ) -> None:
+        super().__init__(config, background, positions, listener)
+        self._member = ClassicMember(config, topics)
+        self._topics = topics
+        self._generation = Generation()
+        self._joining: asyncio.Task[Sequence[TopicPartition] | None] | None = None
+        self._assigned_counts: dict[str, int | None] = {}
+        """In the leader, the partition counts from which it computed the assignment."""
+        self._heartbeats: asyncio.Task[None] | None = None
+        self._rescheduled = Signal()
+        self._next_heartbeat_ms = self._session_deadline_ms = self._heartbeat_failures = 0
+
+    @property
+    def generation(self) -> Generation:
+        """The generation of the last completed rebalance."""
+        return self._generation
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether the member has its assignment, and no reason to rejoin."""
+        return self._joining is None and not self._member.needs_rejoin
+
+    async def on_poll(self, deadline_ms: int) -> None:
+        """Advance a rebalance. Without a coordinator, `poll` waits for one before it returns any records."""
+        if not await self.coordinator.wait(deadline_ms):
+            return
+        member, counts = self._member, self._background.metadata.partition_counts
+        if self._joining is not None and self._joining.done():
+            joined, self._joining = self._joining, None
+            assignment = None if joined.exception() else joined.result()
+            if assignment is not None and member.state is State.STABLE:
+                self._complete_rebalance(assignment)
+        member.needs_rejoin |= any(counts.get(topic) != count for topic, count in self._assigned_counts.items())
+        if self._joining is None and member.needs_rejoin and self._prepare_rebalance():
+            self._joining = self._background.spawn(self._join(member.join_request(list(self._positions.states))))
+        if self.is_stable:
+            await super().on_poll(deadline_ms)
+        else:
+            self.next_auto_commit_ms = max(self.next_auto_commit_ms, deadline_ms)
+
+    async def leave(self) -> None:
+        """Release the partitions, and send LeaveGroup."""
+        self._release("revoked" if self._member.state is State.STABLE else "lost", self._positions.states)
+        await self._send_leave()
+
+    def _prepare_rebalance(self) -> bool:
+        member, owned = self._member, self._positions.states
+        if not self._config.is_cooperative:
+            self._positions.pause_for_revocation(owned)
+        if not member.has_lost_partitions and not self._has_committed_before_rebalance():
+            return False
+        if member.has_lost_partitions or not self._config.is_cooperative:
+            self._release("lost" if member.has_lost_partitions else "revoked", owned)
+        member.has_lost_partitions, self._assigned_counts, self._final_commit = False, {}, None
+        return True
+
+    async def _join(self, request: Fields) -> Sequence[TopicPartition] | None:
+        """Join and sync once. Return None if another attempt is needed."""
+        member, config, metadata = self._member, self._config, self._background.metadata
+        timeout_ms = max(config.request_timeout_ms, config.max_poll_interval_ms + _JOIN_TIMEOUT_MARGIN_MS)
+        try:
+            joined = await self.coordinator.request(ApiKey.JOIN_GROUP, request, timeout_ms=timeout_ms)
+            if (members := member.on_join(joined)) is None:
+                return None
+            self._start_heartbeats()
+            if members:
+                topics = sorted({topic for one in members for topic in one.topics})
+                metadata.set_topics([*self._topics, *topics])
+                if metadata.is_update_requested:
+                    await self._background.refresh_metadata()
+                self._assigned_counts = {topic: metadata.partition_counts.get(topic) for topic in topics}
+            sync = member.sync_request(joined, members, metadata.partition_counts)
+            return member.on_sync(await self.coordinator.request(ApiKey.SYNC_GROUP, sync))
+        except MalformedMessage as error:
+            raise Kafka(f"cannot read a subscription or an assignment: {error}") from error
+        except ClientError as error:
+            if not error.is_retriable:
+                raise
+        await asyncio.sleep(config.retry_backoff_ms / 1000)
+        return None
+
+    def _complete_rebalance(self, assignment: Sequence[TopicPartition]) -> None:
+        self._generation = self._member.generation
+        if any(partition.topic not in self._topics for partition in assignment):
+            self._member.needs_rejoin = True
+            return
+        if revoked := self._positions.states.keys() - set(assignment):
+            self._release("revoked", revoked)
+            self._member.needs_rejoin = True
+        self._acquire(assignment)
+
+    def _commit_generation(self) -> Generation:
+        return self._member.commit_generation()
+
+    def _membership_error(self, sent: Generation, code: ErrorCode) -> ClientError | None:
+        return self._member.on_commit_error(sent, code)
+
+    def _start_heartbeats(self) -> None:
+        self._next_heartbeat_ms = now_ms() + self._config.heartbeat_interval_ms
+        self._session_deadline_ms = now_ms() + self._config.session_timeout_ms
+        if self._heartbeats is None or self._heartbeats.done():
+            self._heartbeats = self._background.spawn(self._run_heartbeats())
+
+    async def _run_heartbeats(self) -> None:
+        background, config = self._background, self._config
+        while self._member.sends_heartbeats:
+            now = now_ms()
+            if not self.coordinator.is_known():
+                await background.changed.wait()
+                self._session_deadline_ms = now_ms() + config.session_timeout_ms
+            elif now >= self._session_deadline_ms:
+                self.coordinator.mark_unknown()
+            elif now >= background.poll_deadline_ms:
+                background.spawn(self._send_leave())
+                return
+            elif now >= self._next_heartbeat_ms:  # it does not wait for the previous response
+                self._next_heartbeat_ms = now + config.heartbeat_interval_ms
+                background.spawn(self._heartbeat(self._member.generation, self._member.heartbeat_request()))
+            else:
+                due_ms = min(self._next_heartbeat_ms, self._session_deadline_ms, background.next_poll_check_ms())
+                await self._rescheduled.wait(due_ms)
+
+    async def _heartbeat(self, sent: Generation, request: Fields) -> None:
+        try:
+            code = (await self.coordinator.request(ApiKey.HEARTBEAT, request)).error_code
+        except ClientError as error:
+            code = error.code
+        if self._member.on_heartbeat(sent, code):
+            self._session_deadline_ms, self._heartbeat_failures = now_ms() + self._config.session_timeout_ms, 0
+        else:
+            backoff_ms = self._config.retry_backoff(self._heartbeat_failures, self._background.network.rng)
+            self._next_heartbeat_ms = now_ms() + backoff_ms
+            self._heartbeat_failures += 1
+            self._rescheduled.notify()
+
+    async def _send_leave(self) -> None:
+        if (request := self._member.leave()) is not None:
+            with suppress(ClientError):  # the session times out instead
+                await self.coordinator.request(ApiKey.LEAVE_GROUP, request)

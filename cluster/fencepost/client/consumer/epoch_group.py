@@ -1,0 +1,140 @@
+"""Drives an `EpochMember`: its heartbeats, and in a KIP-848 group the changes of its assignment."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+
+from fencepost.base.ids import TopicPartition
+from fencepost.client.consumer.background import Background, Coordinator
+from fencepost.client.consumer.classic_member import Generation
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.epoch_member import EpochMember, Partitions, State
+from fencepost.client.consumer.group import Group, RebalanceListener
+from fencepost.client.consumer.positions import Positions
+from fencepost.client.errors import ClientError
+from fencepost.client.timing import Signal, now_ms
+from fencepost.protocol.wire import ApiKey, Fields
+
+
+class Heartbeats:
+    """Sends a member's heartbeats, one at a time, and leaves the group when the application stops polling."""
+
+    def __init__(self, api: ApiKey, member: EpochMember, background: Background, coordinator: Coordinator) -> None:
+        self.rescheduled = Signal()
+        """Notify it after a change of the member's state."""
+        self._api = api
+        self._member = member
+        self._background = background
+        self._coordinator = coordinator
+        self._task = background.spawn(self._run())
+
+    def resolve(self, partitions: Partitions) -> list[TopicPartition] | None:
+        """Return partitions by name. If a topic is unknown, request metadata and return None."""
+        resolved = self._member.resolve(partitions, self._background.metadata.topic_ids)
+        if resolved is None:
+            self._background.metadata.request_update(reset_backoff=True)
+        return resolved
+
+    async def stop(self) -> None:
+        """Leave the group for good."""
+        self._task.cancel()
+        if self._member.is_in_group:
+            await self._send_leave(self._member.leave())
+
+    async def _run(self) -> None:
+        member, background = self._member, self._background
+        while True:
+            if not member.is_in_group:
+                await self.rescheduled.wait()
+            elif not self._coordinator.is_known():
+                await background.changed.wait()
+            elif now_ms() >= background.poll_deadline_ms:
+                background.spawn(self._send_leave(member.leave()))
+            elif now_ms() >= member.next_heartbeat_ms():
+                background.spawn(self._heartbeat(member.heartbeat_request(now_ms())))
+            else:
+                await self.rescheduled.wait(min(member.next_heartbeat_ms(), background.next_poll_check_ms()))
+
+    async def _heartbeat(self, request: Fields) -> None:
+        try:
+            response = await self._coordinator.request(self._api, request)
+        except ClientError as error:
+            self._member.on_failure(now_ms(), is_fatal=not error.is_retriable)
+            if not error.is_retriable:
+                raise
+        else:
+            self._member.on_response(response, now_ms())
+        finally:
+            self.rescheduled.notify()
+
+    async def _send_leave(self, request: Fields) -> None:
+        with suppress(ClientError):  # the session times out instead
+            await self._coordinator.request(self._api, request)
+
+
+class ConsumerGroup(Group):
+    """A member of a KIP-848 group. Partitions that it keeps are consumed throughout a rebalance."""
+
+    def __init__(
+        self,
+        config: ConsumerConfig,
+        background: Background,
+        positions: Positions,
+        listener: RebalanceListener,
+        topics: Sequence[str],
+    ) -> None:
+        super().__init__(config, background, positions, listener)
+        self._member = EpochMember(config, topics, background.network.rng)
+        self._heartbeats: Heartbeats | None = None
+        self._reconciling: Partitions | None = None
+
+    @property
+    def generation(self) -> Generation:
+        """The member's epoch, or -1 while it has none."""
+        return Generation(self._member.epoch if self._member.epoch > 0 else -1, self._member.member_id)
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether the member owns its target."""
+        return self._member.state is State.STABLE
+
+    async def on_poll(self, deadline_ms: int) -> None:
+        """Apply what the heartbeats have found out since the last call."""
+        member = self._member
+        if self._heartbeats is None:
+            self._heartbeats = Heartbeats(ApiKey.CONSUMER_GROUP_HEARTBEAT, member, self._background, self.coordinator)
+        if not member.is_in_group:
+            self._reconciling = self._final_commit = None
+            self._release("lost", self._positions.states)
+            if member.state is not State.FATAL:
+                member.rejoin()
+                self._heartbeats.rescheduled.notify()
+        elif member.state is State.RECONCILING or self._reconciling is not None:
+            self._reconcile(self._heartbeats)
+        await super().on_poll(deadline_ms)
+
+    async def leave(self) -> None:
+        """Release the partitions, and send the last heartbeat."""
+        self._release("revoked" if self._member.epoch > 0 else "lost", self._positions.states)
+        if self._heartbeats is not None:
+            await self._heartbeats.stop()
+
+    def _reconcile(self, heartbeats: Heartbeats) -> None:
+        """Commit, revoke and assign. A target that arrives during the commit waits for the next round."""
+        target = self._member.target if self._reconciling is None else self._reconciling
+        if target is None or (assignment := heartbeats.resolve(target)) is None:
+            return
+        self._reconciling = target
+        revoked = sorted(self._positions.states.keys() - set(assignment))
+        self._positions.pause_for_revocation(revoked)
+        if self._has_committed_before_rebalance():
+            self._reconciling = None
+            self._release("revoked", revoked)
+            self._acquire(assignment)
+            self._member.on_reconciled(target)
+            heartbeats.rescheduled.notify()
+
+    def _fetch_identity(self) -> dict[str, object]:
+        member = self._member
+        return {"member_id": member.member_id, "member_epoch": member.epoch} if member.epoch > 0 else {}

@@ -1,0 +1,155 @@
+"""The client's side of a fetch session with one broker (KIP-227; Java: `FetchSessionHandler`).
+
+A request with epoch 0 lists every partition and opens a session. Later requests list only what has changed, and so do
+their responses. After an error, the client does not know what the broker remembers, and starts again at epoch 0.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicId, TopicPartition
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.wire import by_topic, ms
+from fencepost.client.metadata import Node
+from fencepost.protocol.wire import Fields, Message
+from fencepost.protocol.wire.fetch import TOPIC_IDS_FROM
+
+INITIAL_EPOCH = 0
+FINAL_EPOCH = -1
+_NO_SESSION = 0
+_EPOCH_MAX = 2**31 - 1
+
+
+class PartitionFetch(NamedTuple):
+    """What the broker remembers about one partition of a session."""
+
+    topic_id: TopicId | None
+    offset: int
+    leader_epoch: int
+
+
+def next_epoch(epoch: int) -> int:
+    """Return the epoch of a session's next request."""
+    return epoch % _EPOCH_MAX + 1
+
+
+class ErrorBackoff:
+    """Delays the fetch after one that returned only errors: 1 ms at first, and doubling up to `retry.backoff.ms`.
+
+    The Java client does not wait at all, and spins until its metadata changes. That would dominate a simulation.
+    """
+
+    def __init__(self, max_ms: int) -> None:
+        self.until_ms = 0
+        self._max_ms = max(max_ms, 1)
+        self._delay_ms = 0
+
+    def update(self, now_ms: int, *, has_failed: bool) -> None:
+        """Note the outcome of a request."""
+        self._delay_ms = min(2 * self._delay_ms or 1, self._max_ms) if has_failed else 0
+        self.until_ms = now_ms + self._delay_ms
+
+
+class FetchSession:
+    """`wanted` is what the client wants to fetch, and `sent` is what the broker knows of that."""
+
+    def __init__(self, config: ConsumerConfig, node: Node) -> None:
+        self.node = node
+        self.wanted: dict[TopicPartition, PartitionFetch] = {}
+        self.sent: dict[TopicPartition, PartitionFetch] = {}
+        self.is_in_flight = False
+        self.buffered = 0
+        """The number of partitions from the last response that the application has yet to consume."""
+        self.backoff = ErrorBackoff(config.retry_backoff_ms)
+        self._config = config
+        self._id = _NO_SESSION
+        self._epoch = INITIAL_EPOCH
+        self._changed: dict[TopicPartition, None] = {}
+        self._topic_names: dict[TopicId | None, str] = {}
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the broker may have state for this session."""
+        return self._id != _NO_SESSION
+
+    def want(self, partition: TopicPartition, fetch: PartitionFetch | None) -> None:
+        """Add or update a partition, or remove it with None."""
+        self._changed[partition] = None
+        if fetch is None:
+            del self.wanted[partition]
+        else:
+            self.wanted[partition] = fetch
+            self._topic_names[fetch.topic_id] = partition.topic
+
+    def build_request(self, version: int) -> Fields:
+        """Return the next request."""
+        if self._epoch == INITIAL_EPOCH:
+            self.sent, self._changed = {}, dict.fromkeys(self.wanted)
+        has_ids, config = version >= TOPIC_IDS_FROM, self._config
+        updated, forgotten = [], []
+        for partition in self._changed:
+            old, new = self.sent.pop(partition, None), self.wanted.get(partition)
+            if old is not None and (new is None or (has_ids and new.topic_id != old.topic_id)):
+                forgotten.append((old.topic_id if has_ids else partition.topic, partition.partition))
+            if new is not None:
+                self.sent[partition] = new
+            if new is not None and new != old:
+                fields = {
+                    "partition": partition.partition,
+                    "current_leader_epoch": new.leader_epoch,
+                    "fetch_offset": new.offset,
+                    "partition_max_bytes": config.max_partition_fetch_bytes,
+                }
+                updated.append((new.topic_id if has_ids else partition.topic, fields))
+        self._changed = {}
+        self.is_in_flight = True
+        key = "topic_id" if has_ids else "topic"
+        return self._request(self._epoch, by_topic(updated, key), by_topic(forgotten, key))
+
+    def build_close_request(self) -> Fields:
+        """Return the request that ends the session."""
+        return self._request(FINAL_EPOCH, [], [])
+
+    def on_response(self, response: Message) -> bool:
+        """Advance the session. Return whether the response has usable partitions."""
+        code = getattr(response, "error_code", ErrorCode.NONE)
+        if code:
+            self.on_failure()
+            if code is ErrorCode.FETCH_SESSION_ID_NOT_FOUND:
+                self._id = _NO_SESSION
+            return False
+        self.is_in_flight = False
+        is_throttled = self._epoch == INITIAL_EPOCH and not response.responses
+        self._id = _NO_SESSION if is_throttled else getattr(response, "session_id", _NO_SESSION)
+        self._epoch = next_epoch(self._epoch) if self.is_open else INITIAL_EPOCH
+        return True
+
+    def on_failure(self) -> None:
+        """Make the next request a full one. It keeps the ID, so that the broker closes the old session."""
+        self.is_in_flight = False
+        self._epoch = INITIAL_EPOCH
+
+    def partitions_of(self, response: Message) -> Iterator[tuple[TopicPartition, Message]]:
+        """Yield the entries of a response."""
+        for topic in response.responses:
+            name = self._topic_names.get(topic.topic_id, "") if hasattr(topic, "topic_id") else topic.topic
+            for data in topic.partitions:
+                if (partition := TopicPartition(name, data.partition_index)) in self.sent:
+                    yield partition, data
+
+    def _request(self, epoch: int, topics: list[Fields], forgotten: list[Fields]) -> Fields:
+        config = self._config
+        return {
+            "max_wait": ms(config.fetch_max_wait_ms),
+            "min_bytes": config.fetch_min_bytes,
+            "max_bytes": config.fetch_max_bytes,
+            "isolation_level": int(config.reads_committed),
+            "session_id": self._id,
+            "session_epoch": epoch,
+            "topics": topics,
+            "forgotten_topics_data": forgotten,
+            "rack_id": config.client_rack,
+        }

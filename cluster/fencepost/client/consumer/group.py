@@ -1,0 +1,198 @@
+"""Commits and fetches a group's offsets. The subclasses add membership, one for each group protocol."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
+from contextlib import suppress
+from itertools import count
+from typing import Literal, TypeVar
+
+from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.client.consumer.background import Background, Coordinator
+from fencepost.client.consumer.classic_member import COORDINATOR_MOVED, Generation
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.errors import CommitFailed, error_for
+from fencepost.client.consumer.positions import Position, Positions
+from fencepost.client.consumer.wire import by_topic
+from fencepost.client.errors import RETRIABLE, ClientError
+from fencepost.client.timing import NEVER, now_ms
+from fencepost.protocol.wire import ApiKey, Fields
+
+T = TypeVar("T")
+Offsets = Mapping[TopicPartition, Position]
+Change = Literal["assigned", "revoked", "lost"]
+RebalanceListener = Callable[[Change, list[TopicPartition]], None]
+"""Called inside `poll` and `close`. Lost partitions may already have another owner."""
+
+_LAST_VERSION_WITH_NAMES = 9
+_EXPECTED = (
+    *RETRIABLE,
+    ErrorCode.GROUP_AUTHORIZATION_FAILED,
+    ErrorCode.STALE_MEMBER_EPOCH,
+    ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+    ErrorCode.UNKNOWN_MEMBER_ID,
+)
+
+
+class Group:
+    """The group of a consumer that assigns its own partitions, and is therefore not a member."""
+
+    def __init__(
+        self,
+        config: ConsumerConfig,
+        background: Background,
+        positions: Positions,
+        listener: RebalanceListener = lambda change, partitions: None,
+    ) -> None:
+        assert config.group_id is not None
+        self.coordinator = Coordinator(background, config.group_id)
+        self.next_auto_commit_ms = NEVER
+        self._config = config
+        self._background = background
+        self._positions = positions
+        self._listener = listener
+        self._auto_commit: asyncio.Task[None] | None = None
+        self._final_commit: asyncio.Task[None] | None = None
+        self._schedule_auto_commit(config.auto_commit_interval_ms)
+
+    @property
+    def generation(self) -> Generation:
+        """The generation or member epoch that owns the current assignment."""
+        return Generation()
+
+    @property
+    def is_stable(self) -> bool:
+        """Whether no rebalance is in progress, as far as the consumer knows."""
+        return True
+
+    async def on_poll(self, deadline_ms: int) -> None:
+        """Do the work that must not overlap with the application's processing."""
+        self.coordinator.raise_error()
+        if now_ms() >= self.next_auto_commit_ms:
+            self._schedule_auto_commit(self._config.auto_commit_interval_ms)
+            if self._auto_commit is None or self._auto_commit.done():
+                self._auto_commit = self._background.spawn(self._commit_in_background(self._positions.consumed()))
+
+    async def commit(self, offsets: Offsets) -> None:
+        """Commit offsets, and retry until that succeeds or fails for good. The caller limits the time."""
+        if offsets:
+            await self.with_retries(lambda: self._commit_once(offsets), retries_stale_epoch=False)
+
+    async def fetch_offsets(self, partitions: Iterable[TopicPartition]) -> Offsets:
+        """Send one OffsetFetch request. It fails while a transaction's offsets are pending (KIP-447)."""
+        group = {"group_id": self._config.group_id, "topics": by_topic(partitions, "name", "partition_indexes")}
+
+        def build(version: int) -> Fields:
+            return {"require_stable": True, **({"groups": [group | self._fetch_identity()]} if version >= 8 else group)}
+
+        response = await self.coordinator.request(ApiKey.OFFSET_FETCH, build, max_version=_LAST_VERSION_WITH_NAMES)
+        result = response.groups[0] if hasattr(response, "groups") else response
+        entries = [(topic.name, one) for topic in result.topics for one in topic.partitions]
+        if code := result.error_code or next((one.error_code for _, one in entries if one.error_code), None):
+            if code in COORDINATOR_MOVED:
+                self.coordinator.mark_unknown()
+            raise error_for(code, *_EXPECTED)
+        return {
+            TopicPartition(topic, one.partition_index): Position(one.committed_offset, one.committed_leader_epoch)
+            for topic, one in entries
+            if one.committed_offset >= 0
+        }
+
+    async def with_retries(self, attempt: Callable[[], Awaitable[T]], *, retries_stale_epoch: bool = True) -> T:
+        """Repeat a request to the coordinator while its errors are retriable.
+
+        A member epoch is stale if a heartbeat changed it meanwhile. The application's own commit then fails, because it
+        may include partitions that the member no longer owns.
+        """
+        attempts = count()
+        while True:
+            await self.coordinator.wait()
+            try:
+                return await attempt()
+            except ClientError as error:
+                if error.code is ErrorCode.STALE_MEMBER_EPOCH:
+                    if not retries_stale_epoch or self.generation.id < 0:
+                        raise CommitFailed(error.code.name) from None
+                elif not error.is_retriable:
+                    raise
+            await self._background.back_off(next(attempts))
+
+    async def commit_before_release(self, offsets: Offsets, timeout_ms: int) -> None:
+        """Auto-commit for the last time. If that fails, the partitions' next owner repeats some records."""
+        if self._config.enable_auto_commit and offsets:
+            with suppress(ClientError):
+                async with self._background.time_limit("commit", timeout_ms):
+                    await self.with_retries(lambda: self._commit_once(offsets))
+
+    async def leave(self) -> None:
+        """Release the partitions, and leave the group."""
+
+    def _commit_generation(self) -> Generation:
+        return self.generation
+
+    def _fetch_identity(self) -> dict[str, object]:
+        return {}
+
+    def _membership_error(self, sent: Generation, code: ErrorCode) -> ClientError | None:
+        return CommitFailed(code.name) if code is ErrorCode.UNKNOWN_MEMBER_ID else None
+
+    def _has_committed_before_rebalance(self) -> bool:
+        """Start the auto-commit that precedes a rebalance, and return whether it has ended."""
+        if not self._config.enable_auto_commit or (self._final_commit is None and not self._positions.states):
+            return True
+        if self._final_commit is None:
+            commit = self.commit_before_release(self._positions.consumed(), self._config.max_poll_interval_ms)
+            self._final_commit = self._background.spawn(commit)
+        if not self._final_commit.done():
+            return False
+        self._final_commit = None
+        return True
+
+    def _release(self, change: Change, partitions: Collection[TopicPartition]) -> None:
+        if partitions:
+            self._listener(change, sorted(partitions))
+            self._positions.assign(self._positions.states.keys() - set(partitions))
+
+    def _acquire(self, assignment: Collection[TopicPartition]) -> None:
+        added = sorted(set(assignment) - self._positions.states.keys())
+        self._positions.assign(assignment)
+        self._schedule_auto_commit(self._config.auto_commit_interval_ms)
+        self._listener("assigned", added)
+
+    def _schedule_auto_commit(self, delay_ms: int) -> None:
+        if self._config.enable_auto_commit:
+            self.next_auto_commit_ms = now_ms() + max(delay_ms, 1)
+
+    async def _commit_in_background(self, offsets: Offsets) -> None:
+        """The application does not see a failed auto-commit. The next one covers the same records."""
+        try:
+            await self._commit_once(offsets)
+        except ClientError as error:
+            if error.is_retriable:
+                self._schedule_auto_commit(self._config.retry_backoff_ms)
+            elif error.code is ErrorCode.FENCED_INSTANCE_ID:
+                raise
+
+    async def _commit_once(self, offsets: Offsets) -> None:
+        if not offsets:
+            return
+        sent = self._commit_generation()
+        entries = (
+            (topic, {"partition_index": number, "committed_offset": offset, "committed_leader_epoch": epoch})
+            for (topic, number), (offset, epoch) in offsets.items()
+        )
+        request = {
+            "group_id": self._config.group_id,
+            "generation_id_or_member_epoch": sent.id,
+            "member_id": sent.member_id,
+            "group_instance_id": self._config.group_instance_id if sent.member_id else None,
+            "topics": by_topic(((topic, {**one, "committed_metadata": ""}) for topic, one in entries), "name"),
+        }
+        response = await self.coordinator.request(ApiKey.OFFSET_COMMIT, request, max_version=_LAST_VERSION_WITH_NAMES)
+        if code := next((one.error_code for t in response.topics for one in t.partitions if one.error_code), None):
+            if code in (*COORDINATOR_MOVED, ErrorCode.REQUEST_TIMED_OUT):
+                self.coordinator.mark_unknown()
+            raise self._membership_error(sent, code) or error_for(code, *_EXPECTED)
+        self._positions.on_committed(offsets)
