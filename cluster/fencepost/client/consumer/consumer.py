@@ -111,13 +111,12 @@ class Consumer:
 
     async def position(self, partition: TopicPartition, timeout_ms: int | None = None) -> int:
         """Return the offset of the next record that `poll` returns."""
-        if (state := self._positions[partition]).phase is not Phase.FETCHING:
-            async with self._background.time_limit("position", timeout_ms):
-                while state.phase is not Phase.FETCHING:
-                    self._background.raise_error()
-                    self._start_lookups()
-                    if state.phase is not Phase.FETCHING:
-                        await self._background.changed.wait()
+        state = self._positions[partition]
+        async with self._background.time_limit("position", timeout_ms):
+            while not state.has_valid_position:
+                self._background.raise_error()
+                self._start_lookups()
+                await self._background.changed.wait()
         return state.position.offset
 
     def uncommitted(self) -> Offsets:

@@ -76,6 +76,11 @@ class PartitionState:
     is_revoking: bool = False
 
     @property
+    def has_valid_position(self) -> bool:
+        """Whether `position` needs no lookup."""
+        return self.phase is Phase.FETCHING
+
+    @property
     def is_fetchable(self) -> bool:
         """Whether its records may be fetched and returned."""
         return self.phase is Phase.FETCHING and not self.is_revoking
@@ -120,7 +125,7 @@ class Positions:
 
     def consumed(self) -> dict[TopicPartition, Position]:
         """Return all valid positions."""
-        return {partition: one.position for partition, one in self.states.items() if one.phase is Phase.FETCHING}
+        return {partition: one.position for partition, one in self.states.items() if one.has_valid_position}
 
     def on_committed(self, offsets: Mapping[TopicPartition, Position]) -> None:
         """Note a successful commit."""

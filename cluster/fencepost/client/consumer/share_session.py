@@ -57,7 +57,9 @@ AcknowledgementCallback = Callable[[TopicPartition, Acknowledgements, ErrorCode]
 class ShareSession:
     """One request is in flight at a time."""
 
-    def __init__(self, config: ShareConsumerConfig, member_id: str, node: Node, report: AcknowledgementCallback) -> None:
+    def __init__(
+        self, config: ShareConsumerConfig, member_id: str, node: Node, report: AcknowledgementCallback
+    ) -> None:
         self.node = node
         self.wanted: dict[SharePartition, None] = {}
         """The partitions to fetch. A change replaces the dictionary."""
