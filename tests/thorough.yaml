@@ -25,7 +25,7 @@
 - {tests: tests/protocol/records/test_record_pieces.py::test_truncated_or_corrupt, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_a_copy_of_an_exercise, instead: tests/ui/test_exported_course.py}
-- {tests: tests/server/broker/test_client_quotas.py::test_a_batch_that_is_larger, instead: the other tests of that file}
+- {tests: tests/server/broker/test_client_quotas.py::test_batch_larger_than, instead: the other tests of that file}
 - {tests: tests/server/raft/test_raft_schedules.py, keeps: '\[[0-9]\]', instead: ten seeds}
 - {tests: tests/cli/test_learn_command.py::test_an_exercise_is_set, instead: tests/scenario/course/test_exercises.py}
 - {tests: tests/cli/test_learn_command.py::test_whoever_cannot_be_asked, instead: the other tests of that file}
@@ -49,12 +49,12 @@
 - {tests: tests/server/storage/test_compaction_of_transactions.py, named: [random_compactions], instead: the other tests of that file}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [next_transaction_can_start, markers_are_written_once], instead: tests/server/broker/test_transaction_apis.py}
 - {tests: tests/server/share/test_shares_in_simulation.py, keeps: '1-kill', instead: one fault and one seed}
-- {tests: tests/server/broker/test_group_apis.py, named: [may_have_been_replaced], keeps: '\[10\]', instead: the newest version}
+- {tests: tests/server/broker/test_group_apis.py, named: [possibly_fenced], keeps: '\[10\]', instead: the newest version}
 - {tests: tests/server/broker/test_cluster_apis.py, named: [producer_ids_are_unique], keeps: '\[5\]', instead: the newest version}
-- {tests: tests/server/broker/test_connection.py, named: [no_frame_makes], instead: the test with random bytes}
-- {tests: tests/server/broker/test_refusals.py, named: [the_one_that_kafka_has], instead: the other tests of that file}
-- {tests: tests/server/broker/test_large_decisions.py, named: [expire_than_a_batch], instead: the other tests of that file}
-- {tests: tests/server/broker/test_share_coordination.py, named: [who_acknowledges_in_time, do_not_wait_for_each_other], instead: the other tests of that file}
+- {tests: tests/server/broker/test_connection.py, named: [mutated_requests], instead: the test with random bytes}
+- {tests: tests/server/broker/test_error_responses.py, named: [match_those_of_kafka], instead: the other tests of that file}
+- {tests: tests/server/broker/test_large_decisions.py, named: [expiry_spans], instead: the other tests of that file}
+- {tests: tests/server/broker/test_share_coordination.py, named: [timely_acknowledgement, wait_concurrently], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py, named: [the_list_says, runs_by_name, a_file_of_that_name, a_name_that_nothing_has], keeps: 'arguments0', instead: the other tests of that file}
 - {tests: tests/cli/test_learn_command.py, named: [the_list_has, a_file_of_ones_own, at_a_terminal], instead: one lesson with --answer}
 - {tests: tests/cli/test_command_line.py, named: [the_schema_and_the_catalogue, a_sign_that, a_reader_that], instead: tests/lab/faults/test_catalogue.py}
@@ -114,14 +114,14 @@
 - {tests: tests/server/groups/test_share_clients.py, instead: tests/server/share and tests/server/groups/test_share_groups.py}
 - {tests: tests/server/groups/test_group_clients.py, instead: tests/server/groups/test_groups_in_simulation.py}
 - {tests: tests/server/groups/test_consumer_protocol_clients.py, instead: tests/server/groups/test_consumer_protocol_in_simulation.py}
-- {tests: tests/server/broker/test_real_clients.py::test_librdkafka_reads, keeps: 'False-none|True-zstd', instead: two codecs}
+- {tests: tests/server/broker/test_real_clients.py::test_librdkafka_round_trip, keeps: 'False-none|True-zstd', instead: two codecs}
 - {tests: tests/tools/test_console_tools_live.py::test_performance_and_dump, instead: tests/tools checks their output}
 - {tests: tests/runtime/live/test_watched_trace.py::test_a_running_cluster, instead: the other test of that file}
 - {tests: tests/tools/test_console_tools_live.py, named: [ctrl_c, an_error_has_a_remedy], keeps: 'words0', instead: the other tests of that file}
 - {tests: tests/clients/test_transactions_tool.py, keeps: 'shut_out', instead: one command}
 - {tests: tests/clients/test_codecs_and_positions.py, named: [in_a_codec, every_kind_of_ack, nulls_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}
 - {tests: tests/clients/test_tls_clients.py, named: [java_reads, no_mapping_rule, to_plain_text], instead: the other tests of that file}
-- {tests: tests/clients/test_injected_errors.py, instead: tests/server/broker/test_refusals.py}
+- {tests: tests/clients/test_injected_errors.py, instead: tests/server/broker/test_error_responses.py}
 - {tests: tests/clients/test_admin_clients.py, named: [created_grown, written_to_comes], keeps: 'confluent', instead: one client}
 - {tests: tests/clients/test_acls_tool.py, named: [added_listed], instead: tests/server/broker/test_acls.py}
 - {tests: tests/clients/test_raw_connections.py, instead: tests/server/broker/test_connection.py}

@@ -1,5 +1,7 @@
-"""One broker without a network: real replicas on a disk in memory, the controller's real decisions applied at once,
-and connections whose other end is the test. Time is virtual: it jumps when everybody waits.
+"""A single in-process broker for API tests.
+
+It has real replicas on an in-memory disk, and runs the real controller logic without Raft. The test is the other end of
+each connection. Time is virtual, and advances when all tasks are waiting.
 """
 
 from __future__ import annotations
@@ -46,7 +48,7 @@ from memory_disk import MemoryDisk
 
 CLUSTER_ID = "a-cluster"
 EPOCH_MS = 1_700_000_000_000
-NEWS_S = 0.003
+METADATA_DELAY_S = 0.003
 
 
 class JumpingLoop(asyncio.SelectorEventLoop):
@@ -59,7 +61,7 @@ class JumpingLoop(asyncio.SelectorEventLoop):
 
         class Selector(selectors.SelectSelector):
             def select(self, timeout: float | None = None) -> Any:
-                assert timeout is not None, "everybody waits and nobody set a timer"
+                assert timeout is not None, "deadlock: all tasks are waiting, and no timer is set"
                 loop.now += max(timeout, 0.0)
                 return []  # there are no real sockets to poll
 
@@ -82,7 +84,7 @@ class LoopClock:
 
 
 class ListTracer:
-    """Enabled in every test, so that tracing meets every request that the tests can think of."""
+    """Enabled in every test, so that every tested request also exercises tracing."""
 
     def __init__(self) -> None:
         self.enabled = True
@@ -137,14 +139,14 @@ class FakeTransport(asyncio.Transport):
         self.reading_paused = False
 
 
-async def turns(count: int = 10) -> None:
-    """Let everything run that is ready, without letting time pass."""
+async def run_ready(count: int = 10) -> None:
+    """Run the event loop for some iterations without advancing time."""
     for _ in range(count):
         await asyncio.sleep(0)
 
 
 class Client:
-    """Sends frames, reads replies; knows nothing that is not on the wire."""
+    """A client that sends request frames and parses responses, using only the wire protocol."""
 
     def __init__(self, context: BrokerContext, listener: Listener | None = None) -> None:
         self.connection = KafkaConnection(context, lambda _: None, listener)
@@ -153,7 +155,7 @@ class Client:
         self._correlation_id = 0
 
     def send_bytes(self, data: bytes, piece_bytes: int | None = None) -> None:
-        """Let bytes arrive, in pieces of a size or as the buffer takes them."""
+        """Deliver bytes in pieces of `piece_bytes`, or as large as the receive buffer allows."""
         while data and not self.transport.is_closed:
             room = self.connection.get_buffer(-1)
             size = min(len(room), len(data), piece_bytes or len(data))
@@ -162,7 +164,7 @@ class Client:
             self.connection.buffer_updated(size)
 
     def send(self, api_key: int, version: int, fields: Fields) -> None:
-        """Send a request whose fields are given, written by kio."""
+        """Encode a request with kio, and send it."""
         self.send_bytes(self.frame(api_key, version, encoded_request(api_key, version, fields)))
 
     def frame(self, api_key: int, version: int, body: bytes) -> bytes:
@@ -172,8 +174,8 @@ class Client:
         payload = head + (b"\x00" if is_flexible(api_key, version) else b"") + body
         return struct.pack(">i", len(payload)) + payload
 
-    def replies(self) -> list[Any]:
-        """Read all replies that have come, in kio's classes; they must be in the order of the requests."""
+    def responses(self) -> list[Any]:
+        """Decode all received responses with kio, and check that they are in request order."""
         found = []
         while len(self.transport.written) >= 4:
             (size,) = struct.unpack_from(">i", self.transport.written)
@@ -189,25 +191,25 @@ class Client:
             found.append(message)
         return found
 
-    async def ask(self, api_key: int, version: int, fields: Fields, patience_ms: int = 60_000) -> Any:
-        """Send a request and return its reply."""
+    async def request(self, api_key: int, version: int, fields: Fields, timeout_ms: int = 60_000) -> Any:
+        """Send a request and return its response."""
         self.send(api_key, version, fields)
-        return await self.reply(patience_ms)
+        return await self.next_response(timeout_ms)
 
-    async def reply(self, patience_ms: int = 60_000) -> Any:
-        """Wait for exactly one reply."""
-        await turns()
+    async def next_response(self, timeout_ms: int = 60_000) -> Any:
+        """Wait for exactly one response."""
+        await run_ready()
         waited = 0
-        while not self.transport.written and waited < patience_ms and not self.transport.is_closed:
+        while not self.transport.written and waited < timeout_ms and not self.transport.is_closed:
             await asyncio.sleep(0.001)
             waited += 1
         assert not self.transport.is_closed, "the broker closed the connection"
-        (message,) = self.replies()
+        (message,) = self.responses()
         return message
 
 
 def error_of(part: Any) -> str:
-    """Return the name of the error that an answer, or a part of one, carries."""
+    """Return the name of the error code in a response or one of its elements."""
     return ErrorCode(part.error_code.value).name
 
 
@@ -216,14 +218,14 @@ def encoded_request(api_key: int, version: int, fields: Fields) -> bytes:
 
 
 def encoded(message: Any) -> bytes:
-    """Return kio's bytes of a message."""
+    """Encode a message with kio."""
     buffer = io.BytesIO()
     entity_writer(type(message))(buffer, message)
     return buffer.getvalue()
 
 
 class LonePeers:
-    """The way to other brokers: none of them answers, this one does."""
+    """Inter-broker RPCs. Only broker 1 is reachable."""
 
     own: tuple[object, ...] = ()
 
@@ -235,7 +237,7 @@ class LonePeers:
 
 
 class LoneBroker:
-    """Broker 1, whose controller decides at once; other brokers exist in the metadata only."""
+    """Broker 1, with a stub controller. The other brokers exist only in the metadata."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, properties: dict[str, str] | None = None) -> None:
         self.loop = loop
@@ -249,7 +251,7 @@ class LoneBroker:
         self.controller_error: KafkaError | None = None
         self.flushed: list[TopicPartition] = []
         self.flush_gate: asyncio.Event | None = None
-        self.is_cut_off = False
+        self.is_partitioned = False
         self.peers = LonePeers()
         self.context = BrokerContext(
             node_id=NodeId(1),
@@ -261,7 +263,7 @@ class LoneBroker:
             controller=self,
             active_controller=lambda: NodeId(101),
             broker_epoch=lambda: 7,
-            may_be_fenced=lambda: self.is_cut_off,
+            may_be_fenced=lambda: self.is_partitioned,
             wait_for_heartbeat=self._wait_for_heartbeat,
             flush=self._flush,
             peers=self.peers,
@@ -271,7 +273,7 @@ class LoneBroker:
 
     async def _wait_for_heartbeat(self, timeout_ms: int) -> bool:
         await asyncio.sleep(timeout_ms / 1000)
-        return not self.is_cut_off
+        return not self.is_partitioned
 
     async def _flush(self, partition: Partition) -> None:
         if self.flush_gate is not None:
@@ -289,9 +291,9 @@ class LoneBroker:
         self.context.image_changed()
 
     def add_topic(self, name: str, *states: PartitionState) -> UUID:
-        """Put a topic into the metadata; by default one partition that broker 1 leads alone."""
+        """Add a topic to the metadata, by default with one partition whose only replica is on broker 1."""
         topic_id = states[0].topic_id if states else UUID(int=len(self.image.topics) + 1)
-        partitions = states or (alone(topic_id),)
+        partitions = states or (single_replica(topic_id),)
         topics = {**self.image.topics, name: TopicState(name, topic_id, partitions)}
         names = {**self.image.topic_names, topic_id: name}
         ordered = dict(sorted(topics.items()))
@@ -306,9 +308,9 @@ class LoneBroker:
         topics = {**self.image.topics, topic: replace(state, partitions=tuple(partitions))}
         self.set_image(replace(self.image, offset=self.image.offset + 1, topics=topics))
 
-    async def news(self) -> None:
-        """Wait until the broker knows what the controller has decided: that would undo what a test changes before."""
-        await asyncio.sleep(10 * NEWS_S)
+    async def wait_for_metadata(self) -> None:
+        """Wait until the controller's changes are applied, which would otherwise overwrite the test's own changes."""
+        await asyncio.sleep(10 * METADATA_DELAY_S)
 
     def partition(self, topic: str, number: int = 0) -> Partition:
         found = self.replicas.get(TopicPartition(topic, number))
@@ -322,7 +324,7 @@ class LoneBroker:
     # --- the controller -----------------------------------------------------------------------
 
     async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
-        """Decide as the real controller, with the real controller's code."""
+        """Handle a controller RPC with the real controller's logic."""
         self.calls.append(method)
         await asyncio.sleep(0.005)
         if self.controller_error is not None:
@@ -347,7 +349,7 @@ class LoneBroker:
         decision = decide[method]()
         if decision.records:
             after, _ = apply_batch(image, decision.records, image.offset + 1, 1)
-            self.loop.call_later(NEWS_S, self.set_image, after)  # the broker learns of it later than the controller
+            self.loop.call_later(METADATA_DELAY_S, self.set_image, after)  # metadata reaches the broker with a delay
         assert decision.reply.status == controller_pb2.Status()
         return decision.reply
 
@@ -357,8 +359,8 @@ def registration(node: int) -> BrokerRegistration:
     return BrokerRegistration(NodeId(node), UUID(int=node), 7, endpoint, endpoint, fenced=False)
 
 
-def alone(topic_id: UUID, **changes: Any) -> PartitionState:
-    """A partition that broker 1 leads and nobody follows."""
+def single_replica(topic_id: UUID, **changes: Any) -> PartitionState:
+    """Return a partition whose only replica is on broker 1."""
     one = NodeId(1)
     return replace(PartitionState(topic_id, replicas=(one,), isr=(one,), leader=one), **changes)
 
@@ -377,7 +379,7 @@ def batch(*values: bytes, **options: Any) -> bytes:
 def on_broker(
     test: Callable[[LoneBroker], Awaitable[None]], properties: dict[str, str] | None = None, may_fail: bool = False
 ) -> LoneBroker:
-    """Run a test against a new broker; an exception that nobody handled fails it."""
+    """Run a test against a new broker. An unhandled exception in the loop fails it, unless `may_fail`."""
     loop = JumpingLoop()
     try:
         broker: list[LoneBroker] = []

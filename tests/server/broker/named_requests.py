@@ -1,4 +1,4 @@
-"""A request of any API and version in which everything has a name of its own, so that an answer shows what it took."""
+"""Builds a request of any API and version with distinct field values, to show which ones a response echoes."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from kio.index import load_request_schema
 from lone_broker import encoded
 
 EACH = 2
-"""How many of everything are asked about."""
+"""The length of every array."""
 
 
 def named_request(api_key: int, version: int, **values: Any) -> Any:
-    """Return a request; `values` are what some of its own fields shall be."""
+    """Return a request. `values` override its top-level fields."""
     made = _structure(load_request_schema(api_key, version), count(1))
     return type(made)(**{field.name: values.get(field.name, getattr(made, field.name)) for field in fields(made)})
 
 
 def named_body(api_key: int, version: int, **values: Any) -> bytes:
-    """Return its bytes, without a header."""
+    """Return the encoded request, without a header."""
     return encoded(named_request(api_key, version, **values))
 
 
@@ -58,6 +58,6 @@ def _value(field: Any, kind: Any, numbers: Any) -> Any:
 
 
 def _plain(kind: Any) -> Any:
-    """Return a type without its None."""
+    """Strip None from an optional type."""
     inner = [each for each in get_args(kind) if each is not NoneType]
     return inner[0] if inner and get_origin(kind) is not tuple else kind

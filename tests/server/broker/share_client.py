@@ -1,4 +1,4 @@
-"""A member of a share group, spoken byte by byte, and the broker that it asks."""
+"""A share group member that speaks the wire protocol, and helpers to set up its broker."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import Any
 from uuid import UUID
 
-from lone_broker import LoneBroker, alone, batch, error_of, on_broker, registration, turns
+from lone_broker import LoneBroker, batch, error_of, on_broker, registration, run_ready, single_replica
 from msgspec.structs import replace
 
 HEARTBEAT, DESCRIBE, FETCH, ACKNOWLEDGE, LIST_GROUPS, DELETE_GROUPS = 76, 77, 78, 79, 16, 42
@@ -25,7 +25,7 @@ PROPERTIES = {
 
 
 class ShareClient:
-    """A member of a share group, by what it sends."""
+    """A share group member that tracks its session epoch."""
 
     def __init__(self, broker: LoneBroker, name: str, topic_id: UUID) -> None:
         self.broker = broker
@@ -37,7 +37,7 @@ class ShareClient:
         self.limits: dict[str, int] = {}
 
     async def join(self) -> Any:
-        return await self.client.ask(
+        return await self.client.request(
             HEARTBEAT,
             1,
             {"group_id": "g", "member_id": self.name, "member_epoch": 0, "rack_id": None,
@@ -45,9 +45,11 @@ class ShareClient:
         )  # fmt: skip
 
     async def fetch(self, *batches: tuple[int, int, int], wait_ms: int = 0, epoch: int | None = None) -> Any:
-        """Fetch, with acknowledgements; return the whole answer."""
-        said = [{"first_offset": a, "last_offset": b, "acknowledge_types": (kind,)} for a, b, kind in batches]
-        part = {"partition_index": 0, "acknowledgement_batches": said}
+        """Send a ShareFetch with acknowledgements, and return the whole response."""
+        acknowledgement = [
+            {"first_offset": a, "last_offset": b, "acknowledge_types": (kind,)} for a, b, kind in batches
+        ]
+        part = {"partition_index": 0, "acknowledgement_batches": acknowledgement}
         fields = {
             "group_id": "g",
             "member_id": self.name,
@@ -61,15 +63,15 @@ class ShareClient:
             "forgotten_topics_data": (),
             **self.limits,
         }
-        reply = await self.client.ask(FETCH, 2, fields)
-        if error_of(reply) == "NONE" and epoch is None:
+        response = await self.client.request(FETCH, 2, fields)
+        if error_of(response) == "NONE" and epoch is None:
             self.epoch += 1
-        return reply
+        return response
 
-    async def given(self, *batches: tuple[int, int, int], wait_ms: int = 100) -> list[tuple[int, int, int]]:
-        reply = await self.fetch(*batches, wait_ms=wait_ms)
-        assert error_of(reply) == "NONE"
-        parts = [part for topic in reply.responses for part in topic.partitions]
+    async def acquire(self, *batches: tuple[int, int, int], wait_ms: int = 100) -> list[tuple[int, int, int]]:
+        response = await self.fetch(*batches, wait_ms=wait_ms)
+        assert error_of(response) == "NONE"
+        parts = [part for topic in response.responses for part in topic.partitions]
         assert all(error_of(part) == "NONE" and part.acknowledge_error_code == 0 for part in parts), parts
         return [
             (each.first_offset, each.last_offset, each.delivery_count)
@@ -80,8 +82,8 @@ class ShareClient:
     async def acknowledge(
         self, first: int, last: int, kind: int, epoch: int | None = None, *, renews: bool = False
     ) -> str:
-        said = {"first_offset": first, "last_offset": last, "acknowledge_types": (kind,)}
-        part = {"partition_index": 0, "acknowledgement_batches": (said,)}
+        acknowledgement = {"first_offset": first, "last_offset": last, "acknowledge_types": (kind,)}
+        part = {"partition_index": 0, "acknowledgement_batches": (acknowledgement,)}
         fields = {
             "group_id": "g",
             "member_id": self.name,
@@ -89,19 +91,19 @@ class ShareClient:
             "is_renew_ack": renews,
             "topics": ({"topic_id": self.topic_id, "partitions": (part,)},),
         }
-        reply = await self.client.ask(ACKNOWLEDGE, 2, fields)
-        if error_of(reply) != "NONE":
-            return error_of(reply)
+        response = await self.client.request(ACKNOWLEDGE, 2, fields)
+        if error_of(response) != "NONE":
+            return error_of(response)
         self.epoch += 1
-        return error_of(reply.responses[0].partitions[0])
+        return error_of(response.responses[0].partitions[0])
 
 
 async def prepared(broker: LoneBroker, *names: str, partitions: int = 1) -> list[ShareClient]:
-    """A cluster with a topic, and members that have joined."""
+    """Create a topic, and return members that have joined the group."""
     broker.set_image(replace(broker.image, offset=2, brokers={1: registration(1)}))
-    topic_id = broker.add_topic("orders", *[alone(UUID(int=1))] * partitions)
-    await broker.client().ask(FIND_COORDINATOR, 4, {"key_type": 0, "coordinator_keys": ("g",)})
-    await turns()
+    topic_id = broker.add_topic("orders", *[single_replica(UUID(int=1))] * partitions)
+    await broker.client().request(FIND_COORDINATOR, 4, {"key_type": 0, "coordinator_keys": ("g",)})
+    await run_ready()
     members = [ShareClient(broker, name, topic_id) for name in names]
     for member in members:
         assert error_of(await member.join()) == "NONE"
@@ -118,14 +120,14 @@ def write_batch(broker: LoneBroker, data: bytes) -> None:
     assert outcome.error == 0
 
 
-def held(test: Callable[[LoneBroker], Awaitable[None]]) -> None:
+def on_share_broker(test: Callable[[LoneBroker], Awaitable[None]]) -> None:
     on_broker(test, PROPERTIES)
 
 
 async def start_offset(broker: LoneBroker) -> int:
     fields = {"groups": ({"group_id": "g", "topics": ({"topic_name": "orders", "partitions": (0,)},)},)}
-    reply = await broker.client().ask(DESCRIBE_OFFSETS, 1, fields)
-    (part,) = reply.groups[0].topics[0].partitions
+    response = await broker.client().request(DESCRIBE_OFFSETS, 1, fields)
+    (part,) = response.groups[0].topics[0].partitions
     assert error_of(part) == "NONE"
     offset: int = part.start_offset
     return offset

@@ -1,4 +1,4 @@
-"""What clients may do, what they are told when they may not, and what they do not get to see."""
+"""ACLs: which requests are authorized, which errors the others get, and what responses hide."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def allow(
 
 
 def user(broker: LoneBroker, name: str) -> Client:
-    """A client that has proved who it is."""
+    """Return a client that is authenticated as this user."""
     client = broker.client(Listener("X", 1))
     client.connection._context.caller.principal = f"User:{name}"
     return client
@@ -55,8 +55,8 @@ async def grant(broker: LoneBroker, *acls: Acl) -> None:
         }
         for acl in acls
     ]
-    reply = await user(broker, "admin").ask(CREATE_ACLS, 3, {"creations": creations})
-    assert [error_of(result) for result in reply.results] == ["NONE"] * len(acls)
+    response = await user(broker, "admin").request(CREATE_ACLS, 3, {"creations": creations})
+    assert [error_of(result) for result in response.results] == ["NONE"] * len(acls)
 
 
 # --- the rules ---------------------------------------------------------------------------------------------------
@@ -78,26 +78,26 @@ async def grant(broker: LoneBroker, *acls: Acl) -> None:
         ([allow(Operation.ALTER_CONFIGS, "orders")], Operation.DESCRIBE_CONFIGS, "orders", True),
     ],
 )
-def test_entries_allow_what_kafka_lets_them(acls: list[Acl], operation: Operation, name: str, expected: bool) -> None:
+def test_authorizer_matches_acls_like_kafka(acls: list[Acl], operation: Operation, name: str, expected: bool) -> None:
     authorizer = Authorizer(acls, ("User:admin",), allows_by_default=False)
     assert authorizer.may("User:alice", "127.0.0.1", operation, T, name) is expected
     assert authorizer.may("User:admin", "127.0.0.1", operation, T, name)
 
 
-def test_a_refusal_counts_more_and_says_nothing_of_other_operations() -> None:
+def test_deny_overrides_allow_only_for_its_operation() -> None:
     denied = allow(Operation.READ, "orders", permission=Permission.DENY)
     authorizer = Authorizer([allow(Operation.ALL, "*"), denied], (), allows_by_default=False)
     assert not authorizer.may("User:alice", "h", Operation.READ, T, "orders")
     assert authorizer.may("User:alice", "h", Operation.DESCRIBE, T, "orders")
 
 
-def test_resources_that_no_entry_is_about_may_be_everybodys() -> None:
+def test_allow_by_default_applies_only_to_resources_without_acls() -> None:
     authorizer = Authorizer([allow(Operation.READ, "orders")], (), allows_by_default=True)
     assert authorizer.may("User:bob", "h", Operation.READ, T, "payments")
     assert not authorizer.may("User:bob", "h", Operation.READ, T, "orders")
 
 
-def test_whoever_may_write_somewhere_may_be_idempotent() -> None:
+def test_write_on_any_topic_allows_idempotent_produce() -> None:
     prefix = allow(Operation.WRITE, "orders-", pattern=Pattern.PREFIXED)
     denied = allow(Operation.WRITE, "ord", pattern=Pattern.PREFIXED, permission=Permission.DENY)
     assert Authorizer([prefix], (), False).may_any("User:alice", "h", Operation.WRITE, T)
@@ -112,29 +112,29 @@ def secured(test: Callable[[LoneBroker], Awaitable[None]], properties: dict[str,
     on_broker(test, properties)
 
 
-def test_a_request_is_served_as_far_as_it_is_permitted() -> None:
+def test_partly_authorized_request_serves_only_authorized_topics() -> None:
     async def run(broker: LoneBroker) -> None:
         for name in ("orders", "payments"):
             broker.add_topic(name)
         await grant(broker, allow(Operation.WRITE, "orders"), allow(Operation.CREATE, "new"))
         alice = user(broker, "alice")
         topics = [{"name": name} for name in ("payments", "orders")]
-        found = await alice.ask(METADATA, 9, {"topics": topics, "include_topic_authorized_operations": True})
-        told = {topic.name: (error_of(topic), len(topic.partitions)) for topic in found.topics}
-        assert told == {"orders": ("NONE", 1), "payments": ("TOPIC_AUTHORIZATION_FAILED", 0)}
-        everything = await alice.ask(METADATA, 9, {"topics": None, "include_topic_authorized_operations": True})
+        found = await alice.request(METADATA, 9, {"topics": topics, "include_topic_authorized_operations": True})
+        reported = {topic.name: (error_of(topic), len(topic.partitions)) for topic in found.topics}
+        assert reported == {"orders": ("NONE", 1), "payments": ("TOPIC_AUTHORIZATION_FAILED", 0)}
+        everything = await alice.request(METADATA, 9, {"topics": None, "include_topic_authorized_operations": True})
         (orders,) = everything.topics
         assert orders.topic_authorized_operations == 1 << Operation.WRITE | 1 << Operation.DESCRIBE
         parts = [{"index": 0, "records": batch(b"a")}]
-        stored = await alice.ask(
+        stored = await alice.request(
             PRODUCE,
             9,
             {"acks": 1, "topic_data": [{"name": n, "partition_data": parts} for n in ("orders", "payments")]},
         )
         errors = [error_of(topic.partition_responses[0]) for topic in stored.responses]
         assert errors == ["NONE", "TOPIC_AUTHORIZATION_FAILED"]
-        wanted = [{"name": n, "num_partitions": 1, "replication_factor": 1} for n in ("new", "other")]
-        created = await alice.ask(CREATE_TOPICS, 5, {"topics": wanted})
+        requested = [{"name": n, "num_partitions": 1, "replication_factor": 1} for n in ("new", "other")]
+        created = await alice.request(CREATE_TOPICS, 5, {"topics": requested})
         assert {each.name: error_of(each) for each in created.topics} == {
             "new": "NONE",
             "other": "TOPIC_AUTHORIZATION_FAILED",
@@ -143,65 +143,67 @@ def test_a_request_is_served_as_far_as_it_is_permitted() -> None:
     secured(run)
 
 
-def test_a_consumer_needs_its_group_and_its_topic_until_they_are_revoked() -> None:
+def test_consumer_needs_group_and_topic_acls_and_revocation_affects_its_session() -> None:
     async def run(broker: LoneBroker) -> None:
         topic_id = broker.add_topic("orders")
         alice = user(broker, "alice")
-        refused = await alice.ask(HEARTBEAT, 4, {"group_id": "shop", "member_id": "m", "generation_id": 1})
-        assert error_of(refused) == "GROUP_AUTHORIZATION_FAILED"
+        rejected = await alice.request(HEARTBEAT, 4, {"group_id": "shop", "member_id": "m", "generation_id": 1})
+        assert error_of(rejected) == "GROUP_AUTHORIZATION_FAILED"
         may_read = allow(Operation.READ, "orders")
         await grant(broker, may_read)
         fetch: dict[str, Any] = {"max_wait": timedelta(), "min_bytes": 0, "max_bytes": 1000, "session_epoch": 0}
         parts = [{"partition": 0, "fetch_offset": 0, "partition_max_bytes": 1000}]
-        first = await alice.ask(FETCH, 13, {**fetch, "topics": [{"topic_id": topic_id, "partitions": parts}]})
+        first = await alice.request(FETCH, 13, {**fetch, "topics": [{"topic_id": topic_id, "partitions": parts}]})
         assert error_of(first.responses[0].partitions[0]) == "NONE"
-        gone = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
-        gone |= {"resource_name_filter": None, "principal_filter": "User:alice", "host_filter": None}
-        found = await user(broker, "admin").ask(DELETE_ACLS, 3, {"filters": [gone]})
+        acl_filter = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
+        acl_filter |= {"resource_name_filter": None, "principal_filter": "User:alice", "host_filter": None}
+        found = await user(broker, "admin").request(DELETE_ACLS, 3, {"filters": [acl_filter]})
         assert [acl.resource_name for acl in found.filter_results[0].matching_acls] == ["orders"]
-        again = await alice.ask(FETCH, 13, {**fetch, "session_id": first.session_id, "session_epoch": 1, "topics": ()})
+        again = await alice.request(
+            FETCH, 13, {**fetch, "session_id": first.session_id, "session_epoch": 1, "topics": ()}
+        )
         assert error_of(again.responses[0].partitions[0]) == "TOPIC_AUTHORIZATION_FAILED"
 
     secured(run)
 
 
-def test_only_who_may_describe_the_cluster_sees_entries() -> None:
+def test_describe_acls_requires_describe_on_cluster() -> None:
     async def run(broker: LoneBroker) -> None:
         await grant(broker, allow(Operation.READ, "orders"), allow(Operation.READ, "orders", "User:bob"))
-        wanted = {"resource_type_filter": 2, "pattern_type_filter": 2, "operation": 1, "permission_type": 1}
-        wanted |= {"resource_name_filter": "orders", "principal_filter": None, "host_filter": None}
-        (orders,) = (await user(broker, "admin").ask(DESCRIBE_ACLS, 3, wanted)).resources
+        requested = {"resource_type_filter": 2, "pattern_type_filter": 2, "operation": 1, "permission_type": 1}
+        requested |= {"resource_name_filter": "orders", "principal_filter": None, "host_filter": None}
+        (orders,) = (await user(broker, "admin").request(DESCRIBE_ACLS, 3, requested)).resources
         assert [acl.principal for acl in orders.acls] == ["User:alice", "User:bob"]
-        refused = await user(broker, "alice").ask(DESCRIBE_ACLS, 3, wanted)
-        assert (error_of(refused), refused.resources) == ("CLUSTER_AUTHORIZATION_FAILED", ())
+        rejected = await user(broker, "alice").request(DESCRIBE_ACLS, 3, requested)
+        assert (error_of(rejected), rejected.resources) == ("CLUSTER_AUTHORIZATION_FAILED", ())
 
     secured(run)
 
 
-def test_without_an_authorizer_there_are_no_entries() -> None:
+def test_create_acls_without_authorizer_gets_security_disabled() -> None:
     async def run(broker: LoneBroker) -> None:
         creations = [named_request(CREATE_ACLS, 3).creations[0]]
         fields = {name: getattr(creations[0], name) for name in type(creations[0]).__dataclass_fields__}
-        reply = await broker.client().ask(CREATE_ACLS, 3, {"creations": [fields]})
-        assert error_of(reply.results[0]) == "SECURITY_DISABLED"
+        response = await broker.client().request(CREATE_ACLS, 3, {"creations": [fields]})
+        assert error_of(response.results[0]) == "SECURITY_DISABLED"
 
     on_broker(run)
 
 
-FREE = ("ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeCluster")
-BY_THEMSELVES = ("Produce", "Fetch")
-EMPTY = ("ListGroups", "ListTransactions")
+UNRESTRICTED = ("ApiVersions", "SaslHandshake", "SaslAuthenticate", "DescribeCluster")
+SELF_AUTHORIZING = ("Produce", "Fetch")
+FILTERED = ("ListGroups", "ListTransactions")
 
 
 @pytest.mark.parametrize("api", APIS, ids=lambda api: api.name)
-def test_no_api_serves_whoever_may_do_nothing(api: Any) -> None:
-    """Every API is in the table, or known to ask nothing."""
+def test_client_without_acls_is_denied_by_every_api(api: Any) -> None:
+    """Every API has an authorization rule, or is listed here as an exception."""
 
     async def run(broker: LoneBroker) -> None:
         context = broker.context.for_caller(Listener("X", 1, SASL_PLAINTEXT), "127.0.0.1")
         served: list[int] = []
 
-        class Answer:
+        class FakeSlot:
             response_filter = None
             body = b""
 
@@ -210,8 +212,8 @@ def test_no_api_serves_whoever_may_do_nothing(api: Any) -> None:
 
         for version in range(api.oldest, api.newest + 1):
             request = Request(api.key, version, "me", memoryview(named_body(api.key, version)))
-            serve_authorized(lambda _c, request, _s: served.append(request.version), context, request, Answer())  # type: ignore[arg-type]
-        expected = api.name in (*FREE, *BY_THEMSELVES, *EMPTY)
+            serve_authorized(lambda _c, request, _s: served.append(request.version), context, request, FakeSlot())  # type: ignore[arg-type]
+        expected = api.name in (*UNRESTRICTED, *SELF_AUTHORIZING, *FILTERED)
         assert served == (list(range(api.oldest, api.newest + 1)) if expected else [])
 
     secured(run)

@@ -1,4 +1,4 @@
-"""What administrators ask: configs replaced as a whole, topics page by page, features, resources, brokers forgotten."""
+"""Admin APIs: configs, DescribeTopicPartitions, features, UnregisterBroker and DescribeQuorum."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from lone_broker import LoneBroker, alone, on_broker, registration, three_replicas
+from lone_broker import LoneBroker, on_broker, registration, single_replica, three_replicas
 from msgspec.structs import replace
 
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -36,7 +36,7 @@ def configs_of(kind: int, name: str, validate_only: bool = False, **values: str)
 
 
 @pytest.mark.parametrize("version", [0, 1, 2])
-def test_configs_that_a_replacement_does_not_name_go_back_to_their_defaults(version: int) -> None:
+def test_alter_configs_resets_omitted_configs_to_defaults(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
@@ -46,8 +46,10 @@ def test_configs_that_a_replacement_does_not_name_go_back_to_their_defaults(vers
             (False, {"retention_ms": "6"}, {"retention.ms": "6"}),
             (False, {}, {}),
         ):
-            reply = await client.ask(ALTER_CONFIGS, version, configs_of(TOPIC, "orders", validate_only, **values))
-            assert [error_of(result) for result in reply.responses] == ["NONE"]
+            response = await client.request(
+                ALTER_CONFIGS, version, configs_of(TOPIC, "orders", validate_only, **values)
+            )
+            assert [error_of(result) for result in response.responses] == ["NONE"]
             assert dict(broker.image.topic_configs("orders")) == expected
 
     on_broker(run)
@@ -66,28 +68,26 @@ def test_configs_that_a_replacement_does_not_name_go_back_to_their_defaults(vers
         (77, "x", {}, "INVALID_REQUEST"),
     ],
 )
-def test_a_replacement_that_does_not_fit_changes_nothing(
-    kind: int, name: str, values: dict[str, str], error: str
-) -> None:
+def test_invalid_alter_configs_changes_nothing(kind: int, name: str, values: dict[str, str], error: str) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         before = broker.image
-        reply = await broker.client().ask(ALTER_CONFIGS, 2, configs_of(kind, name, **values))
-        assert [error_of(result) for result in reply.responses] == [error]
+        response = await broker.client().request(ALTER_CONFIGS, 2, configs_of(kind, name, **values))
+        assert [error_of(result) for result in response.responses] == [error]
         assert broker.image is before
 
     on_broker(run)
 
 
-def test_a_broker_level_config_without_a_topic_level_one_may_be_dynamic_too() -> None:
+def test_broker_config_without_topic_synonym_can_be_dynamic() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         change = {"name": "producer.id.expiration.ms", "config_operation": 0, "value": "5000"}
         request = {"resources": [{"resource_type": BROKER, "resource_name": "", "configs": [change]}]}
-        reply = await client.ask(INCREMENTAL_ALTER, 1, {**request, "validate_only": False})
-        assert error_of(reply.responses[0]) == "NONE"
-        wanted = {"resource_type": BROKER, "resource_name": "1", "configuration_keys": None}
-        described = await client.ask(DESCRIBE_CONFIGS, 4, {"resources": [wanted], "include_synonyms": True})
+        response = await client.request(INCREMENTAL_ALTER, 1, {**request, "validate_only": False})
+        assert error_of(response.responses[0]) == "NONE"
+        requested = {"resource_type": BROKER, "resource_name": "1", "configuration_keys": None}
+        described = await client.request(DESCRIBE_CONFIGS, 4, {"resources": [requested], "include_synonyms": True})
         entries = {entry.name: entry for entry in described.results[0].configs}
         assert entries["producer.id.expiration.ms"].value == "5000"
         assert not entries["producer.id.expiration.ms"].read_only and entries["num.partitions"].read_only
@@ -99,20 +99,20 @@ def test_a_broker_level_config_without_a_topic_level_one_may_be_dynamic_too() ->
 
 
 async def page(broker: LoneBroker, names: tuple[str, ...], limit: int, cursor: Any = None) -> tuple[Any, Any]:
-    asked = {"topics": [{"name": name} for name in names], "response_partition_limit": limit, "cursor": cursor}
-    reply = await broker.client().ask(DESCRIBE_TOPIC_PARTITIONS, 0, asked)
+    request_fields = {"topics": [{"name": name} for name in names], "response_partition_limit": limit, "cursor": cursor}
+    response = await broker.client().request(DESCRIBE_TOPIC_PARTITIONS, 0, request_fields)
     seen = [
-        (topic.name, error_of(topic), [part.partition_index for part in topic.partitions]) for topic in reply.topics
+        (topic.name, error_of(topic), [part.partition_index for part in topic.partitions]) for topic in response.topics
     ]
-    found = reply.next_cursor
+    found = response.next_cursor
     following = found and {"topic_name": found.topic_name, "partition_index": found.partition_index}
     return seen, following
 
 
-def test_topics_are_told_page_by_page() -> None:
+def test_describe_topic_partitions_paginates() -> None:
     async def run(broker: LoneBroker) -> None:
         for number, (name, partitions) in enumerate((("a", 3), ("b", 2), ("c", 1))):
-            broker.add_topic(name, *(alone(UUID(int=number + 1)) for _ in range(partitions)))
+            broker.add_topic(name, *(single_replica(UUID(int=number + 1)) for _ in range(partitions)))
         pages, cursor = [], None
         while not pages or cursor is not None:
             seen, cursor = await page(broker, (), 2, cursor)
@@ -135,7 +135,7 @@ def test_topics_are_told_page_by_page() -> None:
     on_broker(run)
 
 
-def test_the_broker_limits_the_page_and_tells_who_is_eligible() -> None:
+def test_describe_topic_partitions_caps_page_size_and_returns_elr() -> None:
     async def run(broker: LoneBroker) -> None:
         states = [
             three_replicas(
@@ -143,12 +143,12 @@ def test_the_broker_limits_the_page_and_tells_who_is_eligible() -> None:
             )
         ] * 2
         broker.add_topic("orders", *states)
-        asked = {"topics": [{"name": "orders"}], "response_partition_limit": 10, "cursor": None}
-        reply = await broker.client().ask(DESCRIBE_TOPIC_PARTITIONS, 0, asked)
-        (part,) = reply.topics[0].partitions
+        request_fields = {"topics": [{"name": "orders"}], "response_partition_limit": 10, "cursor": None}
+        response = await broker.client().request(DESCRIBE_TOPIC_PARTITIONS, 0, request_fields)
+        (part,) = response.topics[0].partitions
         assert error_of(part) == "NONE" and part.leader_id == -1
         assert (part.eligible_leader_replicas, part.last_known_elr, part.replica_nodes) == ((2,), (1,), (1, 2, 3))
-        assert reply.next_cursor.partition_index == 1
+        assert response.next_cursor.partition_index == 1
 
     on_broker(run, {"max.request.partition.size.limit": "1"})
 
@@ -162,14 +162,14 @@ def feature_update(version: int, name: str, level: int, downgrade: bool = False)
 
 
 async def levels(broker: LoneBroker, version: int = 4) -> tuple[dict[str, tuple[int, int]], dict[str, int]]:
-    asked = {"client_software_name": "test", "client_software_version": "1"}
-    reply = await broker.client().ask(API_VERSIONS, version, asked)
-    supported = {feature.name: (feature.min_version, feature.max_version) for feature in reply.supported_features}
-    return supported, {feature.name: feature.max_version_level for feature in reply.finalized_features}
+    request_fields = {"client_software_name": "test", "client_software_version": "1"}
+    response = await broker.client().request(API_VERSIONS, version, request_fields)
+    supported = {feature.name: (feature.min_version, feature.max_version) for feature in response.supported_features}
+    return supported, {feature.name: feature.max_version_level for feature in response.finalized_features}
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_a_feature_that_is_lowered_is_finalized_no_more(version: int) -> None:
+def test_feature_downgraded_to_level_0_is_not_finalized(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         elr = "eligible.leader.replicas.version"
         supported, finalized = await levels(broker)
@@ -177,52 +177,52 @@ def test_a_feature_that_is_lowered_is_finalized_no_more(version: int) -> None:
         assert finalized[elr] == 1 and finalized["metadata.version"] == 29
         assert elr not in (await levels(broker, 3))[0], "older clients cannot read a level of 0"
         client = broker.client()
-        reply = await client.ask(UPDATE_FEATURES, version, feature_update(version, elr, 0))
-        assert error_of(reply) == "INVALID_UPDATE_VERSION" and "downgrade" in reply.error_message
-        assert not getattr(reply, "results", ()), "a refusal is about all of them"
-        reply = await client.ask(UPDATE_FEATURES, version, feature_update(version, elr, 0, downgrade=True))
-        assert error_of(reply) == "NONE"
-        assert [result.feature for result in getattr(reply, "results", ())] == ([elr] if version < 2 else [])
+        response = await client.request(UPDATE_FEATURES, version, feature_update(version, elr, 0))
+        assert error_of(response) == "INVALID_UPDATE_VERSION" and "downgrade" in response.error_message
+        assert not getattr(response, "results", ()), "an error is top-level"
+        response = await client.request(UPDATE_FEATURES, version, feature_update(version, elr, 0, downgrade=True))
+        assert error_of(response) == "NONE"
+        assert [result.feature for result in getattr(response, "results", ())] == ([elr] if version < 2 else [])
         assert elr not in (await levels(broker))[1]
-        assert error_of(await client.ask(UPDATE_FEATURES, version, feature_update(version, elr, 1))) == "NONE"
+        assert error_of(await client.request(UPDATE_FEATURES, version, feature_update(version, elr, 1))) == "NONE"
         assert (await levels(broker))[1][elr] == 1
 
     on_broker(run)
 
 
-def test_the_oldest_requests_lower_no_feature() -> None:
+def test_update_features_v0_cannot_downgrade() -> None:
     async def run(broker: LoneBroker) -> None:
         elr = "eligible.leader.replicas.version"
         client = broker.client()
-        reply = await client.ask(UPDATE_FEATURES, 0, feature_update(0, elr, 0, downgrade=True))
-        assert error_of(reply) == "INVALID_UPDATE_VERSION" and not reply.results
-        reply = await client.ask(UPDATE_FEATURES, 0, feature_update(0, elr, 1))
-        assert error_of(reply) == "NONE" and [result.feature for result in reply.results] == [elr]
+        response = await client.request(UPDATE_FEATURES, 0, feature_update(0, elr, 0, downgrade=True))
+        assert error_of(response) == "INVALID_UPDATE_VERSION" and not response.results
+        response = await client.request(UPDATE_FEATURES, 0, feature_update(0, elr, 1))
+        assert error_of(response) == "NONE" and [result.feature for result in response.results] == [elr]
 
     on_broker(run)
 
 
-def test_a_cluster_that_was_started_without_elr_says_so() -> None:
+def test_elr_feature_is_not_finalized_when_disabled_at_startup() -> None:
     async def run(broker: LoneBroker) -> None:
         assert "eligible.leader.replicas.version" not in (await levels(broker))[1]
 
     on_broker(run, {"eligible.leader.replicas.enable": "false"})
 
 
-def test_an_update_that_is_only_validated_changes_nothing() -> None:
+def test_update_features_with_validate_only_changes_nothing() -> None:
     async def run(broker: LoneBroker) -> None:
         update = feature_update(1, "eligible.leader.replicas.version", 0, downgrade=True)
         before = broker.image
-        assert error_of(await broker.client().ask(UPDATE_FEATURES, 1, {**update, "validate_only": True})) == "NONE"
+        assert error_of(await broker.client().request(UPDATE_FEATURES, 1, {**update, "validate_only": True})) == "NONE"
         assert broker.image is before
 
     on_broker(run)
 
 
-# --- the rest ------------------------------------------------------------------------------------
+# --- other APIs ----------------------------------------------------------------------------------
 
 
-def test_resources_with_configs_are_listed_by_kind() -> None:
+def test_list_config_resources_filters_by_type() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         configs = {(GROUP, "g2"): {"x": "1"}, (GROUP, "g1"): {"x": "1"}}
@@ -231,36 +231,38 @@ def test_resources_with_configs_are_listed_by_kind() -> None:
         client = broker.client()
 
         async def listed(*kinds: int) -> list[tuple[int, str]]:
-            reply = await client.ask(LIST_CONFIG_RESOURCES, 1, {"resource_types": kinds})
-            return [(resource.resource_type, resource.resource_name) for resource in reply.config_resources]
+            response = await client.request(LIST_CONFIG_RESOURCES, 1, {"resource_types": kinds})
+            return [(resource.resource_type, resource.resource_name) for resource in response.config_resources]
 
         assert await listed(TOPIC) == [(TOPIC, "orders")]
         assert await listed(GROUP, BROKER, GROUP) == [(GROUP, "g1"), (GROUP, "g2"), (BROKER, "1"), (BROKER, "2")]
         assert len(await listed()) == 7, "topics, brokers twice (their loggers too), groups"
-        assert error_of(await client.ask(LIST_CONFIG_RESOURCES, 1, {"resource_types": (99,)})) == "UNSUPPORTED_VERSION"
-        assert (await client.ask(LIST_CONFIG_RESOURCES, 0, {})).config_resources == ()
+        assert (
+            error_of(await client.request(LIST_CONFIG_RESOURCES, 1, {"resource_types": (99,)})) == "UNSUPPORTED_VERSION"
+        )
+        assert (await client.request(LIST_CONFIG_RESOURCES, 0, {})).config_resources == ()
 
     on_broker(run)
 
 
-def test_a_broker_is_forgotten_once() -> None:
+def test_unregistering_a_broker_twice_gets_broker_id_not_registered() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
-        assert error_of(await client.ask(UNREGISTER_BROKER, 0, {"broker_id": 3})) == "NONE"
+        assert error_of(await client.request(UNREGISTER_BROKER, 0, {"broker_id": 3})) == "NONE"
         await broker.context.when_image(lambda image: 3 not in image.brokers, 1000)
         assert list(broker.image.brokers) == [1, 2]
-        reply = await client.ask(UNREGISTER_BROKER, 0, {"broker_id": 3})
-        assert error_of(reply) == "BROKER_ID_NOT_REGISTERED" and "3" in reply.error_message
+        response = await client.request(UNREGISTER_BROKER, 0, {"broker_id": 3})
+        assert error_of(response) == "BROKER_ID_NOT_REGISTERED" and "3" in response.error_message
 
     on_broker(run)
 
 
 @pytest.mark.parametrize("version", [0, 1, 2])
-def test_without_a_controller_nobody_knows_the_quorum(version: int) -> None:
+def test_describe_quorum_without_controller_times_out(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
-        broker.controller_error = KafkaError(ErrorCode.REQUEST_TIMED_OUT, "nobody answered")
-        reply = await broker.client().ask(DESCRIBE_QUORUM, version, {"topics": ()})
-        assert error_of(reply) == "REQUEST_TIMED_OUT"
+        broker.controller_error = KafkaError(ErrorCode.REQUEST_TIMED_OUT, "no controller")
+        response = await broker.client().request(DESCRIBE_QUORUM, version, {"topics": ()})
+        assert error_of(response) == "REQUEST_TIMED_OUT"
 
     on_broker(run)
 
@@ -271,7 +273,7 @@ VOTER = controller_pb2.QuorumReplica(
 
 
 @pytest.mark.parametrize("version", [0, 1, 2])
-def test_the_quorum_is_told_as_the_controller_knows_it(version: int) -> None:
+def test_describe_quorum_returns_the_controller_state(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.quorum = controller_pb2.DescribeQuorumReply(
             high_watermark=7,
@@ -283,27 +285,27 @@ def test_the_quorum_is_told_as_the_controller_knows_it(version: int) -> None:
             {"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}, {"partition_index": 1}]},
             {"topic_name": "orders", "partitions": [{"partition_index": 0}]},
         ]
-        reply = await broker.client().ask(DESCRIBE_QUORUM, version, {"topics": topics})
-        parts = [part for topic in reply.topics for part in topic.partitions]
+        response = await broker.client().request(DESCRIBE_QUORUM, version, {"topics": topics})
+        parts = [part for topic in response.topics for part in topic.partitions]
         assert [error_of(part) for part in parts] == ["NONE"] + ["UNKNOWN_TOPIC_OR_PARTITION"] * 2
         (voter,), (observer,) = parts[0].current_voters, parts[0].observers
         assert (parts[0].high_watermark, voter.replica_id, voter.log_end_offset, observer.replica_id) == (7, 101, 8, 1)
         assert getattr(voter, "last_fetch_timestamp", 3) == 3 and getattr(observer, "last_caught_up_timestamp", 4) == 4
         if version >= 2:
             assert (voter.replica_directory_id, observer.replica_directory_id) == (UUID(int=5), None)
-            assert [(node.node_id, node.listeners[0].host, node.listeners[0].port) for node in reply.nodes] == [
+            assert [(node.node_id, node.listeners[0].host, node.listeners[0].port) for node in response.nodes] == [
                 (101, "c1", 9093)
             ]
 
     on_broker(run)
 
 
-def test_nobody_has_credentials() -> None:
+def test_describe_scram_credentials_rejects_unknown_and_duplicate_users() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
-        assert (await client.ask(DESCRIBE_SCRAM, 0, {"users": None})).results == ()
-        reply = await client.ask(DESCRIBE_SCRAM, 0, {"users": [{"name": name} for name in ("a", "b", "b")]})
-        assert [(result.user, error_of(result)) for result in reply.results] == [
+        assert (await client.request(DESCRIBE_SCRAM, 0, {"users": None})).results == ()
+        response = await client.request(DESCRIBE_SCRAM, 0, {"users": [{"name": name} for name in ("a", "b", "b")]})
+        assert [(result.user, error_of(result)) for result in response.results] == [
             ("a", "RESOURCE_NOT_FOUND"),
             ("b", "DUPLICATE_RESOURCE"),
         ]
@@ -311,31 +313,35 @@ def test_nobody_has_credentials() -> None:
     on_broker(run)
 
 
-def test_a_follower_tells_of_the_producers_in_its_own_log() -> None:
+def test_describe_producers_is_served_by_followers() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9), leader=2))
-        asked = {"topics": [{"name": "orders", "partition_indexes": (0,)}, {"name": "no", "partition_indexes": (0,)}]}
-        reply = await broker.client().ask(DESCRIBE_PRODUCERS, 0, asked)
-        assert [error_of(topic.partitions[0]) for topic in reply.topics] == ["NONE", "UNKNOWN_TOPIC_OR_PARTITION"]
+        request_fields = {
+            "topics": [{"name": "orders", "partition_indexes": (0,)}, {"name": "no", "partition_indexes": (0,)}]
+        }
+        response = await broker.client().request(DESCRIBE_PRODUCERS, 0, request_fields)
+        assert [error_of(topic.partitions[0]) for topic in response.topics] == ["NONE", "UNKNOWN_TOPIC_OR_PARTITION"]
 
     on_broker(run)
 
 
 @pytest.mark.parametrize("version", [0, 1])
-def test_without_the_feature_there_are_no_groups_of_the_new_protocol(version: int) -> None:
+def test_consumer_group_apis_are_unsupported_at_group_version_0(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         update = feature_update(1, "group.version", 0, downgrade=True)
-        assert error_of(await client.ask(UPDATE_FEATURES, 1, update)) == "NONE"
-        reply = await client.ask(CONSUMER_HEARTBEAT, version, {"group_id": "g", "member_id": "m", "member_epoch": 0})
-        assert error_of(reply) == "UNSUPPORTED_VERSION"
-        described = await client.ask(CONSUMER_DESCRIBE, version, {"group_ids": ("g",)})
+        assert error_of(await client.request(UPDATE_FEATURES, 1, update)) == "NONE"
+        response = await client.request(
+            CONSUMER_HEARTBEAT, version, {"group_id": "g", "member_id": "m", "member_epoch": 0}
+        )
+        assert error_of(response) == "UNSUPPORTED_VERSION"
+        described = await client.request(CONSUMER_DESCRIBE, version, {"group_ids": ("g",)})
         assert error_of(described.groups[0]) == "UNSUPPORTED_VERSION"
 
     on_broker(run)
 
 
-def test_what_is_set_on_a_broker_at_run_time_is_in_force_there_and_gone_when_it_is_deleted() -> None:
+def test_dynamic_broker_config_applies_until_deleted() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         name = "transaction.partition.verification.enable"
@@ -347,8 +353,8 @@ def test_what_is_set_on_a_broker_at_run_time_is_in_force_there_and_gone_when_it_
         ):
             change = {"name": name, "config_operation": operation, "value": value}
             request = {"resources": [{"resource_type": BROKER, "resource_name": resource, "configs": [change]}]}
-            reply = await client.ask(INCREMENTAL_ALTER, 1, {**request, "validate_only": False})
-            assert error_of(reply.responses[0]) == "NONE"
+            response = await client.request(INCREMENTAL_ALTER, 1, {**request, "validate_only": False})
+            assert error_of(response.responses[0]) == "NONE"
             assert broker.replicas.configs.flag(name) is expected
 
     on_broker(run)

@@ -22,7 +22,7 @@ def with_secret_topic(test):
         async def run(broker):
             (member,) = await prepared(broker, "m1")
             write(broker, 2)
-            await member.given()
+            await member.acquire()
             broker.add_topic("open")
             await grant(broker, allow(Operation.READ, "orders", "User:bob"))
             await test(broker, user(broker, "alice"), member)
@@ -33,10 +33,10 @@ def with_secret_topic(test):
 
 
 @with_secret_topic
-async def test_a_pattern_matches_what_the_member_may_describe(broker, alice, member):
+async def test_regex_subscription_matches_only_describable_topics(broker, alice, member):
     async def assigned(client, name, **subscription):
         fields = {"group_id": "c", "member_id": name, "rebalance_timeout": timedelta(seconds=9), "topic_partitions": ()}
-        response = await client.ask(ApiKey.CONSUMER_GROUP_HEARTBEAT, 1, {**fields, **subscription})
+        response = await client.request(ApiKey.CONSUMER_GROUP_HEARTBEAT, 1, {**fields, **subscription})
         return sorted(broker.image.topic_names[each.topic_id] for each in response.assignment.topic_partitions)
 
     assert await assigned(alice, "a", subscribed_topic_regex="o.*") == ["open"]
@@ -48,19 +48,19 @@ async def test_a_pattern_matches_what_the_member_may_describe(broker, alice, mem
 
 
 @with_secret_topic
-async def test_a_topic_stays_hidden(broker, alice, member):
+async def test_unauthorized_topic_is_hidden_in_all_responses(broker, alice, member):
     for name in (None, "open"):
         (topic,) = (
-            await alice.ask(ApiKey.METADATA, 12, {"topics": [{"name": name, "topic_id": member.topic_id}]})
+            await alice.request(ApiKey.METADATA, 12, {"topics": [{"name": name, "topic_id": member.topic_id}]})
         ).topics
         assert (topic.name, error_of(topic), topic.partitions) == (None, DENIED, ())
     page = {"topics": (), "response_partition_limit": 1, "cursor": {"topic_name": "open", "partition_index": 0}}
-    assert (await alice.ask(ApiKey.DESCRIBE_TOPIC_PARTITIONS, 0, page)).next_cursor is None
-    (group,) = (await alice.ask(ApiKey.SHARE_GROUP_DESCRIBE, 1, {"group_ids": ["g"]})).groups
+    assert (await alice.request(ApiKey.DESCRIBE_TOPIC_PARTITIONS, 0, page)).next_cursor is None
+    (group,) = (await alice.request(ApiKey.SHARE_GROUP_DESCRIBE, 1, {"group_ids": ["g"]})).groups
     assert (error_of(group), group.members) == (DENIED, ())
     await grant(broker, replace(allow(Operation.READ, "hidden", "User:bob"), resource=Resource.GROUP))
     groups = [{"group_id": name, "topics": None} for name in ("g", "hidden")]
-    response = await alice.ask(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, 1, {"groups": groups})
+    response = await alice.request(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, 1, {"groups": groups})
     assert [(error_of(each), each.topics) for each in response.groups] == [
         ("NONE", ()),
         ("GROUP_AUTHORIZATION_FAILED", ()),
@@ -68,39 +68,41 @@ async def test_a_topic_stays_hidden(broker, alice, member):
 
 
 @with_secret_topic
-async def test_a_requested_offset_is_denied_instead_of_omitted(broker, alice, member):
+async def test_offset_fetch_denies_unauthorized_topic_instead_of_omitting_it(broker, alice, member):
     groups = [{"group_id": "c", "topics": [{"name": "orders", "partition_indexes": [0]}]}]
-    response = await alice.ask(ApiKey.OFFSET_FETCH, 8, {"groups": groups})
+    response = await alice.request(ApiKey.OFFSET_FETCH, 8, {"groups": groups})
     assert error_of(response.groups[0].topics[0].partitions[0]) == DENIED
 
 
 @with_secret_topic
-async def test_acknowledging_needs_read_and_the_session_continues(broker, alice, member):
+async def test_share_acknowledge_requires_read_and_keeps_the_session(broker, alice, member):
     assert await member.acknowledge(0, 0, ACCEPT) == DENIED
     response = await member.fetch((1, 1, ACCEPT))
     assert response.responses[0].partitions[0].acknowledge_error_code == ErrorCode[DENIED]
 
 
 @with_secret_topic
-async def test_partitions_join_a_transaction_together_or_not_at_all(broker, alice, member):
+async def test_add_partitions_to_txn_adds_nothing_if_one_topic_is_unauthorized(broker, alice, member):
     topics = [{"name": name, "partitions": [0]} for name in ("open", "orders")]
     request = {"v3_and_below_transactional_id": "t", "v3_and_below_topics": topics}
-    results = (await alice.ask(ApiKey.ADD_PARTITIONS_TO_TXN, 3, request)).results_by_topic_v3_and_below
+    results = (await alice.request(ApiKey.ADD_PARTITIONS_TO_TXN, 3, request)).results_by_topic_v3_and_below
     errors = {each.name: each.results_by_partition[0].partition_error_code for each in results}
     assert errors == {"open": ErrorCode.OPERATION_NOT_ATTEMPTED, "orders": ErrorCode[DENIED]}
 
 
-def test_permissions_on_the_cluster_cover_creating_and_deleting_topics():
+def test_cluster_acls_allow_creating_and_deleting_topics():
     async def run(broker):
         alice = user(broker, "alice")
         for operation in (Operation.CREATE, Operation.DELETE):
             await grant(broker, replace(allow(operation, CLUSTER_NAME), resource=Resource.CLUSTER))
         request = {"topics": [{"name": "new", "num_partitions": 1, "replication_factor": 1}]}
-        (created,) = (await alice.ask(ApiKey.CREATE_TOPICS, 7, request)).topics
+        (created,) = (await alice.request(ApiKey.CREATE_TOPICS, 7, request)).topics
         assert (error_of(created), created.configs) == ("NONE", ())
-        deleted = await alice.ask(ApiKey.DELETE_TOPICS, 5, {"topic_names": ["new"], "timeout": timedelta(seconds=5)})
+        deleted = await alice.request(
+            ApiKey.DELETE_TOPICS, 5, {"topic_names": ["new"], "timeout": timedelta(seconds=5)}
+        )
         assert error_of(deleted.responses[0]) == "NONE"
-        unnamed = await alice.ask(ApiKey.OFFSET_FETCH, 8, {"groups": [{"group_id": "", "topics": None}]})
+        unnamed = await alice.request(ApiKey.OFFSET_FETCH, 8, {"groups": [{"group_id": "", "topics": None}]})
         assert error_of(unnamed.groups[0]) == "GROUP_AUTHORIZATION_FAILED"
 
     on_broker(run, STRICT)

@@ -1,4 +1,4 @@
-"""What a client's certificate calls it, in Kafka's words."""
+"""Principal names from client certificates."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fencepost.server.broker.security.principals import PrincipalMapping, distin
 SUBJECT = ((("countryName", "DE"),), (("organizationName", "Shop, Inc."),), (("commonName", "Billing"),))
 
 
-def test_a_name_is_written_as_java_writes_it() -> None:
+def test_distinguished_name_has_the_java_format() -> None:
     assert distinguished_name({"subject": SUBJECT}) == "CN=Billing,O=Shop\\, Inc.,C=DE"
     assert distinguished_name({"subject": [[("emailAddress", "a@b")]]}) == "1.2.840.113549.1.9.1=#1603614062"
     assert distinguished_name({}) == ""
@@ -27,10 +27,10 @@ def test_a_name_is_written_as_java_writes_it() -> None:
         ("RULE:^UID=(.*)$/$1/,DEFAULT", "CN=Billing,OU=x"),
     ],
 )
-def test_rules_say_what_a_user_is_called(rules: str, name: str) -> None:
+def test_mapping_rules_derive_the_user_name(rules: str, name: str) -> None:
     assert PrincipalMapping(rules).name_of("CN=Billing,OU=x") == name
 
 
-def test_what_is_no_rule_is_refused() -> None:
+def test_malformed_mapping_rule_is_rejected() -> None:
     with pytest.raises(KafkaError, match=r"ssl\.principal\.mapping\.rules must be"):
         PrincipalMapping("RULE:only a pattern")

@@ -1,4 +1,4 @@
-"""Client quotas: kept in the metadata, found by user and client id, and enforced on produced and consumed bytes."""
+"""Client quotas: their storage in the metadata, lookup by user and client ID, and enforcement."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
-from lone_broker import LoneBroker, batch, on_broker, turns
+from lone_broker import LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
@@ -14,7 +14,7 @@ from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSe
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity, read_snapshot, write_snapshot
 
 DESCRIBE, ALTER = 48, 49
-NOBODY = "User:ANONYMOUS"
+ANONYMOUS_PRINCIPAL = "User:ANONYMOUS"
 ANONYMOUS, DEFAULT = ("user", "ANONYMOUS"), ("user", None)
 
 
@@ -23,7 +23,7 @@ def error_of(part: Any) -> str:
 
 
 def entry(*entity: tuple[str, str | None], **limits: float | None) -> dict[str, Any]:
-    """One entity's new quotas; None removes."""
+    """Return an AlterClientQuotas entry. A limit of None removes that quota."""
     ops = [{"key": key, "value": value or 0.0, "remove": value is None} for key, value in limits.items()]
     return {"entity": [{"entity_type": type_, "entity_name": name} for type_, name in entity], "ops": ops}
 
@@ -31,32 +31,32 @@ def entry(*entity: tuple[str, str | None], **limits: float | None) -> dict[str, 
 async def alter(
     broker: LoneBroker, *entries: dict[str, Any], version: int = 1, validate_only: bool = False
 ) -> list[str]:
-    reply = await broker.client().ask(ALTER, version, {"entries": entries, "validate_only": validate_only})
-    return [error_of(result) for result in reply.entries]
+    response = await broker.client().request(ALTER, version, {"entries": entries, "validate_only": validate_only})
+    return [error_of(result) for result in response.entries]
 
 
 async def described(broker: LoneBroker, *parts: tuple[str, int, str | None], strict: bool = False) -> Any:
     components = [{"entity_type": type_, "match_type": kind, "match": name} for type_, kind, name in parts]
-    reply = await broker.client().ask(DESCRIBE, 1, {"components": components, "strict": strict})
-    if error_of(reply) != "NONE":
-        return error_of(reply)
+    response = await broker.client().request(DESCRIBE, 1, {"components": components, "strict": strict})
+    if error_of(response) != "NONE":
+        return error_of(response)
     return {
         tuple((part.entity_type, part.entity_name) for part in found.entity): {v.key: v.value for v in found.values}
-        for found in reply.entries
+        for found in response.entries
     }
 
 
-# --- kept ----------------------------------------------------------------------------------------
+# --- altering and describing ---------------------------------------------------------------------
 
 
 @pytest.mark.parametrize("version", [0, 1])
 def test_quotas_are_set_changed_and_removed(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         app = ("client-id", "app")
-        wanted = entry(app, producer_byte_rate=1000.0, consumer_byte_rate=2000.0)
-        assert await alter(broker, wanted, version=version, validate_only=True) == ["NONE"]
+        requested = entry(app, producer_byte_rate=1000.0, consumer_byte_rate=2000.0)
+        assert await alter(broker, requested, version=version, validate_only=True) == ["NONE"]
         assert broker.image.client_quotas == {}
-        assert await alter(broker, wanted, version=version) == ["NONE"]
+        assert await alter(broker, requested, version=version) == ["NONE"]
         assert await described(broker) == {(app,): {"producer_byte_rate": 1000.0, "consumer_byte_rate": 2000.0}}
         changed = entry(app, producer_byte_rate=None, consumer_byte_rate=3000.0)
         assert (
@@ -89,7 +89,7 @@ def test_quotas_are_set_changed_and_removed(version: int) -> None:
         ((ANONYMOUS,), {"no_such_rate": 1.0}),
     ],
 )
-def test_what_does_not_fit_or_would_do_nothing_is_refused(entity: Any, limits: dict[str, float]) -> None:
+def test_invalid_or_unsupported_quota_is_rejected(entity: Any, limits: dict[str, float]) -> None:
     async def run(broker: LoneBroker) -> None:
         good = entry(("client-id", "good"), producer_byte_rate=1.0)
         assert await alter(broker, entry(*entity, **limits), good) == ["INVALID_REQUEST", "NONE"]
@@ -98,20 +98,21 @@ def test_what_does_not_fit_or_would_do_nothing_is_refused(entity: Any, limits: d
     on_broker(run)
 
 
-def test_of_an_entity_that_comes_twice_the_first_entry_counts_and_the_error_is_told() -> None:
+def test_duplicate_entity_applies_first_entry_and_gets_invalid_request() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = (entry(("client-id", "app"), producer_byte_rate=rate) for rate in (1.0, 2.0))
         assert await alter(broker, first, second) == ["INVALID_REQUEST"]
-        await alter(broker, entry(("client-id", "other"), producer_byte_rate=3.0))  # is answered when both are applied
+        # Returns once both changes are applied.
+        await alter(broker, entry(("client-id", "other"), producer_byte_rate=3.0))
         assert broker.image.client_quotas[("client-id", "app"),] == {"producer_byte_rate": 1.0}
 
     on_broker(run)
 
 
-def test_a_filter_takes_names_defaults_or_both_and_strictly_or_not() -> None:
+def test_describe_filters_by_name_default_and_strictness() -> None:
     async def run(broker: LoneBroker) -> None:
-        app, everybody = ("client-id", "app"), ("client-id", None)
-        entities = [(app,), (everybody,), (ANONYMOUS,), (app, ANONYMOUS)]
+        app, default_client = ("client-id", "app"), ("client-id", None)
+        entities = [(app,), (default_client,), (ANONYMOUS,), (app, ANONYMOUS)]
         await alter(broker, *(entry(*entity, producer_byte_rate=9.0) for entity in entities))
 
         async def found(*parts: tuple[str, int, str | None], strict: bool = False) -> list[QuotaEntity]:
@@ -119,10 +120,10 @@ def test_a_filter_takes_names_defaults_or_both_and_strictly_or_not() -> None:
 
         assert await found(("client-id", 0, "app")) == [(app,), (app, ANONYMOUS)]
         assert await found(("client-id", 0, "app"), strict=True) == [(app,)]
-        assert await found(("client-id", 1, None)) == [(everybody,)]
-        assert await found(("client-id", 2, None)) == [(app,), (everybody,), (app, ANONYMOUS)]
+        assert await found(("client-id", 1, None)) == [(default_client,)]
+        assert await found(("client-id", 2, None)) == [(app,), (default_client,), (app, ANONYMOUS)]
         assert await found(("user", 2, None), ("client-id", 2, None)) == [(app, ANONYMOUS)]
-        assert await found(("user", 0, "nobody")) == []
+        assert await found(("user", 0, "unknown")) == []
         assert await described(broker, ("planet", 2, None)) == "UNSUPPORTED_VERSION"
         assert await described(broker, ("user", 7, None)) == "INVALID_REQUEST"
         assert await described(broker, ("user", 2, None), ("user", 2, None)) == "INVALID_REQUEST"
@@ -131,11 +132,11 @@ def test_a_filter_takes_names_defaults_or_both_and_strictly_or_not() -> None:
     on_broker(run)
 
 
-# --- found ---------------------------------------------------------------------------------------
+# --- lookup --------------------------------------------------------------------------------------
 
 
 def quotas_of(**limits: float) -> ClientQuotas:
-    """Quotas by short names: u user, c client id; lower case named, upper case default."""
+    """Build quotas from short names: u is a user, and c a client ID. Upper case means the default entity."""
     words = {"u": ANONYMOUS, "U": DEFAULT, "c": ("client-id", "app"), "C": ("client-id", None)}
     image = MetadataImage(
         1,
@@ -148,20 +149,23 @@ def quotas_of(**limits: float) -> ClientQuotas:
     return quotas
 
 
-def test_the_most_specific_quota_counts() -> None:
+def test_most_specific_quota_applies() -> None:
     order = ["uc", "uC", "u", "Uc", "UC", "U", "c", "C"]
     for first in range(len(order)):
         quotas = quotas_of(**{name: float(number + 1) for number, name in enumerate(order) if number >= first})
-        sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+        sensor = quotas.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "app")
         assert sensor is not None and sensor.limit == first + 1
-    assert quotas_of(c=1.0).sensor(PRODUCE, NOBODY, "other") is None
-    assert quotas_of(c=1.0).sensor(FETCH, NOBODY, "app") is None
+    assert quotas_of(c=1.0).sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "other") is None
+    assert quotas_of(c=1.0).sensor(FETCH, ANONYMOUS_PRINCIPAL, "app") is None
 
 
-def test_clients_share_a_quota_of_their_user_and_not_one_of_client_ids() -> None:
+def test_user_quota_is_shared_but_client_id_quota_is_not() -> None:
     def is_shared(**limits: float) -> bool:
         quotas = quotas_of(**limits)
-        one, other = quotas.sensor(PRODUCE, NOBODY, "one"), quotas.sensor(PRODUCE, NOBODY, "other")
+        one, other = (
+            quotas.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "one"),
+            quotas.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "other"),
+        )
         assert one is not None and other is not None
         one.charge(10_000, 0)
         return other.charge(0, 0) > 0
@@ -170,9 +174,12 @@ def test_clients_share_a_quota_of_their_user_and_not_one_of_client_ids() -> None
     assert not is_shared(C=100.0) and not is_shared(uC=100.0)
 
 
-def test_a_user_that_logged_in_has_its_own_quota() -> None:
+def test_default_user_quota_is_measured_per_user() -> None:
     named = quotas_of(u=100.0)
-    assert named.sensor(PRODUCE, NOBODY, "app") is not None and named.sensor(PRODUCE, "User:ann", "app") is None
+    assert (
+        named.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "app") is not None
+        and named.sensor(PRODUCE, "User:ann", "app") is None
+    )
     quotas = quotas_of(U=100.0)
     of_ann, of_bob = quotas.sensor(PRODUCE, "User:ann", "app"), quotas.sensor(PRODUCE, "User:bob", "app")
     assert of_ann is not None and of_bob is not None
@@ -180,23 +187,23 @@ def test_a_user_that_logged_in_has_its_own_quota() -> None:
     assert of_ann.charge(0, 0) > 0 and of_bob.charge(0, 0) == 0
 
 
-def test_other_quotas_forget_nothing_that_was_measured() -> None:
+def test_changing_a_quota_keeps_the_measured_rate() -> None:
     quotas = quotas_of(C=100.0)
-    sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+    sensor = quotas.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "app")
     assert sensor is not None
     sensor.charge(10_000, 0)
     image = MetadataImage(2, 1, "c", client_quotas={(("client-id", None),): {PRODUCE: 200.0}})
     quotas.image_changed(image)
-    sensor = quotas.sensor(PRODUCE, NOBODY, "app")
+    sensor = quotas.sensor(PRODUCE, ANONYMOUS_PRINCIPAL, "app")
     assert sensor is not None and sensor.limit == 200 and sensor.charge(0, 0) > 0
     quotas.image_changed(MetadataImage(3, 1, "c"))
     assert not quotas.is_enforced
 
 
-# --- measured ------------------------------------------------------------------------------------
+# --- measurement ---------------------------------------------------------------------------------
 
 
-def test_a_rate_is_spread_over_all_windows_but_one_and_old_windows_are_forgotten() -> None:
+def test_rate_spans_all_windows_but_one_and_old_samples_expire() -> None:
     rate = RateWindow(11, 1000)
     rate.record(1000, 0)
     assert (rate.amount(0), rate.span_ms(0)) == (1000, 10_000)
@@ -205,14 +212,14 @@ def test_a_rate_is_spread_over_all_windows_but_one_and_old_windows_are_forgotten
     assert rate.amount(11_000) == 500
 
 
-def test_a_client_that_was_too_fast_is_slowed_down_until_its_rate_is_what_it_may_be() -> None:
+def test_throttle_time_brings_the_rate_down_to_the_quota() -> None:
     sensor = QuotaSensor(RateWindow(11, 1000), 100.0, 10_000)
-    assert sensor.charge(1000, 0) == 0, "a burst of all windows is allowed"
-    assert sensor.charge(500, 0) == 5000, "150 a second over 10 s: after 5 s more it is 100"
+    assert sensor.charge(1000, 0) == 0, "a burst may use the quota of all windows but one"
+    assert sensor.charge(500, 0) == 5000, "150 B/s over 10 s falls to 100 B/s after 5 s more"
     assert sensor.burst_bytes == 1000
 
 
-# --- enforced ------------------------------------------------------------------------------------
+# --- enforcement ---------------------------------------------------------------------------------
 
 
 def produce(values: bytes, acks: int = 1) -> dict[str, Any]:
@@ -227,80 +234,80 @@ def fetch(offset: int, version_fields: dict[str, Any] | None = None) -> dict[str
 
 
 @pytest.mark.parametrize("version", [7, 9])
-def test_a_producer_that_is_too_fast_is_told_and_not_heard_for_a_while(version: int) -> None:
+def test_producer_over_quota_gets_throttle_time_and_is_muted(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         await alter(broker, entry(("client-id", "test"), producer_byte_rate=1000.0))
         client = broker.client()
-        first = await client.ask(0, version, produce(bytes(9_000)))
+        first = await client.request(0, version, produce(bytes(9_000)))
         assert first.throttle_time == timedelta(0)
-        second = await client.ask(0, version, produce(bytes(9_000)))
+        second = await client.request(0, version, produce(bytes(9_000)))
         wait_s = second.throttle_time.total_seconds()
         assert 8 < wait_s < 9, "18 kB at 1 kB a second, of which 10 s are allowed at once"
         assert client.transport.reading_paused
         began_s = broker.loop.time()
-        await client.ask(0, version, produce(b"x"))
+        await client.request(0, version, produce(b"x"))
         assert wait_s - 0.05 <= broker.loop.time() - began_s <= wait_s + 0.05
-        assert broker.partition("orders").log.log_end_offset == 3, "slowed down is not refused"
+        assert broker.partition("orders").log.log_end_offset == 3, "throttled requests are still appended"
 
     on_broker(run)
 
 
-def test_a_producer_that_wants_no_answer_is_slowed_down_as_well() -> None:
+def test_acks_0_producer_over_quota_is_muted() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         await alter(broker, entry(("user", None), producer_byte_rate=1000.0))
         client = broker.client()
         for _ in range(3):
             client.send(0, 7, produce(bytes(9_000), acks=0))
-            await turns()
-        assert broker.partition("orders").log.log_end_offset == 2, "the third waits in its connection"
+            await run_ready()
+        assert broker.partition("orders").log.log_end_offset == 2, "the third request waits on the muted connection"
 
     on_broker(run)
 
 
 @pytest.mark.parametrize("version", [4, 7, 12])
-def test_a_consumer_that_is_too_fast_gets_nothing_for_a_while(version: int) -> None:
+def test_consumer_over_quota_gets_empty_throttled_responses(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         for _ in range(2):
-            await broker.client().ask(0, 7, produce(bytes(9_000)))
+            await broker.client().request(0, 7, produce(bytes(9_000)))
         await alter(broker, entry(("client-id", "test"), consumer_byte_rate=1000.0))
         client = broker.client()
-        reply = await client.ask(1, version, fetch(0))
-        assert len(reply.responses[0].partitions[0].records) < 10_000, "no more is read than the quota has room for"
-        throttled = await client.ask(1, version, fetch(1))
+        response = await client.request(1, version, fetch(0))
+        assert len(response.responses[0].partitions[0].records) < 10_000, "the read is capped by the quota"
+        throttled = await client.request(1, version, fetch(1))
         assert throttled.responses == () and throttled.throttle_time > timedelta(seconds=7)
         began_s = broker.loop.time()
-        reply = await client.ask(1, version, fetch(1))
+        response = await client.request(1, version, fetch(1))
         assert broker.loop.time() - began_s > 7
-        for _ in range(3):  # each window that is forgotten makes room
-            if not reply.responses:
-                reply = await client.ask(1, version, fetch(1))
-        assert len(reply.responses[0].partitions[0].records) > 9_000
+        for _ in range(3):  # each expired window frees some quota
+            if not response.responses:
+                response = await client.request(1, version, fetch(1))
+        assert len(response.responses[0].partitions[0].records) > 9_000
 
     on_broker(run)
 
 
-def test_a_batch_that_is_larger_than_a_quota_still_arrives() -> None:
+def test_batch_larger_than_the_quota_is_still_fetched() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         for _ in range(2):
-            await broker.client().ask(0, 7, produce(bytes(9_000)))
+            await broker.client().request(0, 7, produce(bytes(9_000)))
         await alter(broker, entry(("client-id", "test"), consumer_byte_rate=100.0))
         client, offset = broker.client(), 0
         for _ in range(4):
-            reply = await client.ask(1, 7, fetch(offset), patience_ms=200_000)
-            offset += bool(reply.responses)
+            response = await client.request(1, 7, fetch(offset), timeout_ms=200_000)
+            offset += bool(response.responses)
         assert offset >= 2
 
     on_broker(run)
 
 
-def test_without_quotas_nothing_is_measured() -> None:
+def test_no_sensors_are_created_without_quotas() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
-        await broker.client().ask(0, 7, produce(bytes(9_000)))
+        await broker.client().request(0, 7, produce(bytes(9_000)))
         assert not broker.context.quotas.is_enforced
         assert broker.context.quotas._sensors == {}
 

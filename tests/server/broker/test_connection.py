@@ -1,4 +1,4 @@
-"""Connections and the router: frames in pieces, order, back-pressure, and whatever a stranger may send."""
+"""Connections and the router: framing, response order, back-pressure and malformed input."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from kio.index import load_request_schema
 from kio.schema.index import api_key_map
 from kio.static.primitive import Records
-from lone_broker import Client, LoneBroker, batch, encoded, encoded_request, on_broker, three_replicas, turns
+from lone_broker import Client, LoneBroker, batch, encoded, encoded_request, on_broker, run_ready, three_replicas
 from test_produce import produce, result_of
 
 from fencepost.base.errors import ErrorCode
@@ -29,7 +29,7 @@ from fencepost.server.broker.deadlines import Deadlines
 
 PRODUCE, FETCH, METADATA, API_VERSIONS = 0, 1, 3, 18
 st.register_type_strategy(Records, st.binary(max_size=300))
-TURNS_FOR_ALL = 2 * CONNECTION_REPLIES_PENDING_MAX // CONNECTION_REQUESTS_PER_TURN
+ITERATIONS_TO_DRAIN = 2 * CONNECTION_REPLIES_PENDING_MAX // CONNECTION_REQUESTS_PER_TURN
 SOFTWARE = {"client_software_name": "test", "client_software_version": "1.0"}
 
 
@@ -39,13 +39,13 @@ def test_requests_that_arrive_byte_by_byte_are_served() -> None:
         client = broker.client()
         body = encoded_request(PRODUCE, 9, produce("orders", batch(b"a")))
         client.send_bytes(client.frame(PRODUCE, 9, body) + client.frame(PRODUCE, 9, body), piece_bytes=1)
-        await turns()
-        assert [result_of(reply).base_offset for reply in client.replies()] == [0, 1]
+        await run_ready()
+        assert [result_of(response).base_offset for response in client.responses()] == [0, 1]
 
     on_broker(run)
 
 
-def test_a_request_larger_than_any_buffer_arrives_whole() -> None:
+def test_request_larger_than_the_receive_buffer_is_reassembled() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
@@ -54,19 +54,19 @@ def test_a_request_larger_than_any_buffer_arrives_whole() -> None:
             client.send_bytes(
                 client.frame(PRODUCE, 9, encoded_request(PRODUCE, 9, produce("orders", batch(value)))), 7777
             )
-        assert [result_of(reply).base_offset for reply in await all_replies(client)] == [0, 1]
+        assert [result_of(response).base_offset for response in await all_responses(client)] == [0, 1]
 
     on_broker(run)
 
 
-async def all_replies(client: Client) -> list[Any]:
-    await turns()
-    return client.replies()
+async def all_responses(client: Client) -> list[Any]:
+    await run_ready()
+    return client.responses()
 
 
 @given(st.lists(st.binary(max_size=40_000), max_size=12), st.randoms(use_true_random=False))
 @settings(max_examples=60, deadline=None)
-def test_frames_come_out_as_they_went_in(frames: list[bytes], rng: Any) -> None:
+def test_frame_buffer_round_trips_any_fragmentation(frames: list[bytes], rng: Any) -> None:
     stream = b"".join(struct.pack(">i", len(frame)) + frame for frame in frames)
     buffer = FrameBuffer()
     found = []
@@ -82,7 +82,7 @@ def test_frames_come_out_as_they_went_in(frames: list[bytes], rng: Any) -> None:
     assert found == frames
 
 
-def test_a_size_that_is_only_claimed_takes_no_memory() -> None:
+def test_size_prefix_alone_allocates_no_memory() -> None:
     buffer = FrameBuffer()
     room = buffer.room()
     room[:4] = struct.pack(">i", 90_000_000)
@@ -93,7 +93,7 @@ def test_a_size_that_is_only_claimed_takes_no_memory() -> None:
 
 
 @pytest.mark.parametrize("size", [-1, -(2**31), 2**31 - 1, 200_000_000])
-def test_an_impossible_size_closes_the_connection(size: int) -> None:
+def test_invalid_size_prefix_closes_the_connection(size: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         client.send_bytes(struct.pack(">i", size))
@@ -102,7 +102,7 @@ def test_an_impossible_size_closes_the_connection(size: int) -> None:
     on_broker(run)
 
 
-def test_the_largest_request_is_configurable() -> None:
+def test_maximum_request_size_is_configurable() -> None:
     buffer = FrameBuffer(1000)
     room = buffer.room()
     room[:4] = struct.pack(">i", 1001)
@@ -111,22 +111,22 @@ def test_the_largest_request_is_configurable() -> None:
         buffer.next_frame()
 
 
-def test_an_unknown_version_of_api_versions_is_answered_in_version_0() -> None:
+def test_unsupported_api_versions_request_gets_version_0_response() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         client.send_bytes(client.frame(API_VERSIONS, 4, b"").replace(b"\x00\x12\x00\x04", b"\x00\x12\x00\x63"))
         client.sent[0] = (API_VERSIONS, 0, client.sent[0][2])
-        (reply,) = await all_replies(client)
-        assert ErrorCode(reply.error_code.value) is ErrorCode.UNSUPPORTED_VERSION
-        assert [(one.api_key, one.min_version, one.max_version) for one in reply.api_keys] == [(18, 0, 4)]
-        reply = await client.ask(API_VERSIONS, 4, SOFTWARE)  # the connection lives
-        assert len(reply.api_keys) == len(APIS)
+        (response,) = await all_responses(client)
+        assert ErrorCode(response.error_code.value) is ErrorCode.UNSUPPORTED_VERSION
+        assert [(one.api_key, one.min_version, one.max_version) for one in response.api_keys] == [(18, 0, 4)]
+        response = await client.request(API_VERSIONS, 4, SOFTWARE)  # the connection stays open
+        assert len(response.api_keys) == len(APIS)
 
     on_broker(run)
 
 
 @pytest.mark.parametrize(("api_key", "version"), [(999, 0), (-1, 0), (11, 0), (0, 2), (0, 14), (3, -1), (1, 99)])
-def test_other_unknown_apis_and_versions_close_the_connection(api_key: int, version: int, caplog: Any) -> None:
+def test_unsupported_api_or_version_closes_the_connection(api_key: int, version: int, caplog: Any) -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         payload = struct.pack(">hhih", api_key, version, 1, -1) + b"\x00" * 8
@@ -137,26 +137,26 @@ def test_other_unknown_apis_and_versions_close_the_connection(api_key: int, vers
     on_broker(run)
 
 
-def test_the_replies_before_a_malformed_request_are_sent() -> None:
+def test_responses_before_a_malformed_request_are_sent() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         good = client.frame(API_VERSIONS, 0, b"")
         client.send_bytes(good + struct.pack(">i", 3) + b"abc")
         assert client.transport.is_closed
-        assert len(client.replies()) == 1
+        assert len(client.responses()) == 1
 
     on_broker(run)
 
 
 @settings(max_examples=150, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.data())
-def test_no_frame_makes_the_broker_fail(data: Any) -> None:
-    """Requests of every API and version, mutated: answered, or the connection is closed; never an exception."""
+def test_mutated_requests_never_crash_the_broker(data: Any) -> None:
+    """A mutated request of any API and version gets a response or closes the connection, but never raises."""
     api = data.draw(st.sampled_from(APIS))
     version = data.draw(st.integers(api.oldest, api.newest))
     message = data.draw(st.from_type(load_request_schema(api.key, version)))
     mutations = data.draw(st.lists(st.tuples(st.integers(0, 400), st.integers(0, 255)), max_size=4))
-    cut = data.draw(st.integers(0, 30)) if data.draw(st.booleans()) else 0
+    truncated_bytes = data.draw(st.integers(0, 30)) if data.draw(st.booleans()) else 0
 
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
@@ -165,40 +165,40 @@ def test_no_frame_makes_the_broker_fail(data: Any) -> None:
         for position, value in mutations:
             if position < len(body):
                 body[position] = value
-        frame = client.frame(api.key, version, bytes(body[: len(body) - cut] if cut else body))
+        frame = client.frame(api.key, version, bytes(body[: len(body) - truncated_bytes] if truncated_bytes else body))
         client.send_bytes(frame)
         await asyncio.sleep(70)
         healthy = broker.client()
-        assert len((await healthy.ask(API_VERSIONS, 0, {})).api_keys) == len(APIS)
+        assert len((await healthy.request(API_VERSIONS, 0, {})).api_keys) == len(APIS)
 
     on_broker(run)
 
 
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=200))
-def test_no_bytes_make_the_broker_fail(data: bytes) -> None:
+def test_random_bytes_never_crash_the_broker(data: bytes) -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         client.send_bytes(data)
         client.send_bytes(struct.pack(">i", len(data)) + data)
-        await turns()
+        await run_ready()
 
     on_broker(run)
 
 
-def test_a_bug_in_a_handler_closes_one_connection_and_is_reported(monkeypatch: Any) -> None:
+def test_handler_exception_closes_one_connection_and_is_reported(monkeypatch: Any) -> None:
     async def run(broker: LoneBroker) -> None:
         client, other = broker.client(), broker.client()
         monkeypatch.setattr(broker.replicas, "get", lambda _: 1 // 0)
         client.send(PRODUCE, 9, produce("orders", batch(b"a")))
         assert client.transport.is_closed
-        assert len((await other.ask(API_VERSIONS, 0, {})).api_keys) == len(APIS)
+        assert len((await other.request(API_VERSIONS, 0, {})).api_keys) == len(APIS)
         assert [type(problem["exception"]) for problem in broker.loop.problems] == [ZeroDivisionError]
 
     on_broker(run, may_fail=True)
 
 
-def test_a_client_that_asks_too_much_is_not_read_until_it_was_answered() -> None:
+def test_reading_pauses_while_too_many_responses_are_pending() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
         client = broker.client()
@@ -206,21 +206,21 @@ def test_a_client_that_asks_too_much_is_not_read_until_it_was_answered() -> None
         count = CONNECTION_REPLIES_PENDING_MAX + 50
         client.send_bytes(frame * count)
         client.sent = client.sent * count
-        await turns(TURNS_FOR_ALL)
+        await run_ready(ITERATIONS_TO_DRAIN)
         assert client.transport.reading_paused
         log = broker.partition("orders").log
         assert log.log_end_offset == CONNECTION_REPLIES_PENDING_MAX
         broker.change_partition("orders", 0, isr=(NodeId(1),))
-        await turns(TURNS_FOR_ALL)
+        await run_ready(ITERATIONS_TO_DRAIN)
         assert log.log_end_offset == count
-        assert len(client.replies()) == count
+        assert len(client.responses()) == count
         assert not client.transport.reading_paused
 
     on_broker(run)
 
 
-def test_nothing_stays_behind_when_replies_leave_in_the_turn_in_which_the_queue_is_full() -> None:
-    """No more bytes may come to remind of what is in the buffer: a client that waits for its replies sends none."""
+def test_buffered_requests_are_served_when_a_full_response_queue_drains() -> None:
+    """A client that waits for responses sends no more bytes, so nothing else would trigger the buffered requests."""
 
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
@@ -228,37 +228,37 @@ def test_nothing_stays_behind_when_replies_leave_in_the_turn_in_which_the_queue_
         frame = client.frame(PRODUCE, 9, encoded_request(PRODUCE, 9, produce("orders", batch(b"a"), timeout_ms=60_000)))
         client.sent = client.sent * (CONNECTION_REPLIES_PENDING_MAX + 40)
         client.send_bytes(frame * (CONNECTION_REPLIES_PENDING_MAX - 10))
-        await turns(TURNS_FOR_ALL)
-        broker.change_partition("orders", 0, isr=(NodeId(1),))  # all of them are ready now, and none is sent yet
+        await run_ready(ITERATIONS_TO_DRAIN)
+        broker.change_partition("orders", 0, isr=(NodeId(1),))  # all responses are now ready, but none is sent yet
         client.send_bytes(frame * 50)
-        await turns(TURNS_FOR_ALL)
-        assert len(client.replies()) == CONNECTION_REPLIES_PENDING_MAX + 40
+        await run_ready(ITERATIONS_TO_DRAIN)
+        assert len(client.responses()) == CONNECTION_REPLIES_PENDING_MAX + 40
         assert not client.transport.reading_paused
 
     on_broker(run)
 
 
-def test_a_client_with_many_requests_lets_others_have_their_turn() -> None:
+def test_client_with_many_requests_does_not_starve_others() -> None:
     async def run(broker: LoneBroker) -> None:
         busy, other = broker.client(), broker.client()
         busy.send_bytes(busy.frame(API_VERSIONS, 0, b"") * 500)
         busy.sent = busy.sent * 500
-        assert busy.transport.reading_paused, "a buffer that is served bit by bit would grow without end"
+        assert busy.transport.reading_paused, "reading ahead would grow the buffer without bound"
         other.send(API_VERSIONS, 0, {})
-        assert len(other.replies()) == 1
-        assert len(busy.replies()) == CONNECTION_REQUESTS_PER_TURN
+        assert len(other.responses()) == 1
+        assert len(busy.responses()) == CONNECTION_REQUESTS_PER_TURN
         await asyncio.sleep(0)
-        assert len(busy.replies()) == CONNECTION_REQUESTS_PER_TURN
-        await turns(500)
-        assert len(busy.replies()) == 500 - 2 * CONNECTION_REQUESTS_PER_TURN
+        assert len(busy.responses()) == CONNECTION_REQUESTS_PER_TURN
+        await run_ready(500)
+        assert len(busy.responses()) == 500 - 2 * CONNECTION_REQUESTS_PER_TURN
         assert not busy.transport.reading_paused
 
     on_broker(run)
 
 
 @pytest.mark.parametrize(("api_key", "version"), [(METADATA, 1), (PRODUCE, 9), (FETCH, 12), (2, 1)])
-def test_a_request_that_lists_more_than_anybody_needs_is_not_served(api_key: int, version: int, caplog: Any) -> None:
-    """It would hold up the broker for seconds."""
+def test_request_with_too_many_elements_closes_the_connection(api_key: int, version: int, caplog: Any) -> None:
+    """Serving it would block the broker for seconds."""
     many = REQUEST_ELEMENTS_MAX + 1
     bodies = {
         METADATA: struct.pack(">i", many) + string("t", False) * many,
@@ -276,7 +276,7 @@ def test_a_request_that_lists_more_than_anybody_needs_is_not_served(api_key: int
     assert f"more than {REQUEST_ELEMENTS_MAX} entries" in caplog.text
 
 
-def test_a_connection_that_was_closed_keeps_no_memory() -> None:
+def test_closed_connection_releases_its_buffer() -> None:
     async def run(broker: LoneBroker) -> None:
         clients = [broker.client() for _ in range(10)]
         for client in clients:
@@ -284,21 +284,21 @@ def test_a_connection_that_was_closed_keeps_no_memory() -> None:
         open_bytes = tracemalloc.get_traced_memory()[0]
         for client in clients:
             client.transport.close()
-        await turns()
-        assert open_bytes - tracemalloc.get_traced_memory()[0] > 20_000_000, "though all of them are still referred to"
+        await run_ready()
+        assert open_bytes - tracemalloc.get_traced_memory()[0] > 20_000_000, "closed connections free their buffers"
 
     tracemalloc.start()
     on_broker(run)
     tracemalloc.stop()
 
 
-def test_a_connection_is_closed_when_nothing_comes_or_goes() -> None:
+def test_idle_connection_is_closed() -> None:
     async def run(broker: LoneBroker) -> None:
         idle, half, busy = broker.client(), broker.client(), broker.client()
         half.send_bytes(busy.frame(API_VERSIONS, 0, b"")[:7])
         busy.sent.clear()
         for _ in range(5):
-            await busy.ask(API_VERSIONS, 0, {})
+            await busy.request(API_VERSIONS, 0, {})
             await asyncio.sleep(0.7)
         assert idle.transport.is_closed and half.transport.is_closed
         assert not busy.transport.is_closed
@@ -308,7 +308,7 @@ def test_a_connection_is_closed_when_nothing_comes_or_goes() -> None:
     on_broker(run, {"connections.max.idle.ms": "1000"})
 
 
-def test_a_connection_may_be_idle_for_ever() -> None:
+def test_negative_max_idle_disables_the_idle_timeout() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         await asyncio.sleep(500)
@@ -318,9 +318,9 @@ def test_a_connection_may_be_idle_for_ever() -> None:
 
 
 @pytest.mark.parametrize("name", ["evil\nname", "\x1b[2J\x1b[31mred", "n" * 30_000, "\u202eback", "\u2028"])
-def test_a_client_id_stays_one_short_line_of_the_log(name: str, caplog: Any) -> None:
+def test_client_id_is_escaped_and_truncated_in_the_log(name: str, caplog: Any) -> None:
     async def run(broker: LoneBroker) -> None:
-        for api_key, version in ((999, 0), (0, 2), (3, 5)):  # unknown, too old, cut short
+        for api_key, version in ((999, 0), (0, 2), (3, 5)):  # unknown, too old, truncated
             client = broker.client()
             payload = struct.pack(">hhi", api_key, version, 1) + string(name, False)
             client.send_bytes(struct.pack(">i", len(payload)) + payload)
@@ -332,37 +332,37 @@ def test_a_client_id_stays_one_short_line_of_the_log(name: str, caplog: Any) -> 
     on_broker(run)
 
 
-def test_a_client_that_does_not_read_is_not_served() -> None:
+def test_requests_are_not_served_while_client_does_not_read() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
         client.connection.pause_writing()
         for _ in range(3):
             client.send(PRODUCE, 9, produce("orders", batch(b"a")))
-        await turns()
+        await run_ready()
         assert broker.partition("orders").log.log_end_offset <= 1
         client.connection.resume_writing()
-        await turns()
-        assert [result_of(reply).base_offset for reply in client.replies()] == [0, 1, 2]
+        await run_ready()
+        assert [result_of(response).base_offset for response in client.responses()] == [0, 1, 2]
 
     on_broker(run)
 
 
-def test_replies_that_are_ready_together_leave_together() -> None:
+def test_responses_ready_together_are_sent_in_one_write() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
         client = broker.client()
         body = encoded_request(PRODUCE, 9, produce("orders", batch(b"a")))
         client.send_bytes(b"".join(client.frame(PRODUCE, 9, body) for _ in range(10)))
         broker.change_partition("orders", 0, isr=(NodeId(1),))
-        await turns()
+        await run_ready()
         assert len(client.transport.writes) == 1
-        assert len(client.replies()) == 10
+        assert len(client.responses()) == 10
 
     on_broker(run)
 
 
-def test_the_registry_has_the_versions_of_kafka_4_2() -> None:
+def test_registry_has_the_versions_of_kafka_4_2() -> None:
     for api in APIS:
         assert (api.oldest, api.newest) == (version_range(api.key)[0], newest_version(api.key, "4.2")), api.name
         for version in range(api.oldest, api.newest + 1):
@@ -372,7 +372,7 @@ def test_the_registry_has_the_versions_of_kafka_4_2() -> None:
     assert [api.key for api in APIS] == sorted(api.key for api in APIS)
 
 
-def test_deadlines_are_kept_in_order_and_forgotten_when_cancelled() -> None:
+def test_deadlines_fire_in_order_unless_cancelled() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
         deadlines = Deadlines(broker.runtime.clock)
@@ -392,7 +392,7 @@ def test_deadlines_are_kept_in_order_and_forgotten_when_cancelled() -> None:
     on_broker(run)
 
 
-def test_a_deadline_that_fails_takes_no_other_with_it() -> None:
+def test_failing_deadline_callback_does_not_affect_others() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
         deadlines = Deadlines(broker.runtime.clock)
@@ -406,7 +406,7 @@ def test_a_deadline_that_fails_takes_no_other_with_it() -> None:
     on_broker(run, may_fail=True)
 
 
-def test_a_deadline_that_sets_a_later_one_holds_up_nothing_that_is_due_before() -> None:
+def test_deadline_set_by_a_callback_does_not_delay_earlier_ones() -> None:
     async def run(broker: LoneBroker) -> None:
         due: list[str] = []
         deadlines = Deadlines(broker.runtime.clock)

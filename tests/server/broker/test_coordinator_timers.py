@@ -1,4 +1,4 @@
-"""A shard lives on, or is known to be dead, whatever fails in it: a tick, a look at its transactions, its loading."""
+"""After an exception in a timer, a periodic check or loading, a shard either keeps working or is marked as failed."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from lone_broker import EPOCH_MS, LoneBroker, on_broker
-from test_transaction_apis import INIT_PRODUCER_ID, PROPERTIES, Transactor, name_of
+from test_transaction_apis import INIT_PRODUCER_ID, PROPERTIES, TransactionalClient, name_of
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import TopicPartition
@@ -19,17 +19,17 @@ from fencepost.server.transactions import TransactionShard
 EXPIRY = {**PROPERTIES, "offsets.retention.minutes": "5", "offsets.retention.check.interval.ms": "330000"}
 
 
-def test_time_goes_on_for_a_shard_that_failed_once_when_it_was_told_of_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    tell = GroupShard.time_passed
+def test_shard_timers_continue_after_an_exception(monkeypatch: pytest.MonkeyPatch) -> None:
+    original = GroupShard.time_passed
     failures = [ZeroDivisionError()]
 
-    def fail_once(*given: Any) -> Any:
+    def fail_once(*args: Any) -> Any:
         if failures:
             raise failures.pop()
-        return tell(*given)
+        return original(*args)
 
     async def run(broker: LoneBroker) -> None:
-        await Transactor(broker).prepare()
+        await TransactionalClient(broker).prepare()
         commits = {TopicPartition("orders", 0): CommitOffset(7, commit_timestamp_ms=EPOCH_MS)}
         await broker.context.groups.submit(
             "g", lambda shard, token, now: shard.commit(token, "g", MemberIdentity(""), commits, now)
@@ -43,66 +43,66 @@ def test_time_goes_on_for_a_shard_that_failed_once_when_it_was_told_of_it(monkey
     on_broker(run, EXPIRY, may_fail=True)
 
 
-def test_transactions_are_looked_after_though_a_look_or_one_of_them_failed(monkeypatch: pytest.MonkeyPatch) -> None:
-    look, fence = TransactionShard.timed_out, TransactionShard.fence
+def test_transaction_timeout_checks_continue_after_exceptions(monkeypatch: pytest.MonkeyPatch) -> None:
+    timed_out, fence = TransactionShard.timed_out, TransactionShard.fence
     failures = [ZeroDivisionError()]
 
-    def fail_once(*given: Any) -> Any:
+    def fail_once(*args: Any) -> Any:
         if failures:
             raise failures.pop()
-        return ["a bad one", *look(*given)]
+        return ["a bad one", *timed_out(*args)]
 
-    def fail_at_the_bad_one(shard: TransactionShard, token: int, transactional_id: str, *given: Any) -> Any:
+    def fail_for_bad_id(shard: TransactionShard, token: int, transactional_id: str, *args: Any) -> Any:
         if transactional_id == "a bad one":
             raise LookupError
-        return fence(shard, token, transactional_id, *given)
+        return fence(shard, token, transactional_id, *args)
 
     async def run(broker: LoneBroker) -> None:
-        producer = Transactor(broker)
+        producer = TransactionalClient(broker)
         await producer.prepare(timeout_s=1.0)
         assert await producer.add() == "NONE"
         monkeypatch.setattr(TransactionShard, "timed_out", fail_once)
-        monkeypatch.setattr(TransactionShard, "fence", fail_at_the_bad_one)
+        monkeypatch.setattr(TransactionShard, "fence", fail_for_bad_id)
         await asyncio.sleep(2)
         known = broker.context.transactions.look_up("t", lambda shard: shard.get("t"))
         assert known is not None and known.state.value == "CompleteAbort"
         found = {type(problem["exception"]) for problem in broker.loop.problems}
-        assert found == {ZeroDivisionError, LookupError}, "a bug is told"
+        assert found == {ZeroDivisionError, LookupError}, "both exceptions are reported"
 
     on_broker(run, PROPERTIES, may_fail=True)
 
 
-def test_who_asks_a_shard_that_a_bug_kept_from_loading_looks_for_another_coordinator(
+def test_shard_that_failed_to_load_returns_not_coordinator(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def fail(*_: Any) -> None:
         raise ZeroDivisionError
 
     async def run(broker: LoneBroker) -> None:
-        await Transactor(broker).prepare()
+        await TransactionalClient(broker).prepare()
         monkeypatch.setattr(TransactionShard, "replay", fail)
         number = broker.context.transactions.topic.partition_for("t", broker.image)
         assert number is not None
         broker.change_partition("__transaction_state", number, leader=-1, leader_epoch=1)
         broker.change_partition("__transaction_state", number, leader=1, leader_epoch=2)
         await asyncio.sleep(0.1)
-        with pytest.raises(KafkaError) as refused:
+        with pytest.raises(KafkaError) as rejected:
             broker.context.transactions.look_up("t", lambda shard: shard.get("t"))
-        assert refused.value.code is ErrorCode.NOT_COORDINATOR, "loading would never end"
+        assert rejected.value.code is ErrorCode.NOT_COORDINATOR, "COORDINATOR_LOAD_IN_PROGRESS would be retried forever"
         assert [type(problem["exception"]) for problem in broker.loop.problems] == [ZeroDivisionError]
 
     on_broker(run, PROPERTIES, may_fail=True)
 
 
-def test_an_id_that_no_record_can_hold_never_reaches_a_shard() -> None:
+def test_oversized_transactional_id_is_rejected_before_the_coordinator() -> None:
     async def run(broker: LoneBroker) -> None:
-        producer = Transactor(broker)
+        producer = TransactionalClient(broker)
         await producer.prepare()
         fields = {"transactional_id": "t" * (STRING_BYTES_MAX + 1), "transaction_timeout": timedelta(minutes=1)}
         with pytest.raises(AssertionError, match="closed"):
-            await broker.client().ask(INIT_PRODUCER_ID, 4, {**fields, "producer_id": -1, "producer_epoch": -1})
+            await broker.client().request(INIT_PRODUCER_ID, 4, {**fields, "producer_id": -1, "producer_epoch": -1})
         fields["transactional_id"] = "t" * STRING_BYTES_MAX
         producer.client.send(INIT_PRODUCER_ID, 4, {**fields, "producer_id": -1, "producer_epoch": -1})
-        assert name_of((await producer.client.reply()).error_code) == "NONE"
+        assert name_of((await producer.client.next_response()).error_code) == "NONE"
 
     on_broker(run, PROPERTIES)

@@ -1,4 +1,4 @@
-"""Fetch: what consumers may see, how much at once, and how long they wait."""
+"""Fetch: visibility, size limits and long polling."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from lone_broker import LoneBroker, alone, batch, on_broker, three_replicas, turns
+from lone_broker import LoneBroker, batch, on_broker, run_ready, single_replica, three_replicas
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId
@@ -16,10 +16,10 @@ from fencepost.protocol.records import read_records
 FETCH = 1
 
 
-def fetch(*wanted: Any, max_wait_ms: int = 500, min_bytes: int = 1, max_bytes: int = 1 << 20, **more: Any) -> Any:
-    """The fields of a request; `wanted` are (topic, offset) or (topic, offset, fields of the partition)."""
+def fetch(*requested: Any, max_wait_ms: int = 500, min_bytes: int = 1, max_bytes: int = 1 << 20, **more: Any) -> Any:
+    """Return a request's fields. `requested` has (topic, offset) or (topic, offset, partition fields)."""
     topics = []
-    for topic, offset, *extra in wanted:
+    for topic, offset, *extra in requested:
         part = {"partition": 0, "fetch_offset": offset, "partition_max_bytes": 1 << 20, **(extra[0] if extra else {})}
         name = {"topic_id": topic} if isinstance(topic, UUID) else {"topic": topic}
         topics.append({**name, "partitions": [part]})
@@ -27,12 +27,12 @@ def fetch(*wanted: Any, max_wait_ms: int = 500, min_bytes: int = 1, max_bytes: i
     return {"max_wait": wait, "min_bytes": min_bytes, "max_bytes": max_bytes, "topics": topics, **more}
 
 
-def parts(reply: Any) -> list[Any]:
-    return [part for topic in reply.responses for part in topic.partitions]
+def parts(response: Any) -> list[Any]:
+    return [part for topic in response.responses for part in topic.partitions]
 
 
-def part_of(reply: Any) -> Any:
-    (part,) = parts(reply)
+def part_of(response: Any) -> Any:
+    (part,) = parts(response)
     return part
 
 
@@ -53,64 +53,64 @@ def append(broker: LoneBroker, topic: str, *records: bytes) -> None:
 
 
 @pytest.mark.parametrize("version", range(4, 19))
-def test_what_was_produced_is_fetched_in_every_version(version: int) -> None:
+def test_produced_records_are_fetched_in_every_version(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         topic_id = broker.add_topic("orders")
         append(broker, "orders", b"a", b"b")
         append(broker, "orders", b"c")
-        reply = await broker.client().ask(FETCH, version, fetch((topic_id if version >= 13 else "orders", 0)))
-        part = part_of(reply)
+        response = await broker.client().request(FETCH, version, fetch((topic_id if version >= 13 else "orders", 0)))
+        part = part_of(response)
         assert values(part) == [b"a", b"b", b"c"]
         assert (part.high_watermark, part.last_stable_offset, error_of(part)) == (3, 3, "NONE")
 
     on_broker(run)
 
 
-def test_a_fetch_at_the_end_waits_for_the_next_record() -> None:
+def test_fetch_at_log_end_waits_for_next_record() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
         client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000))
         before = broker.loop.time()
         broker.loop.call_later(0.3, append, broker, "orders", b"a")
-        reply = await client.reply()
-        assert values(part_of(reply)) == [b"a"]
+        response = await client.next_response()
+        assert values(part_of(response)) == [b"a"]
         assert broker.loop.time() - before < 0.35
         assert len(broker.context.deadlines) == 0
-        assert broker.replicas.watches._by_partition == {}, "nobody listens any more"
+        assert broker.replicas.watches._by_partition == {}, "the watch was removed"
 
     on_broker(run)
 
 
-def test_a_fetch_that_finds_nothing_is_answered_when_its_time_is_up() -> None:
+def test_empty_fetch_completes_after_max_wait() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         before = broker.loop.time()
-        reply = await broker.client().ask(FETCH, 12, fetch(("orders", 0), max_wait_ms=400))
-        assert values(part_of(reply)) == []
+        response = await broker.client().request(FETCH, 12, fetch(("orders", 0), max_wait_ms=400))
+        assert values(part_of(response)) == []
         assert 0.39 <= broker.loop.time() - before <= 0.45
 
     on_broker(run)
 
 
-def test_a_fetch_waits_until_there_are_as_many_bytes_as_it_wants() -> None:
+def test_fetch_waits_for_min_bytes() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
         client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000, min_bytes=200))
         read_bytes = broker.disk.read_bytes
         append(broker, "orders", b"a")
-        await turns()
-        assert client.replies() == []
-        assert broker.disk.read_bytes == read_bytes, "what cannot be enough was read"
+        await run_ready()
+        assert client.responses() == []
+        assert broker.disk.read_bytes == read_bytes, "the log must not be read below min_bytes"
         append(broker, "orders", b"b" * 150)
-        assert len(values(part_of(await client.reply()))) == 2
+        assert len(values(part_of(await client.next_response()))) == 2
 
     on_broker(run)
 
 
-def test_a_fetch_that_ends_with_a_segment_does_not_wait_for_more() -> None:
-    """There is as much as it wants, only not in one file."""
+def test_fetch_that_stops_at_segment_end_does_not_wait() -> None:
+    """`min_bytes` are available, but they span two segments."""
 
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
@@ -118,8 +118,8 @@ def test_a_fetch_that_ends_with_a_segment_does_not_wait_for_more() -> None:
         broker.partition("orders").log.roll()
         append(broker, "orders", b"b" * 1000)
         before = broker.loop.time()
-        reply = await broker.client().ask(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000, min_bytes=500))
-        assert values(part_of(reply)) == [b"a"]
+        response = await broker.client().request(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000, min_bytes=500))
+        assert values(part_of(response)) == [b"a"]
         assert broker.loop.time() - before < 0.1
 
     on_broker(run)
@@ -129,61 +129,63 @@ def test_a_fetch_that_ends_with_a_segment_does_not_wait_for_more() -> None:
     ("partition_max_bytes", "max_bytes", "min_bytes"),
     [(1000, 1 << 20, 1000), (1 << 20, 1000, 1000), (1 << 20, 900, 5000)],
 )
-def test_a_fetch_does_not_wait_for_more_than_fits(partition_max_bytes: int, max_bytes: int, min_bytes: int) -> None:
+def test_fetch_does_not_wait_for_more_than_max_bytes(partition_max_bytes: int, max_bytes: int, min_bytes: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         for _ in range(5):
             append(broker, "orders", b"x" * 400)
         client, began_ms = broker.client(), broker.runtime.clock.monotonic_ms()
-        wanted = ("orders", 0, {"partition_max_bytes": partition_max_bytes})
-        reply = await client.ask(FETCH, 12, fetch(wanted, max_wait_ms=5000, min_bytes=min_bytes, max_bytes=max_bytes))
-        assert len(values(part_of(reply))) >= 1
+        requested = ("orders", 0, {"partition_max_bytes": partition_max_bytes})
+        response = await client.request(
+            FETCH, 12, fetch(requested, max_wait_ms=5000, min_bytes=min_bytes, max_bytes=max_bytes)
+        )
+        assert len(values(part_of(response))) >= 1
         assert broker.runtime.clock.monotonic_ms() - began_ms < 100
 
     on_broker(run)
 
 
-def test_a_consumer_sees_nothing_above_the_high_watermark() -> None:
+def test_consumer_sees_nothing_above_high_watermark() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
         client = broker.client()
         append(broker, "orders", b"a")
         for isolation_level in (0, 1):
-            question = fetch(("orders", 0), max_wait_ms=0, isolation_level=isolation_level)
-            part = part_of(await client.ask(FETCH, 12, question))
+            request_fields = fetch(("orders", 0), max_wait_ms=0, isolation_level=isolation_level)
+            part = part_of(await client.request(FETCH, 12, request_fields))
             assert (values(part), part.high_watermark, error_of(part)) == ([], 0, "NONE")
         client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000))
-        await turns()
+        await run_ready()
         broker.change_partition("orders", 0, isr=(NodeId(1),))
-        assert values(part_of(await client.reply())) == [b"a"]
+        assert values(part_of(await client.next_response())) == [b"a"]
 
     on_broker(run)
 
 
-def test_the_first_batch_comes_whatever_its_size_and_the_limits_hold_for_the_rest() -> None:
+def test_only_first_batch_may_exceed_size_limits() -> None:
     async def run(broker: LoneBroker) -> None:
         for topic in ("a", "b"):
             broker.add_topic(topic)
             for _ in range(3):
                 append(broker, topic, b"x" * 1000)
         client = broker.client()
-        wanted = (("a", 0), ("b", 0))
-        small = parts(await client.ask(FETCH, 12, fetch(*wanted, max_bytes=10)))
+        requested = (("a", 0), ("b", 0))
+        small = parts(await client.request(FETCH, 12, fetch(*requested, max_bytes=10)))
         assert [len(values(part)) for part in small] == [1, 0]
-        some = parts(await client.ask(FETCH, 12, fetch(*wanted, max_bytes=2500)))
+        some = parts(await client.request(FETCH, 12, fetch(*requested, max_bytes=2500)))
         assert [len(values(part)) for part in some] == [2, 0]
         limit = {"partition_max_bytes": 1100}
-        each = parts(await client.ask(FETCH, 12, fetch(("a", 0, limit), ("b", 0, limit))))
+        each = parts(await client.request(FETCH, 12, fetch(("a", 0, limit), ("b", 0, limit))))
         assert [len(values(part)) for part in each] == [1, 1]
 
     on_broker(run)
 
 
-def test_errors_are_answered_at_once_each_for_its_partition() -> None:
+def test_partition_errors_complete_the_fetch_immediately() -> None:
     async def run(broker: LoneBroker) -> None:
-        broker.add_topic("mine", alone(UUID(int=5), leader_epoch=3))
+        broker.add_topic("mine", single_replica(UUID(int=5), leader_epoch=3))
         broker.add_topic("theirs", three_replicas(UUID(int=6), leader=2, leader_epoch=4))
-        wanted = (
+        requested = (
             ("nothing", 0),
             ("theirs", 0),
             ("mine", 99),
@@ -191,9 +193,9 @@ def test_errors_are_answered_at_once_each_for_its_partition() -> None:
             ("mine", 0, {"current_leader_epoch": 9}),
         )
         before = broker.loop.time()
-        reply = await broker.client().ask(FETCH, 12, fetch(*wanted, max_wait_ms=5000))
+        response = await broker.client().request(FETCH, 12, fetch(*requested, max_wait_ms=5000))
         assert broker.loop.time() - before < 0.1
-        assert [error_of(part) for part in parts(reply)] == [
+        assert [error_of(part) for part in parts(response)] == [
             "UNKNOWN_TOPIC_OR_PARTITION",
             "NOT_LEADER_OR_FOLLOWER",
             "OFFSET_OUT_OF_RANGE",
@@ -201,67 +203,69 @@ def test_errors_are_answered_at_once_each_for_its_partition() -> None:
             "UNKNOWN_LEADER_EPOCH",
         ]
         old = {"current_leader_epoch": 2}
-        reply = await broker.client().ask(FETCH, 16, fetch((UUID(int=6), 0), (UUID(int=8), 0), (UUID(int=5), 0, old)))
-        assert [error_of(part) for part in parts(reply)] == [
+        response = await broker.client().request(
+            FETCH, 16, fetch((UUID(int=6), 0), (UUID(int=8), 0), (UUID(int=5), 0, old))
+        )
+        assert [error_of(part) for part in parts(response)] == [
             "NOT_LEADER_OR_FOLLOWER",
             "UNKNOWN_TOPIC_ID",
             "FENCED_LEADER_EPOCH",
         ]
-        leaders = [(part.current_leader.leader_id, part.current_leader.leader_epoch) for part in parts(reply)]
+        leaders = [(part.current_leader.leader_id, part.current_leader.leader_epoch) for part in parts(response)]
         assert leaders == [(2, 4), (-1, -1), (1, 3)]
-        assert [(node.node_id, node.port) for node in reply.node_endpoints] == [(1, 9091), (2, 9092)]
+        assert [(node.node_id, node.port) for node in response.node_endpoints] == [(1, 9091), (2, 9092)]
 
     on_broker(run)
 
 
-def test_what_does_not_exist_does_not_keep_others_from_waiting() -> None:
+def test_unknown_partition_does_not_complete_the_fetch_early() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         before = broker.loop.time()
-        reply = await broker.client().ask(FETCH, 12, fetch(("nothing", 0), ("orders", 0), max_wait_ms=500))
-        assert [error_of(part) for part in parts(reply)] == ["UNKNOWN_TOPIC_OR_PARTITION", "NONE"]
+        response = await broker.client().request(FETCH, 12, fetch(("nothing", 0), ("orders", 0), max_wait_ms=500))
+        assert [error_of(part) for part in parts(response)] == ["UNKNOWN_TOPIC_OR_PARTITION", "NONE"]
         assert broker.loop.time() - before >= 0.5
-        await broker.client().ask(FETCH, 12, fetch(("nothing", 0), ("orders", 7), max_wait_ms=5000))
+        await broker.client().request(FETCH, 12, fetch(("nothing", 0), ("orders", 7), max_wait_ms=5000))
         assert broker.loop.time() - before < 1, "there is nothing to wait for"
 
     on_broker(run)
 
 
-def test_a_leader_that_is_deposed_answers_its_waiting_fetches() -> None:
+def test_delayed_fetch_gets_not_leader_after_leader_change() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
         client = broker.client()
         client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000))
-        await turns()
+        await run_ready()
         broker.change_partition("orders", 0, leader=NodeId(2), leader_epoch=1)
-        assert error_of(part_of(await client.reply(100))) == "NOT_LEADER_OR_FOLLOWER"
+        assert error_of(part_of(await client.next_response(100))) == "NOT_LEADER_OR_FOLLOWER"
 
     on_broker(run)
 
 
-def test_a_log_that_diverged_says_where() -> None:
+def test_fetch_from_diverged_log_returns_diverging_epoch() -> None:
     async def run(broker: LoneBroker) -> None:
-        broker.add_topic("orders", alone(UUID(int=9)))
+        broker.add_topic("orders", single_replica(UUID(int=9)))
         append(broker, "orders", b"a")
         broker.change_partition("orders", 0, leader_epoch=5)
         append(broker, "orders", b"b")
-        question = fetch(("orders", 2, {"last_fetched_epoch": 0}), max_wait_ms=5000)
-        part = part_of(await broker.client().ask(FETCH, 12, question))
+        request_fields = fetch(("orders", 2, {"last_fetched_epoch": 0}), max_wait_ms=5000)
+        part = part_of(await broker.client().request(FETCH, 12, request_fields))
         assert (part.diverging_epoch.epoch, part.diverging_epoch.end_offset) == (0, 1)
         assert values(part) == []
 
     on_broker(run)
 
 
-def test_a_client_that_goes_while_it_waits_leaves_nothing_behind() -> None:
+def test_disconnect_cancels_delayed_fetch() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         client = broker.client()
         client.send(FETCH, 12, fetch(("orders", 0), max_wait_ms=5000))
-        append(broker, "orders", b"a")  # it moves in the very turn in which the client goes
+        append(broker, "orders", b"a")  # in the same loop iteration as the disconnect
         client.connection.connection_lost(None)
-        await turns()
+        await run_ready()
         assert len(broker.context.deadlines) == 0
-        assert client.replies() == []
+        assert client.responses() == []
 
     on_broker(run)

@@ -1,4 +1,4 @@
-"""The group APIs on one broker, in every version: what travels, and what clients are told when things are not so."""
+"""The group APIs on one broker, in every version, including coordinator failover and errors."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from lone_broker import Client, LoneBroker, batch, on_broker, registration, turns
+from lone_broker import Client, LoneBroker, batch, on_broker, registration, run_ready
 from msgspec.structs import replace
 
 from fencepost.base.ids import NodeId
@@ -19,7 +19,7 @@ OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROU
 DESCRIBE_GROUPS, LIST_GROUPS, DELETE_GROUPS, OFFSET_DELETE, METADATA, PRODUCE = 15, 16, 42, 47, 3, 0
 PROPERTIES = {"offsets.topic.num.partitions": "4", "group.initial.rebalance.delay.ms": "10"}
 VERSIONS = range(11)
-"""Each API is asked in this version, or in the nearest that it has."""
+"""Each API is tested in this version, or in the nearest one that it has."""
 
 
 def error_of(message: Any) -> str:
@@ -33,22 +33,22 @@ def nearest(api_key: int, version: int) -> int:
 
 
 class GroupClient:
-    """Speaks one version of everything, and hides where versions put things."""
+    """Sends every API in one version, and hides the differences between versions."""
 
     def __init__(self, broker: LoneBroker, version: int) -> None:
         self.broker = broker
         self.client: Client = broker.client()
         self.version = version
 
-    async def ask(self, api_key: int, fields: dict[str, Any]) -> Any:
-        return await self.client.ask(api_key, nearest(api_key, self.version), fields)
+    async def request(self, api_key: int, fields: dict[str, Any]) -> Any:
+        return await self.client.request(api_key, nearest(api_key, self.version), fields)
 
     async def prepare(self) -> None:
-        """A cluster of one broker, with a topic and a coordinator."""
+        """Set up a one-broker cluster with a topic and a coordinator."""
         self.broker.set_image(replace(self.broker.image, offset=2, brokers={1: registration(1)}))
         self.broker.add_topic("orders")
-        await self.ask(FIND_COORDINATOR, {"key": "g", "coordinator_keys": ("g",)})
-        await turns()
+        await self.request(FIND_COORDINATOR, {"key": "g", "coordinator_keys": ("g",)})
+        await run_ready()
 
     async def join(self, member_id: str = "", **changes: Any) -> Any:
         fields = {
@@ -60,16 +60,16 @@ class GroupClient:
             "protocols": ({"name": "range", "metadata": b"who knows"},),
             **changes,
         }
-        reply = await self.ask(JOIN_GROUP, fields)
-        if error_of(reply) == "MEMBER_ID_REQUIRED" and not member_id:
-            return await self.join(reply.member_id, **changes)
-        return reply
+        response = await self.request(JOIN_GROUP, fields)
+        if error_of(response) == "MEMBER_ID_REQUIRED" and not member_id:
+            return await self.join(response.member_id, **changes)
+        return response
 
     async def sync(self, member_id: str, generation: int, share: bytes) -> Any:
         assignments = ({"member_id": member_id, "assignment": share},)
         fields = {"group_id": "g", "member_id": member_id, "generation_id": generation, "assignments": assignments}
         protocol = {"protocol_type": "consumer", "protocol_name": "range"}
-        return await self.ask(SYNC_GROUP, {**fields, **protocol})
+        return await self.request(SYNC_GROUP, {**fields, **protocol})
 
     async def commit(self, offset: int, member_id: str = "", generation: int = -1, **more: Any) -> str:
         version = nearest(OFFSET_COMMIT, self.version)
@@ -82,28 +82,28 @@ class GroupClient:
             "retention_time": timedelta(milliseconds=-1),
             "topics": (topic,),
         }
-        reply = await self.client.ask(OFFSET_COMMIT, version, fields)
-        return error_of(reply.topics[0].partitions[0])
+        response = await self.client.request(OFFSET_COMMIT, version, fields)
+        return error_of(response.topics[0].partitions[0])
 
     async def fetch(self, *, everything: bool = False) -> list[tuple[str, int, str | None]]:
-        """Return (topic, offset, note) of every partition of the answer."""
+        """Return (topic, offset, metadata) for each partition in the response."""
         version = nearest(OFFSET_FETCH, self.version)
         orders = self.broker.image.topics["orders"]
         topic = {"name": "orders", "topic_id": orders.topic_id, "partition_indexes": (0,)}
         topics = None if everything else (topic,)
         group = {"group_id": "g", "topics": topics}
-        reply = await self.client.ask(OFFSET_FETCH, version, group if version < 8 else {"groups": (group,)})
-        answer = reply if version < 8 else reply.groups[0]
-        assert version < 2 or error_of(answer) == "NONE"
+        response = await self.client.request(OFFSET_FETCH, version, group if version < 8 else {"groups": (group,)})
+        result = response if version < 8 else response.groups[0]
+        assert version < 2 or error_of(result) == "NONE"
         found = []
-        for each in answer.topics:
+        for each in result.topics:
             name = each.name if version < 10 else self.broker.image.topic_names[each.topic_id]
             found += [(name, part.committed_offset, part.metadata) for part in each.partitions]
         return found
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_member_joins_syncs_lives_commits_and_leaves(version: int) -> None:
+def test_member_joins_syncs_heartbeats_commits_and_leaves(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, version)
         await client.prepare()
@@ -114,22 +114,22 @@ def test_a_member_joins_syncs_lives_commits_and_leaves(version: int) -> None:
         assert [(member.member_id, member.metadata) for member in joined.members] == [(joined.member_id, b"who knows")]
         synced = await client.sync(joined.member_id, 1, b"all of it")
         assert (error_of(synced), synced.assignment) == ("NONE", b"all of it")
-        who = {"group_id": "g", "member_id": joined.member_id, "generation_id": 1}
-        assert error_of(await client.ask(HEARTBEAT, who)) == "NONE"
+        member_fields = {"group_id": "g", "member_id": joined.member_id, "generation_id": 1}
+        assert error_of(await client.request(HEARTBEAT, member_fields)) == "NONE"
         assert await client.commit(42, joined.member_id, 1, committed_metadata="note") == "NONE"
         assert await client.fetch() == [("orders", 42, "note")]
-        described = (await client.ask(DESCRIBE_GROUPS, {"groups": ("g",)})).groups[0]
+        described = (await client.request(DESCRIBE_GROUPS, {"groups": ("g",)})).groups[0]
         assert (described.group_state, described.protocol_type, described.protocol_data) == (
             "Stable", "consumer", "range",
         )  # fmt: skip
         (member,) = described.members
         assert (member.client_id, member.client_host, member.member_assignment) == ("test", "/test", b"all of it")
-        listed = (await client.ask(LIST_GROUPS, {})).groups
+        listed = (await client.request(LIST_GROUPS, {})).groups
         assert [(group.group_id, group.protocol_type) for group in listed] == [("g", "consumer")]
-        left = await client.ask(LEAVE_GROUP, {**who, "members": ({"member_id": joined.member_id},)})
+        left = await client.request(LEAVE_GROUP, {**member_fields, "members": ({"member_id": joined.member_id},)})
         assert error_of(left) == "NONE"
-        assert error_of(await client.ask(HEARTBEAT, who)) == "UNKNOWN_MEMBER_ID"
-        deleted = await client.ask(DELETE_GROUPS, {"groups_names": ("g", "h")})
+        assert error_of(await client.request(HEARTBEAT, member_fields)) == "UNKNOWN_MEMBER_ID"
+        deleted = await client.request(DELETE_GROUPS, {"groups_names": ("g", "h")})
         assert [error_of(result) for result in deleted.results] == ["NONE", "GROUP_ID_NOT_FOUND"]
         assert await client.fetch() == [("orders", -1, "")]
 
@@ -137,7 +137,7 @@ def test_a_member_joins_syncs_lives_commits_and_leaves(version: int) -> None:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_offsets_of_a_group_without_members_are_remembered_and_listed(version: int) -> None:
+def test_offsets_of_empty_group_are_committed_fetched_and_deleted(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, version)
         await client.prepare()
@@ -145,41 +145,41 @@ def test_offsets_of_a_group_without_members_are_remembered_and_listed(version: i
         assert await client.commit(7) == "NONE"
         if version >= 2:
             assert await client.fetch(everything=True) == [("orders", 7, "")]
-        asked = {"group_id": "g", "topics": ({"name": "orders", "partitions": ({"partition_index": 0},)},)}
-        reply = await client.ask(OFFSET_DELETE, asked)
-        assert error_of(reply.topics[0].partitions[0]) == "NONE"
+        request_fields = {"group_id": "g", "topics": ({"name": "orders", "partitions": ({"partition_index": 0},)},)}
+        response = await client.request(OFFSET_DELETE, request_fields)
+        assert error_of(response.topics[0].partitions[0]) == "NONE"
         assert await client.fetch() == [("orders", -1, "")]
 
     on_broker(run, PROPERTIES)
 
 
-def test_who_asks_the_wrong_broker_is_told_so() -> None:
+def test_wrong_broker_returns_not_coordinator() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
-        move(broker, 2, 1)
+        move_coordinator(broker, 2, 1)
         assert error_of(await client.join()) == "NOT_COORDINATOR"
         assert await client.commit(1) == "NOT_COORDINATOR"
-        assert error_of(await client.ask(HEARTBEAT, {"group_id": "g", "member_id": "m"})) == "NOT_COORDINATOR"
-        assert (await client.ask(LIST_GROUPS, {})).groups == ()
+        assert error_of(await client.request(HEARTBEAT, {"group_id": "g", "member_id": "m"})) == "NOT_COORDINATOR"
+        assert (await client.request(LIST_GROUPS, {})).groups == ()
 
     on_broker(run, PROPERTIES)
 
 
-def test_a_leader_that_comes_back_knows_what_was_committed() -> None:
+def test_reelected_coordinator_reloads_committed_offsets() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         assert await client.commit(7) == "NONE"
-        move(broker, 2, 1)
-        move(broker, 1, 2)
-        await turns()
+        move_coordinator(broker, 2, 1)
+        move_coordinator(broker, 1, 2)
+        await run_ready()
         assert await client.fetch() == [("orders", 7, "")]
 
     on_broker(run, PROPERTIES)
 
 
-def test_who_comes_while_the_log_is_read_is_asked_to_come_again_and_members_live_on(
+def test_loading_coordinator_rejects_commits_but_accepts_heartbeats(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(hosted_shard, "LOAD_BYTES", 1)  # one record at a time
@@ -189,10 +189,10 @@ def test_who_comes_while_the_log_is_read_is_asked_to_come_again_and_members_live
         await client.prepare()
         for offset in range(10):
             assert await client.commit(offset) == "NONE"
-        move(broker, 2, 1)
-        move(broker, 1, 2)
+        move_coordinator(broker, 2, 1)
+        move_coordinator(broker, 1, 2)
         commit = asyncio.create_task(client.commit(8))
-        beat = asyncio.create_task(member.ask(HEARTBEAT, {"group_id": "g", "member_id": "m"}))
+        beat = asyncio.create_task(member.request(HEARTBEAT, {"group_id": "g", "member_id": "m"}))
         assert await commit == "COORDINATOR_LOAD_IN_PROGRESS"
         assert error_of(await beat) == "NONE"
         await asyncio.sleep(1)
@@ -202,84 +202,84 @@ def test_who_comes_while_the_log_is_read_is_asked_to_come_again_and_members_live
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_coordinator_that_may_have_been_replaced_tells_no_offsets(version: int) -> None:
+def test_possibly_fenced_coordinator_returns_no_offsets(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, version)
         await client.prepare()
         assert await client.commit(42) == "NONE"
         assert await client.fetch() == [("orders", 42, "")]
-        broker.is_cut_off = True
+        broker.is_partitioned = True
         used = nearest(OFFSET_FETCH, version)
         topic = {"name": "orders", "topic_id": broker.image.topics["orders"].topic_id, "partition_indexes": (0,)}
         group = {"group_id": "g", "topics": (topic,)}
-        reply = await client.ask(OFFSET_FETCH, group if used < 8 else {"groups": (group,)})
-        answer = reply if used < 8 else reply.groups[0]
+        response = await client.request(OFFSET_FETCH, group if used < 8 else {"groups": (group,)})
+        result = response if used < 8 else response.groups[0]
         if used > 1:
-            assert (error_of(answer), answer.topics) == ("NOT_COORDINATOR", ())
+            assert (error_of(result), result.topics) == ("NOT_COORDINATOR", ())
         else:
-            part = answer.topics[0].partitions[0]
+            part = result.topics[0].partitions[0]
             assert (error_of(part), part.committed_offset) == ("NOT_COORDINATOR", -1)
         waiting = asyncio.create_task(client.fetch())
-        await turns()
+        await run_ready()
         assert not waiting.done(), "its heartbeats may only be late"
-        broker.is_cut_off = False
+        broker.is_partitioned = False
         assert await waiting == [("orders", 42, "")]
 
     on_broker(run, PROPERTIES)
 
 
-def test_a_topic_that_a_coordinator_hears_of_while_it_answers_is_not_known_yet() -> None:
+def test_topic_created_during_offset_fetch_gets_unknown_topic_id() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 10)
         await client.prepare()
-        broker.is_cut_off = True
+        broker.is_partitioned = True
         topic = {"topic_id": UUID(int=len(broker.image.topics) + 1), "partition_indexes": (0,)}
         client.client.send(OFFSET_FETCH, 10, {"groups": ({"group_id": "g", "topics": (topic,)},)})
-        await turns()
+        await run_ready()
         assert broker.add_topic("new") == topic["topic_id"]
-        broker.is_cut_off = False
-        answer = (await client.client.reply()).groups[0]
-        assert error_of(answer.topics[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
+        broker.is_partitioned = False
+        result = (await client.client.next_response()).groups[0]
+        assert error_of(result.topics[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
 
     on_broker(run, PROPERTIES)
 
 
-def test_a_coordinator_whose_log_is_damaged_sends_clients_elsewhere() -> None:
+def test_coordinator_with_corrupt_log_returns_not_coordinator() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         assert await client.commit(7) == "NONE"
-        move(broker, 2, 1)
+        move_coordinator(broker, 2, 1)
         for path, content in broker.disk.files.items():
             if path.startswith("__consumer_offsets-") and path.endswith(".log") and content:
                 content[61:] = bytes(len(content) - 61)
-        move(broker, 1, 2)
-        await turns()
+        move_coordinator(broker, 1, 2)
+        await run_ready()
         assert await client.commit(8) == "NOT_COORDINATOR"
 
     on_broker(run, PROPERTIES)
 
 
-def move(broker: LoneBroker, leader: int, epoch: int) -> None:
-    """Let somebody else lead the offsets topic."""
+def move_coordinator(broker: LoneBroker, leader: int, epoch: int) -> None:
+    """Change the leader of all partitions of the offsets topic."""
     for number in range(4):
         broker.change_partition("__consumer_offsets", number, leader=NodeId(leader), leader_epoch=epoch)
 
 
-def test_who_waits_for_a_rebalance_is_sent_to_the_new_coordinator() -> None:
+def test_pending_join_gets_not_coordinator_after_failover() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         waiting = asyncio.create_task(client.join(group_instance_id="i"))
-        await turns()
+        await run_ready()
         assert not waiting.done()
-        move(broker, 2, 1)
+        move_coordinator(broker, 2, 1)
         assert error_of(await waiting) == "NOT_COORDINATOR"
 
     on_broker(run, PROPERTIES)
 
 
-def test_nothing_is_acknowledged_or_told_before_all_replicas_in_sync_have_it() -> None:
+def test_offset_commit_and_fetch_wait_for_all_in_sync_replicas() -> None:
     async def run(broker: LoneBroker) -> None:
         client, reader = GroupClient(broker, 9), GroupClient(broker, 9)
         await client.prepare()
@@ -298,7 +298,7 @@ def test_nothing_is_acknowledged_or_told_before_all_replicas_in_sync_have_it() -
     on_broker(run, PROPERTIES)
 
 
-def test_a_commit_that_does_not_get_through_in_time_may_be_tried_again() -> None:
+def test_commit_timeout_returns_coordinator_not_available() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
@@ -312,24 +312,24 @@ def test_a_commit_that_does_not_get_through_in_time_may_be_tried_again() -> None
     on_broker(run, PROPERTIES)
 
 
-def test_a_commit_for_a_topic_that_does_not_exist_is_refused_beside_others() -> None:
+def test_commit_for_unknown_topic_fails_without_affecting_others() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         part = {"partition_index": 0, "committed_offset": 1}
         topics = tuple({"name": name, "partitions": (part,)} for name in ("orders", "nothing"))
-        asked = {"group_id": "g", "generation_id_or_member_epoch": -1, "topics": topics}
-        reply = await client.ask(OFFSET_COMMIT, asked)
-        errors = [error_of(topic.partitions[0]) for topic in reply.topics]
+        request_fields = {"group_id": "g", "generation_id_or_member_epoch": -1, "topics": topics}
+        response = await client.request(OFFSET_COMMIT, request_fields)
+        errors = [error_of(topic.partitions[0]) for topic in response.topics]
         assert errors == ["NONE", "UNKNOWN_TOPIC_OR_PARTITION"]
-        stranger = {"topic_id": UUID(int=77), "partitions": (part,)}
-        reply = await client.client.ask(OFFSET_COMMIT, 10, {**asked, "topics": (stranger,)})
-        assert error_of(reply.topics[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
+        unknown_topic = {"topic_id": UUID(int=77), "partitions": (part,)}
+        response = await client.client.request(OFFSET_COMMIT, 10, {**request_fields, "topics": (unknown_topic,)})
+        assert error_of(response.topics[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
 
     on_broker(run, PROPERTIES)
 
 
-def test_a_deleted_topic_takes_its_offsets_along() -> None:
+def test_deleting_a_topic_deletes_its_offsets() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 7)
         await client.prepare()
@@ -342,13 +342,13 @@ def test_a_deleted_topic_takes_its_offsets_along() -> None:
     on_broker(run, PROPERTIES)
 
 
-def test_a_topic_that_was_made_anew_meanwhile_has_no_offsets() -> None:
+def test_topic_recreated_in_one_metadata_update_has_no_offsets() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 7)
         await client.prepare()
         assert await client.commit(7) == "NONE"
-        deleted, anew = broker.image.topics["orders"], UUID(int=77)  # all in one snapshot of the metadata
-        topic = replace(deleted, topic_id=anew, partitions=(replace(deleted.partitions[0], topic_id=anew),))
+        deleted, new_id = broker.image.topics["orders"], UUID(int=77)  # deleted and recreated in one metadata update
+        topic = replace(deleted, topic_id=new_id, partitions=(replace(deleted.partitions[0], topic_id=new_id),))
         topics = {**broker.image.topics, "orders": topic}
         broker.set_image(replace(broker.image, offset=broker.image.offset + 1, topics=topics))
         assert await client.fetch() == [("orders", -1, "")]
@@ -356,16 +356,16 @@ def test_a_topic_that_was_made_anew_meanwhile_has_no_offsets() -> None:
     on_broker(run, PROPERTIES)
 
 
-def test_offsets_of_a_topic_that_was_deleted_while_nobody_coordinated_go_when_somebody_does() -> None:
+def test_offsets_of_topic_deleted_while_unloaded_are_deleted_on_load() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 7)
         await client.prepare()
         assert await client.commit(7) == "NONE"
-        move(broker, 2, 1)
+        move_coordinator(broker, 2, 1)
         topics = {name: topic for name, topic in broker.image.topics.items() if name != "orders"}
         broker.set_image(replace(broker.image, offset=broker.image.offset + 1, topics=topics))
-        move(broker, 1, 2)
-        await turns()
+        move_coordinator(broker, 1, 2)
+        await run_ready()
         broker.add_topic("orders")
         assert await client.fetch() == [("orders", -1, "")]
 
@@ -384,45 +384,45 @@ def test_groups_are_listed_by_state_and_type() -> None:
             (("Stable",), (), []),
             ((), ("consumer",), []),
         ):
-            reply = await client.ask(LIST_GROUPS, {"states_filter": states, "types_filter": types})
-            assert [group.group_id for group in reply.groups] == expected
-            assert all((group.group_state, group.group_type) == ("Empty", "classic") for group in reply.groups)
+            response = await client.request(LIST_GROUPS, {"states_filter": states, "types_filter": types})
+            assert [group.group_id for group in response.groups] == expected
+            assert all((group.group_state, group.group_type) == ("Empty", "classic") for group in response.groups)
 
     on_broker(run, PROPERTIES)
 
 
-def test_the_offsets_topic_is_internal() -> None:
+def test_offsets_topic_is_internal() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
-        reply = await client.ask(METADATA, {"topics": None})
-        assert {topic.name: topic.is_internal for topic in reply.topics} == {
+        response = await client.request(METADATA, {"topics": None})
+        assert {topic.name: topic.is_internal for topic in response.topics} == {
             "__consumer_offsets": True, "orders": False,
         }  # fmt: skip
 
     on_broker(run, PROPERTIES)
 
 
-def test_clients_do_not_write_to_the_offsets_topic() -> None:
+def test_produce_to_offsets_topic_is_rejected() -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         part = {"index": 0, "records": batch(b"forged")}
         topics = ({"name": "__consumer_offsets", "partition_data": (part,)},)
-        asked = {"acks": -1, "timeout": timedelta(seconds=1), "topic_data": topics, "transactional_id": None}
-        reply = await client.ask(PRODUCE, asked)
-        assert error_of(reply.responses[0].partition_responses[0]) == "INVALID_TOPIC_EXCEPTION"
+        request_fields = {"acks": -1, "timeout": timedelta(seconds=1), "topic_data": topics, "transactional_id": None}
+        response = await client.request(PRODUCE, request_fields)
+        assert error_of(response.responses[0].partition_responses[0]) == "INVALID_TOPIC_EXCEPTION"
         assert broker.partition("__consumer_offsets").log.log_end_offset == 0
 
     on_broker(run, PROPERTIES)
 
 
 @pytest.mark.parametrize("api_key", [JOIN_GROUP, SYNC_GROUP, HEARTBEAT, LEAVE_GROUP, OFFSET_DELETE])
-def test_a_group_needs_a_name(api_key: int) -> None:
+def test_empty_group_id_gets_invalid_group_id(api_key: int) -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 9)
         await client.prepare()
         protocol = {"protocol_type": "consumer", "protocol_name": "range"} if api_key == SYNC_GROUP else {}
-        assert error_of(await client.ask(api_key, {"group_id": "", **protocol})) == "INVALID_GROUP_ID"
+        assert error_of(await client.request(api_key, {"group_id": "", **protocol})) == "INVALID_GROUP_ID"
 
     on_broker(run, PROPERTIES)

@@ -16,7 +16,7 @@ from fencepost.server.broker.apis.fetch import _FetchAttempt
 
 @pytest.mark.parametrize("version", [4, 5, 9, 11, 12, 18])
 @pytest.mark.parametrize("isolation_level", [0, 1])
-def test_responses_equal_those_of_the_full_read(version: int, isolation_level: int, monkeypatch: Any) -> None:
+def test_idle_fetch_response_equals_full_read(version: int, isolation_level: int, monkeypatch: Any) -> None:
     async def run(broker: LoneBroker) -> None:
         topic_id = broker.add_topic("orders")
         append(broker, "orders", b"a", b"b")
@@ -27,12 +27,12 @@ def test_responses_equal_those_of_the_full_read(version: int, isolation_level: i
             | ({"last_fetched_epoch": fetched_epoch} if version >= 12 else {})
             for number, offset, epoch, fetched_epoch in product((0, 7), (0, 2, 3), (-1, 0, 1), (-1, 0, 1))
         ]
-        quick = await broker.client().ask(FETCH, version, request)
+        quick = await broker.client().request(FETCH, version, request)
         monkeypatch.setattr(
             _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
         )
         assert len(parts(quick)) == 54
-        assert quick == await broker.client().ask(FETCH, version, request)
+        assert quick == await broker.client().request(FETCH, version, request)
 
     on_broker(run)
 
@@ -46,7 +46,7 @@ CHANGES = {
 
 
 @pytest.mark.parametrize("change", CHANGES)
-def test_a_cached_result_does_not_outlive_a_change(change: str, monkeypatch: Any) -> None:
+def test_cached_idle_result_is_invalidated_by_a_change(change: str, monkeypatch: Any) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         append(broker, "orders", b"a", b"b")
@@ -57,19 +57,19 @@ def test_a_cached_result_does_not_outlive_a_change(change: str, monkeypatch: Any
             "fencepost.server.broker.apis.fetch.decode_fetch_request",
             lambda version, body: decode(version, bytes(body)),
         )
-        before = await broker.client().ask(FETCH, 12, request)
+        before = await broker.client().request(FETCH, 12, request)
         assert broker.partition("orders").idle_fetch is not None
         CHANGES[change](broker)
-        after = await broker.client().ask(FETCH, 12, request)
+        after = await broker.client().request(FETCH, 12, request)
         monkeypatch.setattr(
             _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
         )
-        assert before != after == await broker.client().ask(FETCH, 12, request)
+        assert before != after == await broker.client().request(FETCH, 12, request)
 
     on_broker(run)
 
 
-def test_tagged_and_truncated_partitions_of_a_long_request() -> None:
+def test_fetch_request_decodes_tagged_fields_and_rejects_truncation() -> None:
     rows = [number.to_bytes(4, "big") + bytes(28) + (b"\1\x09\2ab" if number == 2 else b"\0") for number in range(5)]
     body = bytes(25) + b"\2\2t\6" + b"".join(rows) + b"\0\1\1\0"
     ((_, partitions),) = decode_fetch_request(12, memoryview(body)).topics
@@ -79,7 +79,7 @@ def test_tagged_and_truncated_partitions_of_a_long_request() -> None:
             decode_fetch_request(12, memoryview(body[:size]))
 
 
-def test_one_record_wakes_every_fetch_of_many_partitions() -> None:
+def test_one_record_wakes_all_multi_partition_fetches() -> None:
     async def run(broker: LoneBroker) -> None:
         topics = [f"t{number}" for number in range(20)]
         for topic in topics:
@@ -90,7 +90,7 @@ def test_one_record_wakes_every_fetch_of_many_partitions() -> None:
         before = broker.loop.time()
         broker.loop.call_later(0.3, append, broker, "t19", b"a")
         for client in clients:
-            assert [values(part) for part in parts(await client.reply())] == [[]] * 19 + [[b"a"]]
+            assert [values(part) for part in parts(await client.next_response())] == [[]] * 19 + [[b"a"]]
         assert broker.loop.time() - before < 1, "virtual time"
 
     on_broker(run)

@@ -1,18 +1,18 @@
-"""What becomes of a sync when its partition goes offline meanwhile, or whoever asked for it goes away."""
+"""Flushes whose partition goes offline, or whose caller is cancelled."""
 
 from __future__ import annotations
 
 import asyncio
 
 import pytest
-from lone_broker import EPOCH_MS, LoneBroker, batch, on_broker, turns
+from lone_broker import EPOCH_MS, LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import DiskError
 from fencepost.server.node.log_flusher import LogFlusher
 
 
-def test_a_flush_fails_when_the_partition_goes_offline_meanwhile() -> None:
+def test_flush_fails_when_partition_goes_offline() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         partition = broker.partition("orders")
@@ -26,8 +26,8 @@ def test_a_flush_fails_when_the_partition_goes_offline_meanwhile() -> None:
     on_broker(run)
 
 
-def test_a_sync_commits_also_when_nobody_waits_for_it_any_more() -> None:
-    """A follower's fetch loop ends when it is to lead; what it had begun to sync is of use to the leader."""
+def test_flush_advances_high_watermark_after_caller_is_cancelled() -> None:
+    """A follower's fetch loop is cancelled when it becomes leader, and the leader still needs that flush."""
 
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
@@ -38,7 +38,7 @@ def test_a_sync_commits_also_when_nobody_waits_for_it_any_more() -> None:
         flush = asyncio.ensure_future(flusher.flush(partition))
         await asyncio.sleep(0)
         flush.cancel()
-        await turns()
+        await run_ready()
         assert partition.high_watermark == 1
 
     on_broker(run, {"log.flush.interval.messages": "1"})

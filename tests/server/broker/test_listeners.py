@@ -1,4 +1,4 @@
-"""A client is told the addresses of the listener that it came in by, whatever it asks."""
+"""Multiple listeners: their configs, and the addresses that each one advertises."""
 
 from __future__ import annotations
 
@@ -19,16 +19,16 @@ METADATA, FIND_COORDINATOR, DESCRIBE_CLUSTER, PRODUCE = 3, 10, 60, 0
 INSIDE = Listener("INSIDE", 29092)
 
 
-def test_each_listener_has_addresses_of_its_own() -> None:
+def test_each_listener_advertises_its_own_addresses() -> None:
     async def run(broker: LoneBroker) -> None:
         inside = {n: replace(registration(n), listeners={"INSIDE": Endpoint(f"b{n}", 29092)}) for n in (1, 2, 3)}
         broker.set_image(replace(broker.image, offset=2, brokers=inside))
         broker.add_topic("__consumer_offsets", three_replicas(UUID(int=9), leader=2))
         for listener, expected in ((None, ("host-2", 9092)), (INSIDE, ("b2", 29092))):
             client = broker.client(listener)
-            metadata = await client.ask(METADATA, 12, {"topics": None})
-            cluster = await client.ask(DESCRIBE_CLUSTER, 1, {})
-            found = await client.ask(FIND_COORDINATOR, 3, {"key": "shop", "key_type": 0})
+            metadata = await client.request(METADATA, 12, {"topics": None})
+            cluster = await client.request(DESCRIBE_CLUSTER, 1, {})
+            found = await client.request(FIND_COORDINATOR, 3, {"key": "shop", "key_type": 0})
             assert [(each.host, each.port) for each in (metadata.brokers[1], cluster.brokers[1], found)] == [
                 expected
             ] * 3
@@ -36,21 +36,21 @@ def test_each_listener_has_addresses_of_its_own() -> None:
     on_broker(run)
 
 
-def test_only_further_listeners_are_written_down() -> None:
+def test_broker_record_stores_only_additional_listeners() -> None:
     plain = registration(1)
     assert not broker_record(plain).register_broker.listeners
     two = replace(plain, listeners={"INSIDE": Endpoint("b1", 29092)})
     assert read_broker(broker_record(two).register_broker) == two
 
 
-def test_a_node_keeps_its_listeners_on_the_way_to_its_process() -> None:
+def test_node_config_round_trips_listeners() -> None:
     config = NodeConfig("id", NodeId(1), "b1", True, False, "127.0.0.1", 1, (), kafka_port=9092)
     assert [(each.name, each.port) for each in config.kafka_listeners] == [("PLAINTEXT", 9092)]
     two = dataclasses.replace(config, listeners=(*config.kafka_listeners, INSIDE))
     assert NodeConfig.from_json(two.to_json()).kafka_listeners == two.kafka_listeners
 
 
-def test_listeners_are_read_as_kafka_writes_them() -> None:
+def test_listeners_are_parsed_in_kafka_syntax() -> None:
     found = parse_listeners(
         "HOST://:9092,SSL://0.0.0.0:9093,AUTH://:9094,SIX://[::1]:9095",
         "HOST://localhost:19092,AUTH://[::1]:9094",
@@ -68,13 +68,13 @@ def test_listeners_are_read_as_kafka_writes_them() -> None:
     assert written["listener.security.protocol.map"] == "HOST:PLAINTEXT,SSL:SSL,AUTH:SASL_SSL,SIX:PLAINTEXT"
 
 
-def test_clients_are_told_where_a_listener_listens_unless_something_else_is_advertised() -> None:
+def test_advertised_address_defaults_to_the_bound_address() -> None:
     listeners = parse_listeners("A://localhost:1,B://0.0.0.0:2,C://:3,D://localhost:4", "D://shop:5")
     assert [each.told("b1") for each in listeners] == [("localhost", 1), ("b1", 2), ("b1", 3), ("shop", 5)]
 
 
 @pytest.mark.parametrize(
-    ("written", "complaint"),
+    ("written", "message"),
     [
         (("9092",), "'9092' is not written as NAME://host:port"),
         (("A://:0",), "'A://:0' is not written as NAME://host:port"),
@@ -86,12 +86,12 @@ def test_clients_are_told_where_a_listener_listens_unless_something_else_is_adve
     ],
     ids=str,
 )
-def test_a_slip_in_listeners_is_named(written: tuple[str, ...], complaint: str) -> None:
-    with pytest.raises(ValueError, match=re.escape(complaint)):
+def test_invalid_listener_config_gets_specific_error(written: tuple[str, ...], message: str) -> None:
+    with pytest.raises(ValueError, match=re.escape(message)):
         parse_listeners(*written)
 
 
-def test_further_brokers_of_a_machine_listen_one_port_up() -> None:
+def test_listener_ports_are_offset_for_additional_brokers() -> None:
     assert Listener("HOST", 9092, advertised_host="a", advertised_port=80).up_by(2) == Listener(
         "HOST", 9094, advertised_host="a", advertised_port=82
     )

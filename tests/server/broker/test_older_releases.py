@@ -1,4 +1,4 @@
-"""A broker that passes for an older release of Kafka: what it lists is what it serves, and nothing newer."""
+"""A broker that emulates an older Kafka release advertises and serves only that release's versions."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from kafka.protocol.broker_version_data import BROKER_API_VERSIONS
-from lone_broker import LoneBroker, on_broker, turns
+from lone_broker import LoneBroker, on_broker, run_ready
 
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.kafka_releases import RELEASES, newest_version
@@ -17,25 +17,25 @@ API_VERSIONS, METADATA, FETCH = 18, 3, 1
 
 
 def observed(release: str) -> dict[int, tuple[int, int]]:
-    """What a real broker of a release lists, as another client's authors have written it down."""
+    """Return the API versions of a real broker of this release, as recorded by kafka-python."""
     found: dict[int, tuple[int, int]] = BROKER_API_VERSIONS[tuple(int(part) for part in release.split("."))]
     return found
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_no_api_is_newer_than_the_releases_own(release: str) -> None:
+def test_served_versions_match_the_emulated_release(release: str) -> None:
     real = observed(release)
     served = served_apis(release)
     for api in APIS:
         oldest, newest = real.get(api.key, (0, -1))
         if newest < api.oldest:
-            assert api.key not in served, f"{api.name} was not there yet"
+            assert api.key not in served, f"{api.name} did not exist in this release"
         else:
             assert served[api.key].newest == min(newest, api.newest), api.name
             assert served[api.key].oldest == api.oldest >= oldest or release >= "4.0", api.name
 
 
-def test_versions_only_grow() -> None:
+def test_newest_version_never_decreases_across_releases() -> None:
     for api in APIS:
         versions = [newest_version(api.key, release) for release in RELEASES]
         known = [version for version in versions if version is not None]
@@ -43,35 +43,35 @@ def test_versions_only_grow() -> None:
 
 
 @pytest.mark.parametrize(("release", "version"), [("0.11", 0), ("2.0", 2), ("2.8", 3), ("4.0", 4)])
-def test_the_list_is_what_clients_are_told(release: str, version: int) -> None:
+def test_api_versions_lists_the_emulated_release(release: str, version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         names = {} if version < 3 else {"client_software_name": "a", "client_software_version": "1"}
-        reply = await broker.client().ask(API_VERSIONS, version, names)
-        told = {row.api_key: row.max_version for row in reply.api_keys}
-        assert told == {key: api.newest for key, api in served_apis(release).items()}
-        assert bool(getattr(reply, "finalized_features", ())) is (release == "4.0")
+        response = await broker.client().request(API_VERSIONS, version, names)
+        reported = {row.api_key: row.max_version for row in response.api_keys}
+        assert reported == {key: api.newest for key, api in served_apis(release).items()}
+        assert bool(getattr(response, "finalized_features", ())) is (release == "4.0")
 
     on_broker(run, {"fencepost.as.version": release})
 
 
-def test_a_client_of_the_future_is_told_what_to_ask() -> None:
+def test_newer_api_versions_request_gets_unsupported_version() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         client.send(API_VERSIONS, 3, {"client_software_name": "a", "client_software_version": "1"})
-        await turns()
+        await run_ready()
         raw = bytes(client.transport.written)
         assert int.from_bytes(raw[8:10], "big") == ErrorCode.UNSUPPORTED_VERSION
 
     on_broker(run, {"fencepost.as.version": "2.0"})
 
 
-def test_what_is_not_listed_is_not_served() -> None:
+def test_unadvertised_version_closes_the_connection() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
-        asked: dict[str, Any] = {"topics": None, "allow_auto_topic_creation": False}
-        assert (await broker.client().ask(METADATA, 6, asked)).topics
+        request_fields: dict[str, Any] = {"topics": None, "allow_auto_topic_creation": False}
+        assert (await broker.client().request(METADATA, 6, request_fields)).topics
         client = broker.client()
-        client.send(METADATA, 7, asked)
+        client.send(METADATA, 7, request_fields)
         assert client.transport.is_closed
         client = broker.client()
         fetch = {"max_wait": timedelta(0), "min_bytes": 0, "max_bytes": 1, "topics": []}
@@ -81,7 +81,7 @@ def test_what_is_not_listed_is_not_served() -> None:
     on_broker(run, {"fencepost.as.version": "2.0"})
 
 
-def test_a_release_that_is_not_known_is_refused_with_those_that_are() -> None:
+def test_unknown_release_error_lists_known_releases() -> None:
     with pytest.raises(KafkaError, match=r"0\.11, 1\.0"):
         on_broker(_nothing, {"fencepost.as.version": "2"})
 

@@ -1,4 +1,4 @@
-"""A lone broker behind a real socket, and the clients that people use: librdkafka, kcat, aiokafka, kafka-python."""
+"""Real clients against a single broker on a socket: librdkafka, kcat, aiokafka and kafka-python."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.live
 
 
 class ServedBroker:
-    """A lone broker on a loop of its own, in a thread of its own."""
+    """A `LoneBroker` with its own event loop and thread."""
 
     def __init__(self) -> None:
         self._ready = threading.Event()
@@ -44,7 +44,7 @@ class ServedBroker:
         self._loop = asyncio.get_running_loop()
         self._loop.set_exception_handler(lambda _, context: self.problems.append(context))
         self._stop = asyncio.Event()
-        # Its clock stands in 2023, those of the clients do not.
+        # The broker's clock is in 2023, so the clients' timestamps are in its future.
         broker = LoneBroker(self._loop, {"log.message.timestamp.after.max.ms": str(LONG_MAX)})
         listener = KafkaListener(broker.context)
         await listener.start("127.0.0.1", [Listener(PLAINTEXT, 0)])
@@ -76,7 +76,7 @@ def new_topic() -> str:
 
 @pytest.mark.parametrize("codec", ["none", "gzip", "snappy", "lz4", "zstd"])
 @pytest.mark.parametrize("idempotent", [False, True])
-def test_librdkafka_reads_what_it_wrote(bootstrap: str, codec: str, idempotent: bool) -> None:
+def test_librdkafka_round_trip(bootstrap: str, codec: str, idempotent: bool) -> None:
     topic = new_topic()
     failures: list[Any] = []
     producer = Producer(
@@ -104,7 +104,7 @@ def test_librdkafka_reads_what_it_wrote(bootstrap: str, codec: str, idempotent: 
     consumer.close()
 
 
-def test_librdkafkas_admin_client_creates_describes_and_deletes(bootstrap: str) -> None:
+def test_librdkafka_admin_creates_describes_and_deletes_topic(bootstrap: str) -> None:
     topic = new_topic()
     admin = AdminClient({"bootstrap.servers": bootstrap})
     admin.create_topics([NewTopic(topic, 3, 1, config={"retention.ms": "1234"})])[topic].result(10)
@@ -118,7 +118,7 @@ def test_librdkafkas_admin_client_creates_describes_and_deletes(bootstrap: str) 
     assert topic not in admin.list_topics(timeout=10).topics
 
 
-def test_a_consumer_past_the_end_is_told(bootstrap: str) -> None:
+def test_consumer_beyond_log_end_gets_offset_out_of_range(bootstrap: str) -> None:
     topic = new_topic()
     producer = Producer({"bootstrap.servers": bootstrap})
     producer.produce(topic, b"x")
@@ -131,7 +131,7 @@ def test_a_consumer_past_the_end_is_told(bootstrap: str) -> None:
 
 
 @pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")
-def test_kcat_writes_and_reads(bootstrap: str) -> None:
+def test_kcat_round_trip(bootstrap: str) -> None:
     topic = new_topic()
     lines = "".join(f"line {n}\n" for n in range(100))
     kcat = ["kcat", "-b", bootstrap, "-t", topic]
@@ -140,7 +140,7 @@ def test_kcat_writes_and_reads(bootstrap: str) -> None:
     assert read.stdout == lines
 
 
-def test_aiokafka_reads_what_it_wrote(bootstrap: str) -> None:
+def test_aiokafka_round_trip(bootstrap: str) -> None:
     async def run() -> list[Any]:
         topic = new_topic()
         async with AIOKafkaProducer(bootstrap_servers=bootstrap, acks="all", enable_idempotence=True) as producer:
@@ -155,7 +155,7 @@ def test_aiokafka_reads_what_it_wrote(bootstrap: str) -> None:
     assert asyncio.run(asyncio.wait_for(run(), 30)) == [b"%d" % number for number in range(50)]
 
 
-def test_kafka_python_reads_what_it_wrote(bootstrap: str) -> None:
+def test_kafka_python_round_trip(bootstrap: str) -> None:
     topic = new_topic()
     producer = KafkaProducer(bootstrap_servers=bootstrap, acks="all")
     for number in range(50):

@@ -1,4 +1,4 @@
-"""Clients that prove who they are, and those that cannot: SASL's requests over a listener that asks for them."""
+"""SASL authentication: PLAIN, SCRAM and OAUTHBEARER, re-authentication, and SCRAM credential APIs."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ async def set_password(client: Client, user: str, password: str, mechanism: str 
     kind = SCRAM_BY_NAME[mechanism]
     salted = salted_password(kind, password, b"salt", 4096)
     given = {"name": user, "mechanism": int(kind), "iterations": 4096, "salt": b"salt", "salted_password": salted}
-    reply = await client.ask(ALTER_SCRAM, 0, {"deletions": (), "upsertions": [given]})
-    return error_of(reply.results[0])
+    response = await client.request(ALTER_SCRAM, 0, {"deletions": (), "upsertions": [given]})
+    return error_of(response.results[0])
 
 
 class ScramClient:
@@ -53,113 +53,115 @@ class ScramClient:
         salted = hashlib.pbkdf2_hmac(self.hash, self.password.encode(), salt, int(fields["i"]))
         self.server_key = self.mac(salted, b"Server Key")
         key = self.mac(salted, b"Client Key")
-        said = f"c=biws,r={fields['r']}"
-        self.spoken = f"{self.bare},{first.decode()},{said}".encode()
-        signature = self.mac(hashlib.new(self.hash, key).digest(), self.spoken)
+        without_proof = f"c=biws,r={fields['r']}"
+        self.auth_message = f"{self.bare},{first.decode()},{without_proof}".encode()
+        signature = self.mac(hashlib.new(self.hash, key).digest(), self.auth_message)
         proof = bytes(one ^ other for one, other in zip(key, signature, strict=True))
-        return f"{said},p={base64.b64encode(proof).decode()}".encode()
+        return f"{without_proof},p={base64.b64encode(proof).decode()}".encode()
 
 
-async def last_answer(client: Client, message: bytes) -> Any:
-    """Ask what may be the connection's end."""
+async def send_final_token(client: Client, message: bytes) -> Any:
+    """Send a token after which the broker may close the connection, and return the response."""
     client.send(AUTHENTICATE, 2, {"auth_bytes": message})
     await asyncio.sleep(0.2)
-    return client.replies()[0]
+    return client.responses()[0]
 
 
 async def log_in(client: Client, user: str, password: str, mechanism: str) -> Any:
-    """Return the last answer of a login."""
-    handshake = await client.ask(HANDSHAKE, 1, {"mechanism": mechanism})
+    """Authenticate, and return the final response."""
+    handshake = await client.request(HANDSHAKE, 1, {"mechanism": mechanism})
     assert error_of(handshake) == "NONE"
     if mechanism == "PLAIN":
-        return await last_answer(client, f"\0{user}\0{password}".encode())
+        return await send_final_token(client, f"\0{user}\0{password}".encode())
     scram = ScramClient(user, password, mechanism)
-    first = await client.ask(AUTHENTICATE, 2, {"auth_bytes": f"n,,{scram.bare}".encode()})
-    last = await last_answer(client, scram.prove(first.auth_bytes))
+    first = await client.request(AUTHENTICATE, 2, {"auth_bytes": f"n,,{scram.bare}".encode()})
+    last = await send_final_token(client, scram.prove(first.auth_bytes))
     if error_of(last) == "NONE":
-        assert last.auth_bytes == b"v=" + base64.b64encode(scram.mac(scram.server_key, scram.spoken))
+        assert last.auth_bytes == b"v=" + base64.b64encode(scram.mac(scram.server_key, scram.auth_message))
     return last
 
 
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"])
-def test_a_right_password_lets_in_and_a_wrong_one_does_not(mechanism: str) -> None:
+def test_correct_password_authenticates_and_wrong_one_fails(mechanism: str) -> None:
     async def run(broker: LoneBroker) -> None:
         kept = "SCRAM-SHA-512" if mechanism == "SCRAM-SHA-512" else "SCRAM-SHA-256"
         assert await set_password(broker.client(), "a,b=c", "secret", kept) == "NONE"
         client = broker.client(SECURE)
         assert (
-            error_of(await client.ask(API_VERSIONS, 3, {"client_software_name": "t", "client_software_version": "1"}))
+            error_of(
+                await client.request(API_VERSIONS, 3, {"client_software_name": "t", "client_software_version": "1"})
+            )
             == "NONE"
         )
         assert error_of(await log_in(client, "a,b=c", "secret", mechanism)) == "NONE"
-        assert (await client.ask(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
+        assert (await client.request(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
         began_s = broker.loop.time()
         texts = []
-        for user, password in (("a,b=c", "Secret"), ("nobody", "secret")):
+        for user, password in (("a,b=c", "Secret"), ("unknown", "secret")):
             other = broker.client(SECURE)
-            refused = await log_in(other, user, password, mechanism)
-            texts.append(refused.error_message)
-            assert error_of(refused) == "SASL_AUTHENTICATION_FAILED"
+            rejected = await log_in(other, user, password, mechanism)
+            texts.append(rejected.error_message)
+            assert error_of(rejected) == "SASL_AUTHENTICATION_FAILED"
             assert other.transport.is_closed
-        assert texts[0] == texts[1], "the answer tells whether a user exists"
-        assert broker.loop.time() - began_s >= 0.2, "passwords can be guessed fast"
+        assert texts[0] == texts[1], "the message must not reveal whether the user exists"
+        assert broker.loop.time() - began_s >= 0.2, "failed logins must be delayed"
 
     on_broker(run, ALL)
 
 
-def test_nothing_is_served_before_the_login() -> None:
+def test_requests_are_rejected_before_authentication() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client(SECURE)
         client.send(METADATA, 12, {"topics": None})
         assert client.transport.is_closed and not client.transport.written
         client = broker.client(SECURE)
-        reply = await client.ask(HANDSHAKE, 1, {"mechanism": "GSSAPI"})
-        assert (error_of(reply), reply.mechanisms) == (
+        response = await client.request(HANDSHAKE, 1, {"mechanism": "GSSAPI"})
+        assert (error_of(response), response.mechanisms) == (
             "UNSUPPORTED_SASL_MECHANISM",
             ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"),
         )
-        assert error_of(await last_answer(client, b"\0a\0b")) == "SASL_AUTHENTICATION_FAILED"
+        assert error_of(await send_final_token(client, b"\0a\0b")) == "SASL_AUTHENTICATION_FAILED"
 
     on_broker(run, ALL)
 
 
-def test_a_listener_without_sasl_says_so() -> None:
+def test_sasl_requests_on_plaintext_listener_get_illegal_sasl_state() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
-        assert error_of(await client.ask(HANDSHAKE, 1, {"mechanism": "PLAIN"})) == "ILLEGAL_SASL_STATE"
-        assert error_of(await client.ask(AUTHENTICATE, 1, {"auth_bytes": b""})) == "ILLEGAL_SASL_STATE"
-        assert (await client.ask(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
+        assert error_of(await client.request(HANDSHAKE, 1, {"mechanism": "PLAIN"})) == "ILLEGAL_SASL_STATE"
+        assert error_of(await client.request(AUTHENTICATE, 1, {"auth_bytes": b""})) == "ILLEGAL_SASL_STATE"
+        assert (await client.request(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
 
     on_broker(run)
 
 
-def test_old_clients_send_bare_tokens() -> None:
+def test_handshake_v0_is_followed_by_raw_tokens() -> None:
     async def run(broker: LoneBroker) -> None:
         await set_password(broker.client(), "alice", "secret")
         client = broker.client(SECURE)
-        assert error_of(await client.ask(HANDSHAKE, 0, {"mechanism": "PLAIN"})) == "NONE"
+        assert error_of(await client.request(HANDSHAKE, 0, {"mechanism": "PLAIN"})) == "NONE"
         token = b"\0alice\0secret"
         client.send_bytes(len(token).to_bytes(4, "big") + token)
         assert bytes(client.transport.written) == b"\0\0\0\0"
         client.transport.written.clear()
-        assert (await client.ask(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
+        assert (await client.request(METADATA, 12, {"topics": None})).cluster_id == "a-cluster"
 
     on_broker(run, ALL)
 
 
-def test_a_login_that_ends_has_to_be_renewed_by_the_same_user() -> None:
+def test_expiring_session_must_reauthenticate_as_same_user() -> None:
     async def run(broker: LoneBroker) -> None:
         for user in ("alice", "bob"):
             await set_password(broker.client(), user, "secret")
         client = broker.client(SECURE)
-        reply = await log_in(client, "alice", "secret", "SCRAM-SHA-256")
-        assert reply.session_lifetime.total_seconds() == 60
+        response = await log_in(client, "alice", "secret", "SCRAM-SHA-256")
+        assert response.session_lifetime.total_seconds() == 60
         broker.loop.now += 50
         assert error_of(await log_in(client, "alice", "secret", "SCRAM-SHA-256")) == "NONE"
         broker.loop.now += 50
-        assert await client.ask(METADATA, 12, {"topics": None})
-        refused = await log_in(client, "bob", "secret", "SCRAM-SHA-256")
-        assert "Cannot change principals during re-authentication" in refused.error_message
+        assert await client.request(METADATA, 12, {"topics": None})
+        rejected = await log_in(client, "bob", "secret", "SCRAM-SHA-256")
+        assert "Cannot change principals during re-authentication" in rejected.error_message
         late = broker.client(SECURE)
         await log_in(late, "alice", "secret", "SCRAM-SHA-256")
         broker.loop.now += 61
@@ -169,27 +171,27 @@ def test_a_login_that_ends_has_to_be_renewed_by_the_same_user() -> None:
     on_broker(run, {**ALL, "connections.max.reauth.ms": "60000"})
 
 
-def test_passwords_are_set_described_and_removed() -> None:
+def test_scram_credentials_are_set_described_and_deleted() -> None:
     async def run(broker: LoneBroker) -> None:
         client = broker.client()
         assert await set_password(client, "alice", "one") == "NONE"
         assert await set_password(client, "alice", "two", "SCRAM-SHA-512") == "NONE"
         assert await set_password(client, "", "two") == "UNACCEPTABLE_CREDENTIAL"
-        (alice,) = (await client.ask(DESCRIBE_SCRAM, 0, {"users": None})).results
+        (alice,) = (await client.request(DESCRIBE_SCRAM, 0, {"users": None})).results
         assert [(each.mechanism, each.iterations) for each in alice.credential_infos] == [(1, 4096), (2, 4096)]
-        gone = {"deletions": [{"name": "alice", "mechanism": 1}], "upsertions": ()}
-        assert [error_of((await client.ask(ALTER_SCRAM, 0, gone)).results[0]) for _ in range(2)] == [
+        deletion = {"deletions": [{"name": "alice", "mechanism": 1}], "upsertions": ()}
+        assert [error_of((await client.request(ALTER_SCRAM, 0, deletion)).results[0]) for _ in range(2)] == [
             "NONE",
             "RESOURCE_NOT_FOUND",
         ]
-        asked = {"users": [{"name": "alice"}, {"name": "bob"}]}
-        found = (await client.ask(DESCRIBE_SCRAM, 0, asked)).results
+        request_fields = {"users": [{"name": "alice"}, {"name": "bob"}]}
+        found = (await client.request(DESCRIBE_SCRAM, 0, request_fields)).results
         assert [(each.user, error_of(each)) for each in found] == [("alice", "NONE"), ("bob", "RESOURCE_NOT_FOUND")]
 
     on_broker(run)
 
 
-def test_no_key_is_ever_printed() -> None:
+def test_credential_repr_omits_keys() -> None:
     kind = SCRAM_BY_NAME["SCRAM-SHA-256"]
     credential = credential_of(kind, salted_password(kind, "secret", b"salt", 4096), b"salt", 4096)
     assert repr(credential) == "ScramCredential(iterations=4096)"
@@ -205,30 +207,33 @@ def token_of(claims: dict[str, Any], **header: Any) -> str:
     return ".".join([*written, ""])
 
 
-async def show(client: Client, token: str) -> Any:
-    """Log in with a token; return the last answer."""
-    await client.ask(HANDSHAKE, 1, {"mechanism": "OAUTHBEARER"})
-    first = await client.ask(AUTHENTICATE, 2, {"auth_bytes": f"n,,\x01auth=Bearer {token}\x01\x01".encode()})
-    return await last_answer(client, b"\x01") if first.auth_bytes else first
+async def log_in_with_token(client: Client, token: str) -> Any:
+    """Authenticate with a bearer token, and return the final response."""
+    await client.request(HANDSHAKE, 1, {"mechanism": "OAUTHBEARER"})
+    first = await client.request(AUTHENTICATE, 2, {"auth_bytes": f"n,,\x01auth=Bearer {token}\x01\x01".encode()})
+    return await send_final_token(client, b"\x01") if first.auth_bytes else first
 
 
 TOKENS = {"sasl.enabled.mechanisms": "OAUTHBEARER"}
 
 
-def test_a_token_names_the_user_until_it_ends() -> None:
+def test_bearer_token_sets_principal_and_session_lifetime() -> None:
     async def run(broker: LoneBroker) -> None:
         now_s = broker.runtime.clock.wall_ms() / 1000
         client = broker.client(SECURE)
-        answer = await show(client, token_of({"sub": "alice", "exp": now_s + 60}))
-        assert (error_of(answer), answer.session_lifetime.total_seconds()) == ("NONE", pytest.approx(60, abs=1))
+        result = await log_in_with_token(client, token_of({"sub": "alice", "exp": now_s + 60}))
+        assert (error_of(result), result.session_lifetime.total_seconds()) == ("NONE", pytest.approx(60, abs=1))
         assert client.connection._context.caller.principal == "User:alice"
         for claims in ({"sub": "alice"}, {"exp": now_s + 60}, {"sub": "alice", "exp": now_s - 60}):
-            assert error_of(await show(broker.client(SECURE), token_of(claims))) == "SASL_AUTHENTICATION_FAILED"
+            assert (
+                error_of(await log_in_with_token(broker.client(SECURE), token_of(claims)))
+                == "SASL_AUTHENTICATION_FAILED"
+            )
 
     on_broker(run, TOKENS)
 
 
-def test_signed_tokens_are_checked_against_a_file_of_keys(tmp_path: Path) -> None:
+def test_signed_tokens_are_verified_against_jwks_file(tmp_path: Path) -> None:
     key, other = (ec.generate_private_key(ec.SECP256R1()) for _ in range(2))
     public = jwt.algorithms.ECAlgorithm.to_jwk(key.public_key(), as_dict=True)
     (tmp_path / "jwks.json").write_text(json.dumps({"keys": [{**public, "kid": "one", "alg": "ES256", "use": "sig"}]}))

@@ -34,18 +34,18 @@ def check(tmp_path_factory):
     "claims",
     [{"nbf": 1031}, {"iat": None}, {"aud": "mail"}, {"aud": 5}, {"exp": float("inf")}, {"iat": 3000}, {"sub": " "}],
 )
-def test_a_token_with_invalid_claims_is_rejected(check, claims):
+def test_token_with_invalid_claims_is_rejected(check, claims):
     with pytest.raises(InvalidToken, match=next(iter(claims))):
         check(claims)
 
 
-def test_a_valid_token_is_accepted_only_with_its_own_key_id(check):
+def test_valid_token_is_accepted_only_with_matching_key_id(check):
     assert check({"nbf": 1030}) == check({}, "PS512") == check({"aud": ["mail", "kafka"]}, audience="kafka") == "alice"
     with pytest.raises(InvalidToken, match="kid"):
         check({}, kid="two")
 
 
-def test_an_unsigned_token_from_the_future_is_rejected():
+def test_unsigned_token_issued_in_the_future_is_rejected():
     with pytest.raises(InvalidToken, match="iat"):
         TokenRules().check(jwt.encode({**CLAIMS, "iat": 1500}, None, "none"), NOW_MS)
 
@@ -59,12 +59,12 @@ def test_an_unsigned_token_from_the_future_is_rejected():
         ({"listener.name.outside.ssl.client.auth": "yes"}, "must be one of"),
     ],
 )
-def test_an_unusable_config_is_rejected(given, named):
+def test_invalid_security_config_is_rejected(given, named):
     with pytest.raises(KafkaError, match=named):
         checked_configs(Configs.of(given), Listener("OUTSIDE", 1, SASL_SSL))
 
 
-def test_client_auth_applies_to_sasl_only_with_the_listeners_prefix():
+def test_client_auth_applies_to_sasl_ssl_only_with_listener_prefix():
     given = {"ssl.client.auth": "required", "listener.name.own.ssl.client.auth": "requested"}
     configs = Configs.of({**given, "sasl.enabled.mechanisms": "PLAIN"})
     listeners = [Listener("A", 1, SSL), Listener("B", 2, SASL_SSL), Listener("OWN", 3, SASL_SSL)]

@@ -13,7 +13,7 @@ from share_client import (
     DELETE_OFFSETS,
     DESCRIBE_OFFSETS,
     PROPERTIES,
-    held,
+    on_share_broker,
     prepared,
     start_offset,
     write,
@@ -27,87 +27,87 @@ from fencepost.server.share import ACCEPT, REJECT, RELEASE, RENEW
 from fencepost.server.storage import EpochEndOffset, compact, dirty_range
 
 
-def test_records_go_to_one_member_and_are_done_when_it_says_so() -> None:
+def test_records_are_acquired_by_one_member_until_acknowledged() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 3)
-        assert await first.given() == [(0, 2, 1)]
-        assert await second.given() == []
+        assert await first.acquire() == [(0, 2, 1)]
+        assert await second.acquire() == []
         assert await first.acknowledge(0, 1, ACCEPT) == "NONE"
         assert await first.acknowledge(2, 2, RELEASE) == "NONE"
-        assert await second.given() == [(2, 2, 2)]
-        assert await first.acknowledge(2, 2, ACCEPT) == "INVALID_RECORD_STATE", "another has it now"
-        assert await second.given((2, 2, REJECT)) == []
+        assert await second.acquire() == [(2, 2, 2)]
+        assert await first.acknowledge(2, 2, ACCEPT) == "INVALID_RECORD_STATE", "another member has acquired it"
+        assert await second.acquire((2, 2, REJECT)) == []
         assert await start_offset(broker) == 3
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_who_waits_gets_what_comes_and_what_is_released() -> None:
+def test_waiting_fetch_gets_new_released_and_expired_records() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
-        waiting = asyncio.ensure_future(first.given(wait_ms=30_000))
+        waiting = asyncio.ensure_future(first.acquire(wait_ms=30_000))
         await asyncio.sleep(1)
         write(broker, 2)
         assert await waiting == [(0, 1, 1)]
-        waiting = asyncio.ensure_future(second.given(wait_ms=5_000))
+        waiting = asyncio.ensure_future(second.acquire(wait_ms=5_000))
         await asyncio.sleep(1)
         assert await first.acknowledge(0, 0, RELEASE) == "NONE"
         assert await waiting == [(0, 0, 2)]
-        assert await second.given(wait_ms=20_000) == [(1, 1, 2)], "the lock of m1 has ended"
+        assert await second.acquire(wait_ms=20_000) == [(1, 1, 2)], "the lock of m1 has expired"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_only_a_request_that_says_so_renews_locks() -> None:
+def test_lock_renewal_requires_is_renew_ack() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 1)
-        assert await first.given() == [(0, 0, 1)]
+        assert await first.acquire() == [(0, 0, 1)]
         await asyncio.sleep(10)
         assert await first.acknowledge(0, 0, RENEW) == "INVALID_REQUEST"
         assert await first.acknowledge(0, 0, RENEW, renews=True) == "NONE"
         await asyncio.sleep(10)
-        assert await second.given() == [], "the lock of fifteen seconds began anew"
-        assert await second.given(wait_ms=10_000) == [(0, 0, 2)]
+        assert await second.acquire() == [], "the 15 s lock was renewed"
+        assert await second.acquire(wait_ms=10_000) == [(0, 0, 2)]
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_sessions_count_their_requests() -> None:
+def test_share_session_epochs_are_validated() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 2)
         assert error_of(await member.fetch(epoch=5)) == "SHARE_SESSION_NOT_FOUND"
-        assert await member.given() == [(0, 1, 1)]
+        assert await member.acquire() == [(0, 1, 1)]
         assert error_of(await member.fetch(epoch=7)) == "INVALID_SHARE_SESSION_EPOCH"
         assert await member.acknowledge(0, 0, ACCEPT, epoch=0) == "INVALID_SHARE_SESSION_EPOCH"
         ended = await member.fetch((0, 0, ACCEPT), epoch=-1)
         assert error_of(ended) == "NONE"
         member.epoch = 0
-        assert await member.given() == [(1, 1, 2)], "what it did not acknowledge was released"
+        assert await member.acquire() == [(1, 1, 2)], "unacknowledged records were released"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_what_was_acknowledged_survives_the_leader_and_what_was_not_comes_again() -> None:
+def test_only_unacknowledged_records_are_redelivered_after_leader_change() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 4)
-        assert await member.given() == [(0, 3, 1)]
+        assert await member.acquire() == [(0, 3, 1)]
         assert await member.acknowledge(0, 1, ACCEPT) == "NONE"
         broker.change_partition("orders", 0, leader=NodeId(2), leader_epoch=1)
-        reply = await member.fetch()
-        assert error_of(reply.responses[0].partitions[0]) == "NOT_LEADER_OR_FOLLOWER"
-        assert reply.responses[0].partitions[0].current_leader.leader_id == 2
+        response = await member.fetch()
+        assert error_of(response.responses[0].partitions[0]) == "NOT_LEADER_OR_FOLLOWER"
+        assert response.responses[0].partitions[0].current_leader.leader_id == 2
         broker.change_partition("orders", 0, leader=NodeId(1), leader_epoch=2)
         member.epoch = 0
-        assert await member.given() == [(2, 3, 2)], "deliveries are counted over leaders"
+        assert await member.acquire() == [(2, 3, 2)], "the delivery count survives a leader change"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_markers_of_transactions_hold_nobody_up_however_little_is_read_at_once() -> None:
+def test_fetch_skips_transaction_markers_with_tiny_max_bytes() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         clock, partition = broker.runtime.clock, broker.partition("orders")
@@ -116,18 +116,18 @@ def test_markers_of_transactions_hold_nobody_up_however_little_is_read_at_once()
             assert partition.append_marker(marker, False, clock.monotonic_ms(), clock.wall_ms()).error == 0
         write(broker, 2)
         member.max_bytes = 1
-        assert await member.given() == [(2, 3, 1)]
+        assert await member.acquire() == [(2, 3, 1)]
 
-    held(run)
+    on_share_broker(run)
 
 
-def write_of(broker: LoneBroker, producer_id: int, sequence: int = 0) -> None:
-    """Write one record in a producer's transaction, of which the coordinator has told."""
+def write_transactional(broker: LoneBroker, producer_id: int, sequence: int = 0) -> None:
+    """Append one record in a producer's verified transaction."""
     producers = broker.partition("orders").log.producers
     assert producers.complete_verification(producer_id, producers.begin_verification(producer_id))
     record = [(None, b"%d" % producer_id, ())]
-    of_one = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": sequence}
-    write_batch(broker, bytes(build_batch(record, timestamp_ms=EPOCH_MS, transactional=True, **of_one)))
+    producer = {"producer_id": producer_id, "producer_epoch": 0, "base_sequence": sequence}
+    write_batch(broker, bytes(build_batch(record, timestamp_ms=EPOCH_MS, transactional=True, **producer)))
 
 
 def end(broker: LoneBroker, producer_id: int, *, is_commit: bool) -> None:
@@ -135,51 +135,51 @@ def end(broker: LoneBroker, producer_id: int, *, is_commit: bool) -> None:
     assert broker.partition("orders").append_marker(marker, False, clock.monotonic_ms(), clock.wall_ms()).error == 0
 
 
-def test_a_group_that_reads_committed_gets_nothing_of_open_and_aborted_transactions() -> None:
+def test_read_committed_group_skips_open_and_aborted_transactions() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         for producer_id, sequence in ((5, 0), (6, 0), (5, 1)):
-            write_of(broker, producer_id, sequence)
-        assert await member.given() == [], "all of them are open"
+            write_transactional(broker, producer_id, sequence)
+        assert await member.acquire() == [], "both transactions are open"
         end(broker, 5, is_commit=False)
-        assert await member.given() == [], "one of them is open still"
+        assert await member.acquire() == [], "one transaction is still open"
         end(broker, 6, is_commit=True)
-        assert await member.given() == [(1, 1, 1)]
+        assert await member.acquire() == [(1, 1, 1)]
         assert await member.acknowledge(1, 1, ACCEPT) == "NONE"
-        assert await member.given() == [], "nobody gets what was aborted, nor markers"
-        write_of(broker, 5, 2)
+        assert await member.acquire() == [], "aborted records and markers are skipped"
+        write_transactional(broker, 5, 2)
         end(broker, 5, is_commit=True)
-        assert await member.given() == [(5, 5, 1)], "the next transaction of a producer is another one"
+        assert await member.acquire() == [(5, 5, 1)], "the abort does not affect the next transaction"
         assert await member.acknowledge(5, 5, ACCEPT) == "NONE"
         assert await start_offset(broker) == 6
 
     on_broker(run, {**PROPERTIES, "group.share.isolation.level": "read_committed"})
 
 
-def test_a_group_that_reads_uncommitted_gets_all_records_and_no_marker() -> None:
+def test_read_uncommitted_group_gets_all_records_but_no_markers() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
-        write_of(broker, 5)
-        assert await member.given() == [(0, 0, 1)]
+        write_transactional(broker, 5)
+        assert await member.acquire() == [(0, 0, 1)]
         end(broker, 5, is_commit=False)
         write(broker, 1)
-        assert await member.given() == [(2, 2, 1)]
+        assert await member.acquire() == [(2, 2, 1)]
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_group_may_begin_with_the_records_of_the_last_hour() -> None:
+def test_by_duration_reset_starts_at_matching_timestamp() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         now_ms = broker.context.clock.wall_ms()
         for age_ms in (7_200_000, 3_000_000, 0):
             write_batch(broker, batch(b"v", timestamp_ms=now_ms - age_ms))
-        assert await member.given() == [(1, 2, 1)]
+        assert await member.acquire() == [(1, 2, 1)]
 
     on_broker(run, PROPERTIES | {"group.share.auto.offset.reset": "by_duration:PT1H"})
 
 
-def test_members_read_on_where_compaction_has_taken_what_they_released() -> None:
+def test_fetch_skips_released_records_removed_by_compaction() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         log = broker.partition("orders").log
@@ -189,8 +189,8 @@ def test_members_read_on_where_compaction_has_taken_what_they_released() -> None
 
         for key in (b"a", b"a", b"b"):
             write_key(key)
-        assert await member.given() == [(0, 2, 1)]
-        assert await member.given((0, 0, RELEASE), (1, 2, ACCEPT)) == [(0, 0, 2)]
+        assert await member.acquire() == [(0, 2, 1)]
+        assert await member.acquire((0, 0, RELEASE), (1, 2, ACCEPT)) == [(0, 0, 2)]
         assert await member.acknowledge(0, 0, RELEASE) == "NONE"
         log.roll()
         log.finish_flush(log.begin_flush(), 0)
@@ -199,61 +199,61 @@ def test_members_read_on_where_compaction_has_taken_what_they_released() -> None
         assert log.read(0, 1, 3, True)[:8] == bytes(7) + b"\x01", "the first record is gone"
         write_key(b"c")
         member.max_bytes = 1
-        assert await member.given() == [(3, 3, 1)]
+        assert await member.acquire() == [(3, 3, 1)]
 
     on_broker(run, {**PROPERTIES, "log.cleanup.policy": "compact", "group.share.delivery.count.limit": "5"})
 
 
-def test_a_group_goes_on_where_a_log_ends_that_has_lost_records() -> None:
+def test_group_resumes_at_log_end_after_truncation() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 1)
         write(broker, 3)
-        assert await member.given() == [(0, 3, 1)]
+        assert await member.acquire() == [(0, 3, 1)]
         assert await member.acknowledge(0, 3, ACCEPT) == "NONE"
         broker.change_partition("orders", 0, leader=NodeId(2), leader_epoch=1)
         broker.partition("orders").truncate_by_divergence(EpochEndOffset(0, 1))
         broker.change_partition("orders", 0, leader=NodeId(1), leader_epoch=2)
         member.epoch = 0
-        assert await member.given() == []
+        assert await member.acquire() == []
         write(broker, 1)
-        assert await member.given() == [(1, 1, 1)]
+        assert await member.acquire() == [(1, 1, 1)]
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_members_are_told_how_long_they_have_a_record_though_their_group_asks_for_less_than_may_be() -> None:
+def test_group_lock_duration_is_raised_to_broker_minimum() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         own = {(GROUP_RESOURCE, "g"): {"share.record.lock.duration.ms": "1000"}}
         broker.set_image(replace(broker.image, offset=broker.image.offset + 1, configs=own))
         write(broker, 1)
-        told = (await first.fetch(wait_ms=100)).acquisition_lock_timeout
-        assert told == timedelta(seconds=15)
-        await asyncio.sleep(told.total_seconds() - 1)
-        assert await second.given() == []
+        reported = (await first.fetch(wait_ms=100)).acquisition_lock_timeout
+        assert reported == timedelta(seconds=15)
+        await asyncio.sleep(reported.total_seconds() - 1)
+        assert await second.acquire() == []
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_what_makes_no_sense_is_refused() -> None:
+def test_invalid_share_requests_are_rejected() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         member.name = ""
         assert error_of(await member.fetch()) == "INVALID_REQUEST"
         member.name, member.topic_id = "m1", UUID(int=77)
-        reply = await member.fetch()
-        assert error_of(reply.responses[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
+        response = await member.fetch()
+        assert error_of(response.responses[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
         admin = broker.client()
         for group_id, error in (("", "INVALID_GROUP_ID"), ("g", "NON_EMPTY_GROUP")):
             topic = {"topic_name": "orders", "partitions": ({"partition_index": 0, "start_offset": 0},)}
             move = {"group_id": group_id, "topics": (topic,)}
-            assert error_of(await admin.ask(ALTER_OFFSETS, 0, move)) == error
+            assert error_of(await admin.request(ALTER_OFFSETS, 0, move)) == error
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_an_admin_sets_the_offsets_of_a_share_group_before_anybody_joins_it() -> None:
+def test_offsets_can_be_set_before_the_group_exists() -> None:
     async def run(broker: LoneBroker) -> None:
         await prepared(broker, "m1")
         admin = broker.client()
@@ -261,43 +261,43 @@ def test_an_admin_sets_the_offsets_of_a_share_group_before_anybody_joins_it() ->
         async def alter(*topics: str) -> list[str]:
             parts = ({"partition_index": 0, "start_offset": 3},)
             moved = tuple({"topic_name": topic, "partitions": parts} for topic in topics)
-            reply = await admin.ask(ALTER_OFFSETS, 0, {"group_id": "new", "topics": moved})
-            assert error_of(reply) == "NONE"
-            return [error_of(topic.partitions[0]) for topic in reply.responses]
+            response = await admin.request(ALTER_OFFSETS, 0, {"group_id": "new", "topics": moved})
+            assert error_of(response) == "NONE"
+            return [error_of(topic.partitions[0]) for topic in response.responses]
 
-        async def told() -> list[tuple[str, int]]:
-            reply = await admin.ask(DESCRIBE_OFFSETS, 0, {"groups": ({"group_id": "new", "topics": None},)})
-            assert error_of(reply.groups[0]) == "NONE"
-            return [(topic.topic_name, topic.partitions[0].start_offset) for topic in reply.groups[0].topics]
+        async def start_offsets() -> list[tuple[str, int]]:
+            response = await admin.request(DESCRIBE_OFFSETS, 0, {"groups": ({"group_id": "new", "topics": None},)})
+            assert error_of(response.groups[0]) == "NONE"
+            return [(topic.topic_name, topic.partitions[0].start_offset) for topic in response.groups[0].topics]
 
-        assert await told() == [], "that there is no such group is no error"
-        assert await alter("missing") == ["UNKNOWN_TOPIC_OR_PARTITION"] and await told() == []
-        assert await alter("orders") == ["NONE"] and await told() == [("orders", 3)]
-        forgotten = await admin.ask(DELETE_OFFSETS, 0, {"group_id": "new", "topics": ({"topic_name": "orders"},)})
-        assert error_of(forgotten.responses[0]) == "NONE" and await told() == []
-        forgotten = await admin.ask(DELETE_OFFSETS, 0, {"group_id": "new", "topics": ({"topic_name": "orders"},)})
-        assert error_of(forgotten.responses[0]) == "UNKNOWN_TOPIC_OR_PARTITION"
+        assert await start_offsets() == [], "a missing group is not an error"
+        assert await alter("missing") == ["UNKNOWN_TOPIC_OR_PARTITION"] and await start_offsets() == []
+        assert await alter("orders") == ["NONE"] and await start_offsets() == [("orders", 3)]
+        deleted = await admin.request(DELETE_OFFSETS, 0, {"group_id": "new", "topics": ({"topic_name": "orders"},)})
+        assert error_of(deleted.responses[0]) == "NONE" and await start_offsets() == []
+        deleted = await admin.request(DELETE_OFFSETS, 0, {"group_id": "new", "topics": ({"topic_name": "orders"},)})
+        assert error_of(deleted.responses[0]) == "UNKNOWN_TOPIC_OR_PARTITION"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_poison_record_is_isolated_before_its_neighbors_are_archived() -> None:
+def test_poison_record_is_isolated_before_its_neighbors_are_archived() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 20)
         sizes, accepted = [], 0
-        while given := await member.given():
-            ((first, last, _),) = given
+        while acquired := await member.acquire():
+            ((first, last, _),) = acquired
             fails = first <= 7 <= last
             assert await member.acknowledge(first, last, RELEASE if fails else ACCEPT) == "NONE"
             sizes.append(last - first + 1)
             accepted += 0 if fails else sizes[-1]
         assert (sizes, accepted) == ([20, 20, 20, 10, *[1] * 10, 10], 19)
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_the_limits_of_a_fetch_are_honored() -> None:
+def test_share_fetch_honors_record_and_byte_limits() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         for _ in range(6):
@@ -308,23 +308,23 @@ def test_the_limits_of_a_fetch_are_honored() -> None:
             ({"max_records": 3}, [(3, 3, 1), (4, 7, 1)]),
             ({"max_records": 12, "batch_size": 5}, [(8, 15, 1), (16, 19, 1)]),
         ):
-            assert await member.given() == expected
+            assert await member.acquire() == expected
         member.limits = {"min_bytes": 500}
-        waiting = asyncio.ensure_future(member.given(wait_ms=5000))
+        waiting = asyncio.ensure_future(member.acquire(wait_ms=5000))
         await asyncio.sleep(2)
         assert not waiting.done()
         write(broker, 76)
         assert await asyncio.wait_for(waiting, 1) == [(20, 99, 1)]
         write(broker, 1)
-        assert await member.given() == [(100, 100, 1)], "after the wait, fewer bytes are enough"
+        assert await member.acquire() == [(100, 100, 1)], "after the wait, fewer bytes are enough"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_session_beyond_the_limit_replaces_only_an_idle_one() -> None:
+def test_full_session_cache_evicts_only_idle_sessions() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
-        await first.given()
+        await first.acquire()
         assert error_of(await second.fetch()) == "SHARE_SESSION_LIMIT_REACHED"
         await asyncio.sleep(61)
         assert error_of(await second.fetch()) == "NONE"

@@ -1,4 +1,4 @@
-"""What is kept of share groups on one broker (KIP-932): by whom, while that one is away, and what admins make of it."""
+"""Share group state (KIP-932): persistence, share coordinator outages, and the admin APIs."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from share_client import (
     HEARTBEAT,
     LIST_GROUPS,
     ShareClient,
-    held,
+    on_share_broker,
     prepared,
     start_offset,
     write,
@@ -30,198 +30,200 @@ from fencepost.server.broker.share_states import TIMEOUT_MS, read_state, write_s
 from fencepost.server.share import ACCEPT, RELEASE, SharePartitionKey, ShareState
 
 
-def test_admins_see_and_move_where_a_group_is() -> None:
+def test_admin_describes_resets_and_deletes_share_group_offsets() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 4)
         assert await start_offset(broker) == -1
-        assert await member.given() == [(0, 3, 1)]
+        assert await member.acquire() == [(0, 3, 1)]
         assert await member.acknowledge(0, 3, ACCEPT) == "NONE"
         admin = broker.client()
-        described = await admin.ask(DESCRIBE, 1, {"group_ids": ("g", "no"), "include_authorized_operations": False})
+        described = await admin.request(DESCRIBE, 1, {"group_ids": ("g", "no"), "include_authorized_operations": False})
         assert [error_of(group) for group in described.groups] == ["NONE", "GROUP_ID_NOT_FOUND"]
         assert described.groups[0].members[0].assignment.topic_partitions[0].topic_name == "orders"
         part = {"partition_index": 0, "start_offset": 1}
         move = {"group_id": "g", "topics": ({"topic_name": "orders", "partitions": (part,)},)}
-        assert error_of(await admin.ask(ALTER_OFFSETS, 0, move)) == "NON_EMPTY_GROUP"
-        await member.client.ask(HEARTBEAT, 1, {"group_id": "g", "member_id": "m1", "member_epoch": -1})
-        moved = await admin.ask(ALTER_OFFSETS, 0, move)
+        assert error_of(await admin.request(ALTER_OFFSETS, 0, move)) == "NON_EMPTY_GROUP"
+        await member.client.request(HEARTBEAT, 1, {"group_id": "g", "member_id": "m1", "member_epoch": -1})
+        moved = await admin.request(ALTER_OFFSETS, 0, move)
         assert error_of(moved) == "NONE" and error_of(moved.responses[0].partitions[0]) == "NONE"
         assert await start_offset(broker) == 1
         member.epoch = 0
-        assert await member.given() == [(1, 3, 1)], "a new session looks whether the group was moved"
-        forgotten = await admin.ask(DELETE_OFFSETS, 0, {"group_id": "g", "topics": ({"topic_name": "orders"},)})
-        assert error_of(forgotten.responses[0]) == "NONE" and await start_offset(broker) == -1
-        every = {"groups": ({"group_id": "g", "topics": None},)}
-        assert (await admin.ask(DESCRIBE_OFFSETS, 1, every)).groups[0].topics == ()
-        await admin.ask(ALTER_OFFSETS, 0, move)
-        assert [topic.topic_name for topic in (await admin.ask(DESCRIBE_OFFSETS, 1, every)).groups[0].topics] == [
-            "orders"
-        ]
-        deleted = await admin.ask(DELETE_GROUPS, 2, {"groups_names": ("g",)})
+        assert await member.acquire() == [(1, 3, 1)], "a new session checks for an offset reset"
+        deleted_offsets = await admin.request(
+            DELETE_OFFSETS, 0, {"group_id": "g", "topics": ({"topic_name": "orders"},)}
+        )
+        assert error_of(deleted_offsets.responses[0]) == "NONE" and await start_offset(broker) == -1
+        all_topics = {"groups": ({"group_id": "g", "topics": None},)}
+        assert (await admin.request(DESCRIBE_OFFSETS, 1, all_topics)).groups[0].topics == ()
+        await admin.request(ALTER_OFFSETS, 0, move)
+        assert [
+            topic.topic_name for topic in (await admin.request(DESCRIBE_OFFSETS, 1, all_topics)).groups[0].topics
+        ] == ["orders"]
+        deleted = await admin.request(DELETE_GROUPS, 2, {"groups_names": ("g",)})
         assert error_of(deleted.results[0]) == "NONE"
-        listed = await admin.ask(LIST_GROUPS, 5, {"states_filter": (), "types_filter": ()})
+        listed = await admin.request(LIST_GROUPS, 5, {"states_filter": (), "types_filter": ()})
         assert listed.groups == ()
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_leader_whose_acknowledgements_cannot_be_kept_delivers_again() -> None:
+def test_fenced_leader_does_not_persist_acknowledgements() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 2)
-        assert await member.given() == [(0, 1, 1)]
+        assert await member.acquire() == [(0, 1, 1)]
         await broker.context.share_partitions.find(SharePartitionKey("g", member.topic_id, 0))
         key = SharePartitionKey("g", member.topic_id, 0)
-        await write_state(broker.context, key, ShareState(0, 9, 0))  # somebody else leads, and has said so
+        await write_state(broker.context, key, ShareState(0, 9, 0))  # a newer leader has written its epoch
         assert await member.acknowledge(0, 1, ACCEPT) == "NOT_LEADER_OR_FOLLOWER"
         assert await start_offset(broker) == 0
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_group_that_was_deleted_and_comes_again_knows_nothing_of_its_past() -> None:
+def test_recreated_group_has_no_old_state() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 4)
-        assert await first.given() == [(0, 3, 1)]
+        assert await first.acquire() == [(0, 3, 1)]
         assert await first.acknowledge(0, 2, ACCEPT) == "NONE"
         await delete_group(first, second)
         key = SharePartitionKey("g", first.topic_id, 0)
-        await asyncio.sleep(20)  # the lock that the last member held ends
+        await asyncio.sleep(20)  # the last member's lock expires
         assert (await read_state(broker.context, key, -1)).start_offset == -1
         assert error_of(await second.join()) == "NONE"
-        assert await second.given() == [(0, 3, 1)]
+        assert await second.acquire() == [(0, 3, 1)]
 
-    held(run)
+    on_share_broker(run)
 
 
 async def delete_group(*members: ShareClient) -> None:
     for member in members:
-        await member.client.ask(HEARTBEAT, 1, {"group_id": "g", "member_id": member.name, "member_epoch": -1})
-    deleted = await members[0].client.ask(DELETE_GROUPS, 2, {"groups_names": ("g",)})
+        await member.client.request(HEARTBEAT, 1, {"group_id": "g", "member_id": member.name, "member_epoch": -1})
+    deleted = await members[0].client.request(DELETE_GROUPS, 2, {"groups_names": ("g",)})
     assert error_of(deleted.results[0]) == "NONE"
 
 
-def test_a_group_that_could_not_be_deleted_wholly_can_be_deleted_again(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_partly_failed_group_deletion_can_be_retried(monkeypatch: pytest.MonkeyPatch) -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 4)
-        assert await member.given() == [(0, 3, 1)]
+        assert await member.acquire() == [(0, 3, 1)]
         assert await member.acknowledge(0, 3, ACCEPT, epoch=-1) == "NONE"
-        await member.client.ask(HEARTBEAT, 1, {"group_id": "g", "member_id": "m1", "member_epoch": -1})
+        await member.client.request(HEARTBEAT, 1, {"group_id": "g", "member_id": "m1", "member_epoch": -1})
 
-        async def refuse(*_: Any, **__: Any) -> Any:
+        async def fail(*_: Any, **__: Any) -> Any:
             raise KafkaError(ErrorCode.KAFKA_STORAGE_ERROR)
 
-        with monkeypatch.context() as away:
-            away.setattr(broker.peers, "call", refuse)
-            deleted = await member.client.ask(DELETE_GROUPS, 2, {"groups_names": ("g",)})
+        with monkeypatch.context() as unavailable:
+            unavailable.setattr(broker.peers, "call", fail)
+            deleted = await member.client.request(DELETE_GROUPS, 2, {"groups_names": ("g",)})
             assert error_of(deleted.results[0]) == "KAFKA_STORAGE_ERROR"
         await delete_group(member)
         assert (await read_state(broker.context, SharePartitionKey("g", member.topic_id, 0), -1)).start_offset == -1
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_what_a_broker_knows_of_a_group_goes_with_its_last_session() -> None:
+def test_group_is_unloaded_with_its_last_session() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 4)
-        assert [await first.given(), await second.given()] == [[(0, 3, 1)], []]
+        assert [await first.acquire(), await second.acquire()] == [[(0, 3, 1)], []]
         assert error_of(await first.fetch(epoch=-1)) == "NONE"
         assert len(broker.context.share_partitions) == 1
-        assert await second.given() == [(0, 3, 2)]
+        assert await second.acquire() == [(0, 3, 2)]
         assert await second.acknowledge(0, 3, ACCEPT, epoch=-1) == "NONE"
         assert len(broker.context.share_partitions) == 0
         first.epoch = 0
         write(broker, 1)
-        assert await first.given() == [(4, 4, 1)]
+        assert await first.acquire() == [(4, 4, 1)]
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_while_there_is_no_share_coordinator_members_wait_and_are_told_of_no_error() -> None:
+def test_members_wait_without_error_while_share_coordinator_is_down() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 4)
-        assert await first.given() == [(0, 3, 1)]
+        assert await first.acquire() == [(0, 3, 1)]
         broker.change_partition("__share_group_state", 0, leader=NodeId(-1), leader_epoch=1)
         accepting = asyncio.ensure_future(first.acknowledge(0, 3, ACCEPT))
-        assert await second.given(wait_ms=1000) == []
+        assert await second.acquire(wait_ms=1000) == []
         assert not accepting.done()
         broker.change_partition("__share_group_state", 0, leader=NodeId(1), leader_epoch=2)
         assert await accepting == "NONE"
         assert await start_offset(broker) == 4
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_new_share_coordinator_is_asked_as_soon_as_the_metadata_names_it() -> None:
+def test_new_share_coordinator_is_called_without_backoff() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1")
         write(broker, 4)
-        assert await member.given() == [(0, 3, 1)]
-        broker.change_partition("__share_group_state", 0, leader=NodeId(2), leader_epoch=1)  # which does not answer
+        assert await member.acquire() == [(0, 3, 1)]
+        broker.change_partition("__share_group_state", 0, leader=NodeId(2), leader_epoch=1)  # which is unreachable
         accepting = asyncio.ensure_future(member.acknowledge(0, 3, ACCEPT))
         await asyncio.sleep(2.7)
         began_s = broker.loop.now
         broker.change_partition("__share_group_state", 0, leader=NodeId(1), leader_epoch=2)
         assert await accepting == "NONE"
-        assert broker.loop.now - began_s < 0.1, "by then it would have waited for half a second to ask again"
+        assert broker.loop.now - began_s < 0.1, "the 500 ms backoff must be cut short"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_who_acknowledges_in_time_is_heard_though_what_another_said_is_not_kept_yet() -> None:
+def test_timely_acknowledgement_succeeds_behind_a_pending_write() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 1)
         write(broker, 1)
-        assert await first.given() == [(0, 1, 1)]
+        assert await first.acquire() == [(0, 1, 1)]
         assert await first.acknowledge(1, 1, RELEASE) == "NONE"
-        assert await second.given() == [(1, 1, 2)]
+        assert await second.acquire() == [(1, 1, 2)]
         await asyncio.sleep(10)
         broker.change_partition("__share_group_state", 0, leader=NodeId(-1), leader_epoch=1)
         accepting = [asyncio.ensure_future(each.acknowledge(n, n, ACCEPT)) for n, each in enumerate((first, second))]
-        await asyncio.sleep(10)  # the locks would have ended after fifteen seconds
+        await asyncio.sleep(10)  # the locks would have expired after 15 s
         broker.change_partition("__share_group_state", 0, leader=NodeId(1), leader_epoch=2)
         assert await asyncio.gather(*accepting) == ["NONE", "NONE"]
         assert await start_offset(broker) == 2
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_what_is_being_kept_is_not_forgotten_with_the_last_session(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_share_partition_with_pending_write_is_not_unloaded(monkeypatch: pytest.MonkeyPatch) -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         write(broker, 2)
-        assert [await first.given(), await second.given()] == [[(0, 1, 1)], []]
+        assert [await first.acquire(), await second.acquire()] == [[(0, 1, 1)], []]
 
-        async def refuse(*_: Any, **__: Any) -> Any:
+        async def fail(*_: Any, **__: Any) -> Any:
             raise KafkaError(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
 
         with monkeypatch.context() as loading:
-            loading.setattr(broker.peers, "call", refuse)
+            loading.setattr(broker.peers, "call", fail)
             accepting = asyncio.ensure_future(first.acknowledge(0, 1, ACCEPT, epoch=-1))
-            await asyncio.sleep(3)  # by now it asks every half a second only
+            await asyncio.sleep(3)  # the backoff has reached 500 ms
             assert error_of(await second.fetch(epoch=-1)) == "NONE"
             second.epoch = 0
-            giving = asyncio.ensure_future(second.given(wait_ms=5000))
+            acquiring = asyncio.ensure_future(second.acquire(wait_ms=5000))
             await asyncio.sleep(0.03)
         assert await accepting == "NONE"
-        assert await giving == [], "what was accepted never comes again"
+        assert await acquiring == [], "accepted records are not redelivered"
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_partitions_do_not_wait_for_each_other_while_there_is_no_share_coordinator() -> None:
+def test_partitions_wait_concurrently_while_share_coordinator_is_down() -> None:
     async def run(broker: LoneBroker) -> None:
         (member,) = await prepared(broker, "m1", partitions=3)
-        assert await member.given() == []
+        assert await member.acquire() == []
         broker.change_partition("__share_group_state", 0, leader=NodeId(-1), leader_epoch=1)
-        said = {"first_offset": 0, "last_offset": 0, "acknowledge_types": (ACCEPT,)}
-        parts = [{"partition_index": number, "acknowledgement_batches": (said,)} for number in range(3)]
+        acknowledgement = {"first_offset": 0, "last_offset": 0, "acknowledge_types": (ACCEPT,)}
+        parts = [{"partition_index": number, "acknowledgement_batches": (acknowledgement,)} for number in range(3)]
         fields = {
             "group_id": "g",
             "member_id": "m1",
@@ -229,28 +231,30 @@ def test_partitions_do_not_wait_for_each_other_while_there_is_no_share_coordinat
             "topics": ({"topic_id": member.topic_id, "partitions": parts},),
         }
         began_s = broker.loop.now
-        reply = await broker.client().ask(ACKNOWLEDGE, 2, fields)
-        away = "COORDINATOR_NOT_AVAILABLE"
-        answers = reply.responses[0].partitions
-        assert [error_of(part) for part in answers] == ["INVALID_RECORD_STATE", away, away], (
+        response = await broker.client().request(ACKNOWLEDGE, 2, fields)
+        unavailable = "COORDINATOR_NOT_AVAILABLE"
+        results = response.responses[0].partitions
+        assert [error_of(part) for part in results] == ["INVALID_RECORD_STATE", unavailable, unavailable], (
             "the first was loaded before"
         )
-        asked = {"groups": ({"group_id": "g", "topics": ({"topic_name": "orders", "partitions": (0, 1, 2)},)},)}
-        reply = await broker.client().ask(DESCRIBE_OFFSETS, 1, asked)
-        answers = reply.groups[0].topics[0].partitions
-        assert [error_of(part) for part in answers] == [away] * 3
+        request_fields = {
+            "groups": ({"group_id": "g", "topics": ({"topic_name": "orders", "partitions": (0, 1, 2)},)},)
+        }
+        response = await broker.client().request(DESCRIBE_OFFSETS, 1, request_fields)
+        results = response.groups[0].topics[0].partitions
+        assert [error_of(part) for part in results] == [unavailable] * 3
         assert broker.loop.now - began_s < 3 * TIMEOUT_MS / 1000
 
-    held(run)
+    on_share_broker(run)
 
 
-def test_a_share_partition_has_a_coordinator_of_its_own() -> None:
+def test_find_coordinator_validates_share_partition_keys() -> None:
     async def run(broker: LoneBroker) -> None:
         await prepared(broker, "m1")
         keys = ("g:AAAAAAAAAAAAAAAAAAAAAQ:0", "g:0", "")
-        found = await broker.client().ask(FIND_COORDINATOR, 6, {"key_type": 2, "coordinator_keys": keys})
+        found = await broker.client().request(FIND_COORDINATOR, 6, {"key_type": 2, "coordinator_keys": keys})
         assert [error_of(each) for each in found.coordinators] == ["NONE", "INVALID_REQUEST", "INVALID_REQUEST"]
-        older = await broker.client().ask(FIND_COORDINATOR, 5, {"key_type": 2, "coordinator_keys": keys[:1]})
+        older = await broker.client().request(FIND_COORDINATOR, 5, {"key_type": 2, "coordinator_keys": keys[:1]})
         assert error_of(older.coordinators[0]) == "INVALID_REQUEST"
 
-    held(run)
+    on_share_broker(run)

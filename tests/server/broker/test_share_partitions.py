@@ -1,4 +1,4 @@
-"""Who leads a share partition here: one at a time, also when loading an older one fails late."""
+"""A broker hosts one instance of each share partition, even if an older instance fails to load late."""
 
 from __future__ import annotations
 
@@ -17,15 +17,15 @@ from fencepost.server.share import SharePartitionKey
 TOPIC = UUID(int=1)
 
 
-def test_one_that_could_not_be_loaded_does_not_take_its_successor_along(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_load_does_not_unload_newer_instance(monkeypatch: pytest.MonkeyPatch) -> None:
     partition = SimpleNamespace(is_leader=True, leader_epoch=0)
     image = SimpleNamespace(topic_by_id=lambda _: SimpleNamespace(name="orders", partitions=(None,)))
     context: Any = SimpleNamespace(image=lambda: image, replicas=SimpleNamespace(get=lambda _: partition))
     key = SharePartitionKey("g", TOPIC, 0)
     may_fail = asyncio.Event()
 
-    async def load(led: HostedSharePartition) -> None:
-        if led.leader_epoch == 0:
+    async def load(hosted: HostedSharePartition) -> None:
+        if hosted.leader_epoch == 0:
             await may_fail.wait()
             raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
 

@@ -1,4 +1,4 @@
-"""`__transaction_state` is compacted, and a coordinator that loads what is left knows what it knew before."""
+"""A coordinator recovers its full state from a compacted `__transaction_state`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import asyncio
 
 from lone_broker import LoneBroker, on_broker
 from msgspec.structs import replace
-from test_transaction_apis import PROPERTIES, Transactor
+from test_transaction_apis import PROPERTIES, TransactionalClient
 
 from fencepost.base.ids import NO_EPOCH
 from fencepost.server.broker.coordinator import TRANSACTION_STATE, HostedShard
@@ -23,14 +23,14 @@ COMPACTING = {
 }
 
 
-def test_a_coordinator_that_loads_a_compacted_log_knows_every_transaction() -> None:
+def test_coordinator_recovers_transactions_from_compacted_log() -> None:
     async def run(broker: LoneBroker) -> None:
-        producer = Transactor(broker)
+        producer = TransactionalClient(broker)
         await producer.prepare()
         for number in range(ROUNDS):
             assert await producer.send(b"%d" % number, version=12) == "NONE"
             assert await producer.end(number % 2 == 0, version=5) == "NONE"
-            await producer.settled()
+            await producer.wait_until_complete()
         assert await producer.send(b"open", version=12) == "NONE"
         before = await producer.listed()
         partition = broker.partition(TRANSACTION_STATE.name)
@@ -43,12 +43,12 @@ def test_a_coordinator_that_loads_a_compacted_log_knows_every_transaction() -> N
             if path is not None:
                 await broker.disk.sync(path)
             await asyncio.sleep(0)
-        assert log.size_bytes < size_bytes / 2, "it shrinks"
+        assert log.size_bytes < size_bytes / 2, "compaction shrinks the log"
         shard = TransactionShard(settings_of(broker.configs), broker.runtime.tracer)
         await HostedShard(broker.context, partition, shard).load()
         known = broker.context.transactions.look_up("t", lambda shard: shard.get("t"))
         assert known is not None
-        assert shard.get("t") == replace(known, last_epoch=NO_EPOCH), "the last epoch is in no record, as in Kafka"
+        assert shard.get("t") == replace(known, last_epoch=NO_EPOCH), "as in Kafka, the last epoch is not stored"
         assert [row.transaction_state for row in before] == ["Ongoing"]
 
     on_broker(run, COMPACTING)

@@ -1,4 +1,4 @@
-"""Where a partition begins and ends, what lies at a time, and where an epoch ended."""
+"""ListOffsets and OffsetForLeaderEpoch."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ import pytest
 from lone_broker import (
     EPOCH_MS,
     LoneBroker,
-    alone,
     batch,
     error_of,
     on_broker,
+    single_replica,
     three_replicas,
 )
 
@@ -24,7 +24,7 @@ def append(broker: LoneBroker, topic: str, *values: bytes, timestamp_ms: int = E
 
 
 @pytest.mark.parametrize("version", range(1, 12))
-def test_offsets_are_found_at_both_ends_and_by_time(version: int) -> None:
+def test_list_offsets_finds_earliest_latest_and_by_timestamp(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         for number in range(5):
@@ -34,31 +34,34 @@ def test_offsets_are_found_at_both_ends_and_by_time(version: int) -> None:
             expected[-3] = 2
         client = broker.client()
         for timestamp, offset in expected.items():
-            asked = {"replica_id": -1, "topics": [{"name": "orders", "partitions": [{"timestamp": timestamp}]}]}
-            reply = await client.ask(LIST_OFFSETS, version, asked)
-            (part,) = reply.topics[0].partitions
+            request_fields = {
+                "replica_id": -1,
+                "topics": [{"name": "orders", "partitions": [{"timestamp": timestamp}]}],
+            }
+            response = await client.request(LIST_OFFSETS, version, request_fields)
+            (part,) = response.topics[0].partitions
             assert (error_of(part), part.offset) == ("NONE", offset), timestamp
         unknown = {"replica_id": -1, "topics": [{"name": "orders", "partitions": [{"timestamp": -7}]}]}
-        assert error_of((await client.ask(LIST_OFFSETS, version, unknown)).topics[0].partitions[0]) == (
+        assert error_of((await client.request(LIST_OFFSETS, version, unknown)).topics[0].partitions[0]) == (
             "UNSUPPORTED_VERSION"
         )
 
     on_broker(run)
 
 
-def test_offsets_of_strange_partitions_are_errors_of_theirs() -> None:
+def test_list_offsets_returns_errors_per_partition() -> None:
     async def run(broker: LoneBroker) -> None:
-        broker.add_topic("mine", alone(UUID(int=5), leader_epoch=3))
+        broker.add_topic("mine", single_replica(UUID(int=5), leader_epoch=3))
         broker.add_topic("theirs", three_replicas(UUID(int=6), leader=2))
-        asked = [
+        request_fields = [
             ("mine", [{"timestamp": -1, "current_leader_epoch": 1}]),
             ("theirs", [{"timestamp": -1}]),
             ("nothing", [{"timestamp": -1}]),
             ("mine", [{"timestamp": -1, "partition_index": 3}, {"timestamp": -2, "partition_index": 3}]),
         ]
-        topics = [{"name": name, "partitions": parts} for name, parts in asked]
-        reply = await broker.client().ask(LIST_OFFSETS, 7, {"replica_id": -1, "topics": topics})
-        errors = [error_of(part) for topic in reply.topics for part in topic.partitions]
+        topics = [{"name": name, "partitions": parts} for name, parts in request_fields]
+        response = await broker.client().request(LIST_OFFSETS, 7, {"replica_id": -1, "topics": topics})
+        errors = [error_of(part) for topic in response.topics for part in topic.partitions]
         assert errors == [
             "FENCED_LEADER_EPOCH",
             "NOT_LEADER_OR_FOLLOWER",
@@ -69,29 +72,31 @@ def test_offsets_of_strange_partitions_are_errors_of_theirs() -> None:
     on_broker(run)
 
 
-def test_a_debugger_asks_followers_too() -> None:
+def test_debugging_consumer_can_list_offsets_on_follower() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("theirs", three_replicas(UUID(int=6), leader=2))
         topics = [{"name": "theirs", "partitions": [{"timestamp": -1}]}]
-        reply = await broker.client().ask(LIST_OFFSETS, 7, {"replica_id": -2, "topics": topics})
-        (part,) = reply.topics[0].partitions
+        response = await broker.client().request(LIST_OFFSETS, 7, {"replica_id": -2, "topics": topics})
+        (part,) = response.topics[0].partitions
         assert (error_of(part), part.offset) == ("NONE", 0)
 
     on_broker(run)
 
 
 @pytest.mark.parametrize("version", range(2, 5))
-def test_the_end_of_an_epoch_is_known(version: int) -> None:
+def test_offset_for_leader_epoch_returns_epoch_end_offset(version: int) -> None:
     async def run(broker: LoneBroker) -> None:
-        broker.add_topic("orders", alone(UUID(int=9)))
+        broker.add_topic("orders", single_replica(UUID(int=9)))
         append(broker, "orders", b"a", b"b")
         broker.change_partition("orders", 0, leader_epoch=5)
         append(broker, "orders", b"c")
         parts = [{"leader_epoch": epoch, "current_leader_epoch": 5} for epoch in (0, 3, 5, 9)]
-        asked = {"topics": [{"topic": "orders", "partitions": parts}, {"topic": "nothing", "partitions": parts[:1]}]}
-        reply = await broker.client().ask(OFFSET_FOR_LEADER_EPOCH, version, asked)
-        found = [(error_of(part), part.leader_epoch, part.end_offset) for part in reply.topics[0].partitions]
+        request_fields = {
+            "topics": [{"topic": "orders", "partitions": parts}, {"topic": "nothing", "partitions": parts[:1]}]
+        }
+        response = await broker.client().request(OFFSET_FOR_LEADER_EPOCH, version, request_fields)
+        found = [(error_of(part), part.leader_epoch, part.end_offset) for part in response.topics[0].partitions]
         assert found == [("NONE", 0, 2), ("NONE", 0, 2), ("NONE", 5, 3), ("NONE", -1, -1)]
-        assert error_of(reply.topics[1].partitions[0]) == "UNKNOWN_TOPIC_OR_PARTITION"
+        assert error_of(response.topics[1].partitions[0]) == "UNKNOWN_TOPIC_OR_PARTITION"
 
     on_broker(run)

@@ -9,8 +9,8 @@ import org.apache.kafka.common.protocol.MessageUtil;
 import org.apache.kafka.common.requests.AbstractRequest;
 import org.apache.kafka.common.requests.AbstractResponse;
 
-/** Reads lines of `API-KEY VERSION ERROR REQUEST` and prints the answer by which Kafka's brokers refuse each, in hexadecimal. */
-public class Refusals {
+/** Reads lines of `API-KEY VERSION ERROR REQUEST` and prints Kafka's error response to each, in hexadecimal. */
+public class ErrorResponses {
   public static void main(String[] words) throws Exception {
     BufferedReader lines = new BufferedReader(new InputStreamReader(System.in));
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
