@@ -79,6 +79,12 @@ def test_help_lists_every_command_that_has_a_file_in_a_whole_sentence(tmp_path: 
     assert "..." not in shown.split("Show this message and exit.")[1]
 
 
+def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
+    shown = fencepost(tmp_path, "topics", "--help").stdout
+    assert "--partitions N " in shown
+    assert re.findall(r"<[a-z][^>]*>", shown) == []
+
+
 def test_a_sign_that_the_output_lacks_is_spelled_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
     shown = fencepost(tmp_path, "learn", "1")

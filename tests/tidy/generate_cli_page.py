@@ -55,11 +55,11 @@ def page():
     variables = dict(VARIABLES)
     for title, section in SECTIONS.items():
         app = typer.Typer()
-        for name in section.commands:
-            _module(section.folder, name).register(app)
+        for name, command in section.items():
+            _module(command.folder, name).register(app)
         commands = typer.main.get_group(app).commands
         lines += [f"## {title}", ""]
-        lines += [line for name in section.commands for line in describe(name, commands[name], variables)]
+        lines += [line for name in section for line in describe(name, commands[name], variables)]
     lines += ["## Environment variables", "", "| Variable | Meaning |", "| --- | --- |"]
     return "\n".join([*lines, *(f"| `{name}` | {text} |" for name, text in sorted(variables.items())), ""])
 

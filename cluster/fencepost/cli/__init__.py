@@ -12,6 +12,7 @@ import gc
 import importlib
 import os
 import sys
+from collections.abc import Collection
 from contextlib import suppress
 from io import TextIOWrapper
 from types import ModuleType
@@ -85,7 +86,6 @@ def _run(arguments: list[str]) -> int:
     app = typer.Typer(
         name="fencepost",
         cls=CommandList,
-        help="A Kafka-compatible cluster you can break.",
         no_args_is_help=True,
         add_completion=True,
         rich_markup_mode=None,
@@ -93,10 +93,8 @@ def _run(arguments: list[str]) -> int:
     )
 
     app.callback()(root)
-    # When none is known by the name that was typed, all of them are needed, to say what there is.
-    needed = [name for name in arguments[:1] if name in COMMANDS]
-    for name in needed or (() if arguments[:1] == ["--version"] else COMMANDS):
-        _module(COMMANDS[name], name).register(app)
+    for name in _commands_to_load(arguments, COMMANDS):
+        _module(COMMANDS[name].folder, name).register(app)
     try:
         app(args=arguments, prog_name="fencepost")
     except SystemExit as stop:
@@ -118,6 +116,13 @@ def _run(arguments: list[str]) -> int:
         typer.echo("fencepost: This is a bug in Fencepost. Please report it with the traceback above.", err=True)
         return _COULD_NOT_START
     return 0
+
+
+def _commands_to_load(arguments: list[str], names: Collection[str]) -> Collection[str]:
+    """Shell completion and the suggestions for a misspelled command need all commands."""
+    if arguments and arguments[0] in names:
+        return arguments[:1]
+    return () if arguments[:1] in (["--help"], ["--version"]) else names
 
 
 def _module(folder: str, name: str) -> ModuleType:

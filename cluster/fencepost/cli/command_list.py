@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+import re
+from collections.abc import Mapping
+from functools import partial
 from typing import Annotated, Any, NamedTuple
 
 import typer
@@ -11,53 +13,77 @@ from typer.core import TyperGroup
 from fencepost import __version__
 
 
-class Section(NamedTuple):
-    """Commands of one kind: the folder that holds their files, and their names."""
+class Command(NamedTuple):
+    """The folder of a command's module, and its line in `fencepost --help`, which therefore imports no command."""
 
     folder: str
-    commands: Sequence[str]
+    summary: str
 
 
-SECTIONS: Mapping[str, Section] = {
-    "Your own service": Section("scenarios", ("test",)),
-    "A cluster on this machine": Section("clusters", ("up", "attach", "ps", "topic", "logs", "down")),
-    "Faults": Section("faults", ("break", "faults", "heal")),
-    "Scenarios": Section(
-        "scenarios",
-        ("learn", "scenarios", "run", "explore", "replay", "check", "new", "import", "validate", "schema", "export"),
-    ),
-    "Kafka's command-line tools": Section(
-        "tools",
-        (
-            "console-producer",
-            "console-consumer",
-            "console-share-consumer",
-            "topics",
-            "configs",
-            "acls",
-            "consumer-groups",
-            "share-groups",
-            "transactions",
-            "get-offsets",
-            "reassign-partitions",
-            "leader-election",
-            "metadata-quorum",
-            "features",
-            "log-dirs",
-            "dump-log",
-            "producer-perf-test",
-            "consumer-perf-test",
-        ),
-    ),
-    "Services": Section("services", ("ui", "schema-registry", "node", "container")),
+SECTIONS: Mapping[str, Mapping[str, Command]] = {
+    "Run a local cluster": {
+        "up": Command("clusters", "Start a cluster."),
+        "ps": Command("clusters", "Show its nodes and bootstrap servers."),
+        "topic": Command("clusters", "Create, list, describe and remove its topics."),
+        "logs": Command("clusters", "Print its nodes' logs."),
+        "ui": Command("services", "Open the web UI for clusters, runs and lessons."),
+        "down": Command("clusters", "Stop a cluster."),
+    },
+    "Experiment with faults": {
+        "test": Command("scenarios", "Test whether your service loses or duplicates records."),
+        "break": Command("faults", "Inject a fault into a running cluster."),
+        "faults": Command("faults", "List the active faults."),
+        "heal": Command("faults", "Undo a fault."),
+        "scenarios": Command("scenarios", "List the bundled scenarios and incidents."),
+        "run": Command("scenarios", "Run a scenario and check its result."),
+        "new": Command("scenarios", "Create a scenario file."),
+        "import": Command("scenarios", "Print a scenario that models your own Kafka cluster."),
+        "validate": Command("scenarios", "Find mistakes in a scenario file."),
+        "explore": Command("scenarios", "Search for failures with random faults."),
+        "replay": Command("scenarios", "Repeat a saved run from its seed."),
+        "check": Command("scenarios", "Find anomalies in a client history."),
+        "schema": Command("scenarios", "Print the JSON Schema of scenarios."),
+    },
+    "Learn Kafka": {
+        "learn": Command("scenarios", "Take a lesson or solve an exercise."),
+        "export": Command("scenarios", "Write the course as a static website."),
+    },
+    "Containers and services": {
+        "attach": Command("clusters", "Attach to a Compose project to inject faults."),
+        "container": Command("services", "Run the container image's entry point."),
+        "node": Command("services", "Run a single node."),
+        "schema-registry": Command("services", "Serve a schema registry."),
+    },
+    "Kafka's command-line tools, with the same flags": {
+        "console-producer": Command("tools", "Send a record for each line of input."),
+        "console-consumer": Command("tools", "Print the records of a topic."),
+        "console-share-consumer": Command("tools", "Print records as a member of a share group."),
+        "topics": Command("tools", "Create, list, describe, alter or delete topics."),
+        "configs": Command("tools", "Describe or alter configs, quotas and credentials."),
+        "acls": Command("tools", "List, add or remove access control lists."),
+        "consumer-groups": Command("tools", "List, describe, reset or delete consumer groups."),
+        "share-groups": Command("tools", "List, describe, reset or delete share groups."),
+        "transactions": Command("tools", "List, describe or abort transactions."),
+        "get-offsets": Command("tools", "Print the offsets of partitions."),
+        "reassign-partitions": Command("tools", "Move replicas to other brokers."),
+        "leader-election": Command("tools", "Elect partition leaders."),
+        "metadata-quorum": Command("tools", "Describe the controller quorum."),
+        "features": Command("tools", "Describe or change feature levels."),
+        "log-dirs": Command("tools", "Describe log directories."),
+        "dump-log": Command("tools", "Print segments, indexes and producer snapshots."),
+        "producer-perf-test": Command("tools", "Measure producer throughput and latency."),
+        "consumer-perf-test": Command("tools", "Measure consumer throughput."),
+    },
 }
+COMMANDS: Mapping[str, Command] = {name: command for section in SECTIONS.values() for name, command in section.items()}
+
 _SENTENCE_MAX = 200
-COMMANDS: Mapping[str, str] = {name: section.folder for section in SECTIONS.values() for name in section.commands}
-"""Each command's name, and the folder of its file."""
+_TYPE_NAME = re.compile(r" <(?:list\[)?(int|float|str|path|file|directory|filename)(?: range)?\]?>$")
+_PLACEHOLDERS = {"int": "N", "float": "NUMBER", "str": "TEXT", "directory": "DIR", "filename": "FILE"}
 
 
-def _show_version(is_asked: bool) -> None:
-    if is_asked:
+def _show_version(is_requested: bool) -> None:
+    if is_requested:
         typer.echo(f"fencepost {__version__}")
         raise typer.Exit
 
@@ -67,7 +93,11 @@ def root(
         bool, typer.Option("--version", help="Show the version.", is_eager=True, callback=_show_version)
     ] = False,
 ) -> None:
-    """A Kafka-compatible cluster you can break."""
+    """A Kafka-compatible cluster you can break.
+
+    Start with `fencepost run demo` to see a failover, `fencepost up` to get a cluster, or `fencepost learn` to take the
+    course. Every command has its own --help.
+    """
 
 
 _ELSEWHERE: Mapping[str, str] = {
@@ -82,33 +112,52 @@ _ELSEWHERE: Mapping[str, str] = {
     "produce": "console-producer",
     "consume": "console-consumer",
 }
-"""What other tools call our commands."""
+"""The names that other tools use for these commands."""
 
 
 class FullHelpGroup(TyperGroup):
     """A command group whose help does not truncate the descriptions of its subcommands."""
 
     def format_commands(self, ctx: Any, formatter: Any) -> None:
-        """Write them, in the order in which they were added."""
-        write_section(formatter, "Commands", self.commands)
+        """Write each subcommand with its first sentence, in the order in which they were added."""
+        with formatter.section("Commands"):
+            formatter.write_dl([(name, each.get_short_help_str(_SENTENCE_MAX)) for name, each in self.commands.items()])
 
 
 class CommandList(TyperGroup):
-    """The `fencepost` command, whose help lists the others by what they are for."""
+    """The `fencepost` command, whose help groups the subcommands by use."""
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
-        """Find the command. A word of other tools leads to ours."""
+        """Find the command, or suggest the one that another tool's name stands for."""
         if args and args[0] in _ELSEWHERE and args[0] not in self.commands:
             ctx.fail(f"No such command '{args[0]}'. Did you mean '{_ELSEWHERE[args[0]]}'?")
         return super().resolve_command(ctx, args)
 
+    def get_command(self, ctx: Any, cmd_name: str) -> Any:
+        """Return a command whose help shows no Python type names."""
+        command = super().get_command(ctx, cmd_name)
+        if command is not None:
+            _hide_type_names(command)
+        return command
+
     def format_commands(self, ctx: Any, formatter: Any) -> None:
         """Write the sections."""
         for title, section in SECTIONS.items():
-            write_section(formatter, title, {name: self.commands[name] for name in section.commands})
+            with formatter.section(title):
+                formatter.write_dl([(name, command.summary) for name, command in section.items()])
 
 
-def write_section(formatter: Any, title: str, commands: Mapping[str, Any]) -> None:
-    """Write a section of a command's help: each command with its first sentence, however long."""
-    with formatter.section(title):
-        formatter.write_dl([(name, each.get_short_help_str(limit=_SENTENCE_MAX)) for name, each in commands.items()])
+def _hide_type_names(command: Any) -> None:
+    """Typer shows `--seeds <int range>` for a parameter without a metavar, and has no setting to change that."""
+    for parameter in command.params:
+        parameter.get_help_record = partial(_plain_help_record, parameter)
+    for subcommand in getattr(command, "commands", {}).values():
+        _hide_type_names(subcommand)
+
+
+def _plain_help_record(parameter: Any, ctx: Any) -> tuple[str, str] | None:
+    def placeholder(match: re.Match[str]) -> str:
+        return "" if parameter.param_type_name == "argument" else f" {_PLACEHOLDERS.get(match[1], match[1].upper())}"
+
+    record = type(parameter).get_help_record(parameter, ctx)
+    return None if record is None else (_TYPE_NAME.sub(placeholder, record[0]), record[1])
