@@ -13,6 +13,7 @@ import typer
 from fencepost.analysis.report import boil_down
 from fencepost.analysis.report.html import page
 from fencepost.cli.scenarios.check import check
+from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.lab.errors import LabError
 from fencepost.lab.text_files import file_lines
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
@@ -175,3 +176,18 @@ def test_a_compressed_trace_gives_the_same_result_and_report(finished, monkeypat
     again = run_in_simulation(plan, 1, "")
     assert again.trace == events and again.trace[0] is not next(iter(again.trace))
     assert boil_down(replace(again.result, wall_s=run.result.wall_s), plan.document, again.trace) == report
+
+
+def test_commands_that_start_in_the_same_second_get_their_own_folders(finished, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("time.strftime", lambda _: "now")
+    folders = [SavedRuns.of(None, finished[0], 1, has_variants=False).place.name for _ in range(3)]
+    assert folders == ["now-1", "now-1-2", "now-1-3"]
+
+
+def test_saving_into_a_used_folder_removes_the_files_of_the_earlier_run(finished, tmp_path):
+    plan, run, _ = finished
+    for name in ("messages.jsonl", "events.jsonl.gz"):
+        (tmp_path / name).write_text("earlier")
+    run_folder.RunFolder(tmp_path, has_variants=False).add(plan, run)
+    assert [path.name for path in tmp_path.iterdir() if path.read_bytes() == b"earlier"] == []

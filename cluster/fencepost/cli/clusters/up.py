@@ -224,7 +224,7 @@ def _scenario_spec(
     file: Path, variant: str | None, options: ClusterSpec, given: Sequence[str], configs: Mapping[str, str]
 ) -> ClusterSpec:
     """Return a scenario's cluster, with the options that were given applied to it. Nothing of the scenario is run."""
-    from fencepost.cli.scenarios.run import load
+    from fencepost.cli.scenarios.scenario_files import load
     from fencepost.scenario import ScenarioError, make_plan
 
     for name in _SET_BY_SCENARIO:

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 import typer
 
 from fencepost.cli.scenarios.lesson_pages import figures, wrapped
-from fencepost.cli.scenarios.run import complain, load
 from fencepost.cli.scenarios.saved_runs import SavedRuns
+from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
@@ -49,7 +49,7 @@ def grade(known: KnownScenario, document: Document, lesson: Lesson, answer: Path
     try:
         merged = handed_in(document, exercise, load(answer))
     except ScenarioError as error:
-        complain(answer, error.problems)
+        exit_with_problems(answer, error.problems)
     end_in_order_on_sigterm()
     decisive = None
     for number, one in enumerate(graded(merged, exercise, os.cpu_count() or 1), 1):

@@ -19,7 +19,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from fencepost.cli.scenarios.run import AllowExec, Port, complain, consent_options, load, quiet_clients, with_consent
+from fencepost.cli.scenarios.consent import AllowExec, Port, consent_options, with_consent
+from fencepost.cli.scenarios.process_setup import quiet_clients
+from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 from fencepost.lab.errors import COULD_NOT_START, LabError
 
 if TYPE_CHECKING:
@@ -75,7 +77,7 @@ def explore(
         plan = make_plan(explored(document, 1))  # so that an invalid scenario is reported once, not by every worker
         plan = with_consent(plan, ["local"], allow_exec=allow_exec, port=port)
     except ScenarioError as error:
-        complain(file, error.problems, override or ())
+        exit_with_problems(file, error.problems, override or ())
     if plan.execution is not None and (scheduler or (jobs or 1) > 1):
         raise typer.BadParameter("Programs run on this machine, one seed at a time: leave out --jobs and --scheduler.")
     quiet_clients()

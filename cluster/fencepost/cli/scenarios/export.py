@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fencepost.cli.scenarios.run import complain, load
+from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 from fencepost.cli.show import say
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import did_you_mean
@@ -51,7 +51,7 @@ def export(
             for plan in make_all_plans(load(path)):
                 reject_programs(plan)
         except ScenarioError as error:
-            complain(path, error.problems)
+            exit_with_problems(path, error.problems)
         lessons.append(CourseLesson(path, path.stem, is_own=True))
     if not lessons:
         raise LabError("There is nothing to write.", "Name a file of your own, or leave --only none out.", USAGE)

@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING, Annotated
 import typer
 
 from fencepost.cli.scenarios import lesson_pages
-from fencepost.cli.scenarios.run import complain, load, prepare, replay_command, worse
+from fencepost.cli.scenarios.process_setup import prepare
 from fencepost.cli.scenarios.saved_runs import SavedRuns
+from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 from fencepost.lab.errors import USAGE, LabError
 
 if TYPE_CHECKING:
@@ -72,12 +73,14 @@ def learn(
         serve_page(at if seed is None else at | {"seed": str(seed)})
         return
     if which is not None or _is_at_terminal():
-        prepare("sim")  # before anything is asked: it may begin the process again
+        prepare()
     if which is None:
         _print_list(lessons)
         if not _is_at_terminal():
             print(f"Start with: fencepost learn {lessons[0].number}")
             return
+    from fencepost.cli.scenarios.single_run import worst_exit_code
+
     code = 0
     with suppress(_EndedError):
         chosen: KnownScenario | None
@@ -87,7 +90,7 @@ def learn(
             try:
                 session.teach(report, no_report=no_report)
             finally:
-                code = worse(code, session.code)
+                code = worst_exit_code([code, session.code])
             chosen = _choice(lessons, "Next lesson?", _next(chosen)) if session.is_asking else None
     raise typer.Exit(code)
 
@@ -177,7 +180,7 @@ class _Session:
             self._document: Document = load(lesson.path)
             self._scenario = check_schema(self._document)
         except ScenarioError as error:
-            complain(lesson.path, error.problems)
+            exit_with_problems(lesson.path, error.problems)
         self._lesson = _lesson_of(self._document, lesson.path)
         self._seed = self._scenario.seed if seed is None else seed
         self._answer = answer
@@ -206,7 +209,7 @@ class _Session:
             plan = make_plan(self._document)
             check_lesson(plan)
         except ScenarioError as error:
-            complain(self._file.path, error.problems)
+            exit_with_problems(self._file.path, error.problems)
         if not no_report:
             self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
         place = f" {self._file.number} · {self._lesson.chapter}" if self._file.number else f": {self._scenario.name}"
@@ -269,7 +272,7 @@ class _Session:
     def _run(self, variant: str | None) -> tuple[Run, Path | None]:
         """Run the lesson or a variant, and return the run and the path of its report."""
         from fencepost.analysis.report import EXIT_CODES
-        from fencepost.cli.scenarios.single_run import run_and_save
+        from fencepost.cli.scenarios.single_run import replay_command, run_and_save, worst_exit_code
         from fencepost.scenario import make_plan
 
         plan = make_plan(self._document, variant)
@@ -277,7 +280,7 @@ class _Session:
         typer.echo(f"\nSimulating {seconds:.0f} s …", err=True)
         command = replay_command(Path(self._file.name), "sim", self._seed, variant, ())
         done = run_and_save("sim", plan, self._seed, command, self._kept)
-        self.code = worse(self.code, EXIT_CODES[done.result.verdict])
+        self.code = worst_exit_code([self.code, EXIT_CODES[done.result.verdict]])
         if self._kept is None:
             return done, None
         return done, self._kept.write()

@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fencepost.cli.scenarios.run import complain, load, quiet_clients
+from fencepost.cli.scenarios.process_setup import quiet_clients
+from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 
 if TYPE_CHECKING:
     from fencepost.scenario import Document, Failure, Trial
@@ -50,7 +51,7 @@ def replay(
         recorded = _of_folder(path) if path.is_dir() else _of_file(path)
         trial = try_document(recorded.document, recorded.seed, f"fencepost replay {path}")
     except ScenarioError as error:
-        complain(path, error.problems)
+        exit_with_problems(path, error.problems)
     is_same, text = _compare(recorded, trial)
     if as_json:
         print(json.dumps({"reproduced": is_same, "verdict": trial.verdict, "trace_hash": trial.trace_hash}))

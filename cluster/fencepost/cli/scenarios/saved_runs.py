@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable
+from contextlib import suppress
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -34,10 +36,11 @@ class SavedRuns:
         """
         from fencepost.scenario import RunFolder
 
-        stamp = f"{time.strftime('%Y%m%d-%H%M%S')}-{seed}"
-        if directory is not None:
-            directory.mkdir(parents=True, exist_ok=True)
-        place = directory or Path("runs", plan.scenario.name, stamp)
+        if directory is None:
+            place = _new_folder(Path("runs", plan.scenario.name), f"{time.strftime('%Y%m%d-%H%M%S')}-{seed}")
+        else:
+            place = directory
+            place.mkdir(parents=True, exist_ok=True)
         return cls(
             RunFolder(place, has_variants=has_variants, has_targets=has_targets, may_compress=directory is None),
             is_asked_for=directory is not None,
@@ -60,6 +63,9 @@ class SavedRuns:
     def finish(self) -> None:
         """Write the report, and say where. Raises OSError as `add` does."""
         report = self.write()
+        if not self._is_asked_for and self._folder.newest is None:
+            with suppress(OSError):  # no run ended, so the folder is empty unless a program wrote its logs there
+                self.place.rmdir()
         if report is not None:
             typer.echo(f"report: {report}", err=True)
 
@@ -74,3 +80,16 @@ class SavedRuns:
             self._is_broken = True
             what = f"{error.strerror}: {error.filename}"
             typer.echo(f"The run was not saved: {what}. Choose a place with --report.", err=True)
+
+
+def _new_folder(parent: Path, name: str) -> Path:
+    """Create a folder that no other command uses, even one that starts in the same second."""
+    folder = parent / name
+    with suppress(OSError):  # saving the run fails in the same way, and reports that after the verdict
+        parent.mkdir(parents=True, exist_ok=True)
+        for attempt in count(2):
+            with suppress(FileExistsError):
+                folder.mkdir()
+                break
+            folder = parent / f"{name}-{attempt}"
+    return folder

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import shlex
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack, closing
+from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.report import RunResult
+from fencepost.analysis.report import EXIT_CODES, RunResult
 from fencepost.cli.scenarios.saved_runs import SavedRuns
 from fencepost.cli.scenarios.screen import Progress
 from fencepost.scenario import Plan, Run, World, run_in
@@ -42,3 +44,17 @@ def run_and_save(
             elif kept is not None:
                 kept.add(plan, done)
     return done
+
+
+def replay_command(file: Path, on: str, seed: int, variant: str | None, overrides: Sequence[str]) -> str:
+    """Return the command line that repeats a run."""
+    words = ["fencepost", "run", str(file), "--on", on, "--seed", str(seed)]
+    words += [] if variant is None else ["--variant", variant]
+    for override in overrides:
+        words += ["--set", override]
+    return shlex.join(words)
+
+
+def worst_exit_code(codes: Iterable[int]) -> int:
+    """Return the exit code for several runs. A verdict that differs outweighs an inconclusive one."""
+    return max(codes, key=[0, EXIT_CODES["inconclusive"], EXIT_CODES["different"]].index, default=0)

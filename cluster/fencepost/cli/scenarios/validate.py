@@ -7,7 +7,7 @@ from typing import Annotated
 
 import typer
 
-from fencepost.cli.scenarios.run import load, tell
+from fencepost.cli.scenarios.scenario_files import load, report_problems
 from fencepost.lab.errors import USAGE
 
 
@@ -28,7 +28,7 @@ def validate(files: Annotated[list[Path], typer.Argument(metavar="FILE...", help
             check_lesson(plans[0])
         except ScenarioError as error:
             code = USAGE
-            tell(file, error.problems)
+            report_problems(file, error.problems)
         else:
             variants = "1 variant" if len(plans) == 2 else f"{len(plans) - 1} variants"
             typer.echo(f"{file}: sound, with {variants}")

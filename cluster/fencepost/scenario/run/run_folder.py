@@ -37,6 +37,7 @@ from fencepost.scenario.run.runner import Run
 REPORT = "report.html"
 MESSAGES_FILE = "messages.jsonl"
 PLAYED_FILE = "played.jsonl.gz"
+_JSON_LINES_FILES = ("events.jsonl", "operations.jsonl", MESSAGES_FILE)
 
 
 class RunFolder:
@@ -67,6 +68,8 @@ class RunFolder:
         if self._has_targets:
             place = place / result.target
         place.mkdir(parents=True, exist_ok=True)
+        for name in (PLAYED_FILE, *(f"{each}{suffix}" for each in _JSON_LINES_FILES for suffix in ("", ".gz"))):
+            (place / name).unlink(missing_ok=True)  # an earlier run's, which this one may not overwrite
         self.newest = place
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")

@@ -1,0 +1,46 @@
+"""Loads the scenario that a command names, and reports its problems."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NoReturn
+
+import typer
+
+from fencepost.cli.show import say_wrong
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.text_files import read_text
+
+
+def load(file: Path) -> dict[str, object]:
+    """Read a scenario file, or a bundled scenario by its name. Raises ScenarioError."""
+    from fencepost.scenario import ScenarioError, read_document
+    from fencepost.scenario.library import scenario_file
+
+    path = scenario_file(file)
+    try:
+        text = read_text(path)
+    except LabError as error:  # reported after the file name, like every other problem
+        cause = error.cause.removeprefix(str(path)).lstrip(", ")
+        raise ScenarioError([f"{cause} {error.remedy}" if path.exists() else cause.removesuffix(".")]) from None
+    return read_document(text)
+
+
+def exit_with_problems(file: Path, problems: Sequence[str], overrides: Sequence[str] = ()) -> NoReturn:
+    """Print a scenario's problems and exit with the usage code."""
+    report_problems(file, problems, overrides)
+    raise typer.Exit(USAGE)
+
+
+def report_problems(file: Path, problems: Sequence[str], overrides: Sequence[str] = ()) -> None:
+    """Print a scenario's problems. They get line numbers unless an override may have caused them."""
+    from fencepost.scenario import line_of
+
+    try:
+        text = "" if overrides else read_text(file)
+    except LabError:
+        text = ""
+    for problem in problems:
+        line = line_of(text, problem)
+        say_wrong(f"{file}: {problem}" if line is None else f"{file}:{line}: {problem}")
