@@ -33,7 +33,7 @@ def keep_the_older_of_two_values(patch: pytest.MonkeyPatch) -> None:
 
 
 def remove_a_tombstone_at_once(patch: pytest.MonkeyPatch) -> None:
-    """`delete.cleaner.ms` is ignored: the first compaction removes a tombstone."""
+    """`delete.retention.ms` is ignored: the first compaction removes a tombstone."""
     original = compaction._SegmentCleaner._should_retain
 
     def should_retain(cleaner: compaction._SegmentCleaner, record: Record, header: BatchHeader) -> bool:

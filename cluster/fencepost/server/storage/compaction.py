@@ -11,8 +11,8 @@ It preserves:
 - Offsets. The header of a segment's last batch is kept, so that consumers reach the log end (KAFKA-17076).
 - Idempotence. The header of each producer's last batch is kept for its sequence numbers.
 - Transactions. Open ones are untouched. Aborted records are removed and supersede nothing, so a compacted segment needs
-  no transaction index. A marker outlives its records by `delete.cleaner.ms`.
-- Tombstones, for `delete.cleaner.ms` after their first compaction (KIP-534).
+  no transaction index. A marker outlives its records by `delete.retention.ms`.
+- Tombstones, for `delete.retention.ms` after their first compaction (KIP-534).
 """
 
 from __future__ import annotations
