@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
@@ -42,6 +42,9 @@ _TOTALS = {"lost": "no-lost-acks", "duplicates": "no-duplicates"}
 """The figures of every result, and the invariants that count them."""
 
 _CLIENTS_RECOVER = "clients-recover"
+
+StallCause = Callable[[str, Collection[str]], str]
+"""Given a workload and the topics that lost records, returns why the scenario itself stalls it, if it does."""
 
 
 def evaluate_trace(
@@ -156,7 +159,9 @@ class Evaluation:
             self._watches[check.id] = Watch(check, now_us)
             self.observer.watch(self._watches[check.id])
 
-    def result(self, evidence: Evidence, further: Sequence[CheckResult] = ()) -> RunResult:
+    def result(
+        self, evidence: Evidence, further: Sequence[CheckResult] = (), explain_stall: StallCause = lambda _, __: ""
+    ) -> RunResult:
         """Return the result, with the caller's `further` checks. The caller fills in the run's name and seed."""
         invariants, observer = self._invariants, self.observer
         start_us, end_us = observer.phases["faults"], observer.phases.get("heal", evidence.time_us)
@@ -169,7 +174,11 @@ class Evaluation:
             check_contract(invariants.judgements, evidence.read_back or evidence.is_running),
             *further,
         ]
-        if evidence.stalled and all(check.invariant != _CLIENTS_RECOVER for check in self._checks):
+        topics = self._topics(evidence, start_us, end_us)
+        is_recovery_checked = any(check.invariant == _CLIENTS_RECOVER for check in self._checks)
+        lost_from = [one.topic for one in topics if one.lost]
+        stalls = {} if is_recovery_checked else {name: explain_stall(name, lost_from) for name in evidence.stalled}
+        if not all(stalls.values()):
             checks.append(self._evaluate(evaluator, named_check(_CLIENTS_RECOVER)))
         optional = self.optional_steps
         misses = missed_faults(one for one in select(observer.trace, FaultHits) if one.time_us >= evidence.since_us)
@@ -200,10 +209,11 @@ class Evaluation:
             unfired=unfired_steps(self._steps, observer.moments),
             given_up=given_up(observer.trace, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
-            topics=self._topics(evidence, start_us, end_us),
+            topics=topics,
             warnings=(
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),
+                *(f"{name} did not recover, because {cause}" for name, cause in stalls.items() if cause),
             ),
         )
 

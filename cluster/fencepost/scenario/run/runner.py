@@ -7,7 +7,7 @@ consumer reads every record back.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import AsyncExitStack, nullcontext
 from dataclasses import dataclass, field, replace
 from random import Random
@@ -29,6 +29,7 @@ from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.read_back import ReadBack
 from fencepost.scenario.run.schedule import Schedule
+from fencepost.scenario.run.stalls import intended_cause
 from fencepost.scenario.service.programs import Programs
 from fencepost.scenario.service.result import ServiceResult
 from fencepost.scenario.workloads.clients import Workloads
@@ -84,6 +85,7 @@ class _Runner:
             self._faults.add_client(name, control)
         self._programs = Programs(plan, target, self._faults, seed)
         self._observer.scope.program_value = self._programs.value
+        self._locked_out: Collection[str] = ()
 
     async def close(self) -> None:
         try:
@@ -143,6 +145,7 @@ class _Runner:
             sampling.cancel()
             await lab.close()
         self._evaluation.optional_steps.update(lab.optional_ids)
+        self._locked_out = lab.locked_out
 
     async def _sample(self) -> None:
         """Look at what changes with time alone, such as rates."""
@@ -176,9 +179,13 @@ class _Runner:
             stalled=self._workloads.stalled() if has_recovered else {},
         )
 
+    def _explain_stall(self, name: str, lost_from: Collection[str]) -> str:
+        return intended_cause(name, self._plan.clients[name], self._locked_out, lost_from)
+
     def _result(self, evidence: Evidence, failure: str) -> RunResult:
+        checks = [*self._programs.checks(), check_recovery(failure, evidence.read_back)]
         return replace(
-            self._evaluation.result(evidence, [*self._programs.checks(), check_recovery(failure, evidence.read_back)]),
+            self._evaluation.result(evidence, checks, self._explain_stall),
             scenario=self._plan.scenario.name,
             variant=self._plan.variant,
             changes=self._plan.changes,

@@ -1,0 +1,50 @@
+"""A stall that a scenario causes on purpose is a warning, unless the scenario checks `clients-recover`."""
+
+import pytest
+
+from fencepost.scenario import make_plan, read_document, run_in_simulation
+
+SCENARIO = """
+lab: v1
+name: case
+duration: 3s
+cluster: {{profile: fast, brokers: 1, controllers: 1, topics: {{t: {{replication-factor: 1, records: 4}}}}, {cluster}}}
+clients: {{app: {{{client}}}}}
+steps: [{steps}]
+expect: [{expect}]
+"""
+
+STALLS = {
+    "password": {
+        "cluster": "security: sasl",
+        "client": "produce: t, rate: 2/s",
+        "steps": "{id: lock, at: 500ms, password: {user: app}}, {id: reconnect, at: 1s, restart: b1}",
+    },
+    "max.poll.interval.ms": {
+        "cluster": "config: {offsets.topic.num.partitions: 1}",
+        "client": "consume: t, group: g, work: 2s, config: {max.poll.records: 4, max.poll.interval.ms: 3000}",
+        "steps": "",
+    },
+    "lost acknowledged records": {
+        "cluster": "",
+        "client": "produce: t, rate: 5/s, config: {enable.idempotence: true}",
+        "steps": "{id: dark, at: 1s, power-off: b1, for: 200ms}",
+    },
+}
+
+
+def run(expect="", **parts):
+    return run_in_simulation(make_plan(read_document(SCENARIO.format(expect=expect, **parts))), 1, "").result
+
+
+@pytest.mark.parametrize("cause", STALLS)
+def test_intended_stall_is_a_warning(cause):
+    result = run(**STALLS[cause])
+    assert result.verdict == "as-expected", result.checks
+    (warning,) = result.warnings
+    assert warning.startswith("app did not recover") and cause in warning
+
+
+def test_intended_stall_violates_an_explicit_check():
+    result = run("{id: recovers, finally: clients-recover}", **STALLS["password"])
+    assert (result.verdict, result.warnings) == ("different", ())
