@@ -161,3 +161,10 @@ class TestOnProcesses:
             fencepost_cluster.abort_transaction(partition=f"{fencepost_topic}-0")
         fencepost_cluster.mark()
         assert fencepost_cluster.check("brokers.size == 3")["verdict"] == "as-expected"
+
+
+@pytest.mark.live
+def test_processed_rejects_an_unknown_partition_and_accepts_a_new_one(fencepost_cluster, fencepost_topic) -> None:
+    with pytest.raises(LabError, match=f"no partition '{fencepost_topic}-7'"):
+        fencepost_cluster.aio.processed(fencepost_topic, 7, 0)
+    assert fencepost_cluster.processed(fencepost_topic, 0, 0, group="billing") is None

@@ -19,16 +19,17 @@ import sys
 import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, Self, Unpack
 
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
-from fencepost.lab.faults.verbs import FaultVerbs, scenario_keys, topic_keys
+from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, topic_keys
 from fencepost.lab.supervisor.client import ask
 from fencepost.lab.supervisor.lifetime import await_process_end
-from fencepost.testing.expectations import FaultMissed, expectations, verdict_error
+from fencepost.testing.expectations import CheckKeys, FaultMissed, expectations, verdict_error
 from fencepost.testing.pending_fault import PendingFault
+from fencepost.testing.processing import processed_event
 from fencepost.testing.unawaited import Unawaited, must_await
 from fencepost.testing.variables import expand_variables
 
@@ -224,7 +225,7 @@ class Cluster(FaultVerbs[Fault]):
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
-        **keys: Any,
+        **keys: Unpack[TopicKeys],
     ) -> None:
         """Create a topic; every replica is in sync when this returns. Raises LabError.
 
@@ -239,7 +240,7 @@ class Cluster(FaultVerbs[Fault]):
         topic = {"name": name, "partitions": partitions, "replication_factor": factor, "configs": configs}
         ask(self.name, "topic-create", topic=topic)
 
-    def check(self, *statements: str, timeout: str = "30s", **keywords: Any) -> Mapping[str, Any]:
+    def check(self, *statements: str, timeout: str = "30s", **keywords: Unpack[CheckKeys]) -> Mapping[str, Any]:
         """Assert invariants or conditions, such as `check("no-lost-acks")`, on what the brokers have observed.
 
         With keywords it is an entry of a scenario's `expect:`. It waits up to `timeout` for elections and replication
@@ -253,6 +254,17 @@ class Cluster(FaultVerbs[Fault]):
         if error is not None:
             raise error
         return result
+
+    def processed(
+        self, record: object, partition: int | None = None, offset: int | None = None, *, group: str = ""
+    ) -> None:
+        """Report that the application has finished a record, for checks such as `worked-at-least-once`.
+
+        `record` is a consumed record of aiokafka, confluent-kafka or kafka-python, or a topic's name followed by a
+        partition and an offset. `group` is needed if several groups consume the topic. Raises LabError.
+        """
+        event = processed_event(record, partition, offset, group)
+        ask(self.name, "processed", topic=event.topic, partition=event.partition, offset=event.offset, group=group)
 
     def warn_of_misses(self) -> None:
         """Warn of the faults since the last check that hit nothing. The end of a test or `with` block calls this."""
@@ -317,10 +329,16 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
         return PendingFault(inject, lambda fault: asyncio.to_thread(fault.heal))
 
     @must_await
-    async def check(self, *statements: str, **keywords: Any) -> Mapping[str, Any]:
+    async def check(self, *statements: str, timeout: str = "30s", **keywords: Unpack[CheckKeys]) -> Mapping[str, Any]:  # noqa: ASYNC109
         """Assert invariants or conditions. Raises CheckFailed or Inconclusive."""
         __tracebackhide__ = True
-        return await asyncio.to_thread(self.cluster.check, *statements, **keywords)
+        return await asyncio.to_thread(self.cluster.check, *statements, timeout=timeout, **keywords)
+
+    def processed(
+        self, record: object, partition: int | None = None, offset: int | None = None, *, group: str = ""
+    ) -> None:
+        """Report that the application has finished a record. It is not awaited, so no other task runs in between."""
+        self.cluster.processed(record, partition, offset, group=group)
 
     async def mark(self) -> None:
         """Begin a new test: later checks ignore earlier records and faults."""
@@ -354,7 +372,7 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
         partitions: int = 1,
         replication_factor: int | None = None,
         config: Mapping[str, object] | None = None,
-        **keys: Any,
+        **keys: Unpack[TopicKeys],
     ) -> None:
         """Create a topic; every replica is in sync when this returns."""
         await asyncio.to_thread(self.cluster.create_topic, name, partitions, replication_factor, config, **keys)

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.analysis.model.fault_hits import describe_miss
 from fencepost.analysis.model.metrics.prometheus import prometheus_text
+from fencepost.base.trace.clients import RecordProcessed
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
@@ -26,6 +27,7 @@ from fencepost.lab.selectors import SelectorError
 from fencepost.lab.supervisor.server import Command, Supervisor
 from fencepost.lab.supervisor.trace_log import MARK, Checkpoint
 from fencepost.runtime.live.launch_spec import LOG_FILE
+from fencepost.testing.processing import require_partition
 from fencepost.testing.timeline import Entry, Timeline, section
 from fencepost.testing.variables import unbound_variable
 
@@ -47,6 +49,7 @@ class ConditionService:
         self.commands: Mapping[str, Command] = {
             "wait": self._wait,
             "mark": self._mark,
+            "processed": self._processed,
             "account": self._account,
             "check": self._check,
             "misses": self._misses,
@@ -143,6 +146,15 @@ class ConditionService:
     def _start(self) -> Checkpoint:
         """Return where checks begin: at the last mark, or else when the cluster became ready."""
         return self._log.mark if self._log.mark.time_us else Checkpoint(time_us=self._since_us)
+
+    async def _processed(self, request: dict[str, Any]) -> dict[str, Any]:
+        """Add an application's report that it has finished a record to the trace."""
+        event = RecordProcessed(request["group"], request["topic"], request["partition"], request["offset"])
+        if (event.topic, event.partition) not in self.state.partitions:
+            await self._target.settle()  # the topic may be new
+        require_partition(event, self.state.partitions)
+        self._target.emit(LAB, event)
+        return {}
 
     async def _misses(self, request: dict[str, Any]) -> list[str]:
         """Describe those of the given faults that have had no effect."""

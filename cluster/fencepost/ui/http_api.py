@@ -80,6 +80,10 @@ class ClusterApi:
         checks = [expectations([one], {})[0] if isinstance(one, str) else one for one in body.checks]
         return await self._execute("check", checks=checks, **self._scope(body.timeout))
 
+    async def report_processed(self, body: schema.ProcessedRequest) -> Any:
+        """Report that the application has finished a record."""
+        return await self._execute("processed", **body.model_dump())
+
     async def mark(self) -> Any:
         """Begin a new test: later checks ignore earlier records and faults."""
         return await self._execute("mark")
@@ -124,6 +128,7 @@ _OPERATIONS = (
         schema.ChecksRequest,
         lambda row: row["verdict"] == "as-expected",
     ),
+    _Operation("POST", "/processed", ClusterApi.report_processed, dict[str, Any], schema.ProcessedRequest),
     _Operation("POST", "/mark", ClusterApi.mark, dict[str, Any]),
     _Operation("GET", "/report", ClusterApi.get_report, str),
 )

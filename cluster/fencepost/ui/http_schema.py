@@ -43,6 +43,15 @@ class ChecksRequest(_Request):
     timeout: str = Field(default="30s", description="How long to wait for elections and replication in progress.")
 
 
+class ProcessedRequest(_Request):
+    """The position of a record that the application has finished."""
+
+    topic: str
+    partition: int = Field(ge=0, lt=2**31)
+    offset: int = Field(ge=0, lt=2**63)
+    group: str = Field(default="", description="The consumer group. Needed if several groups consume the topic.")
+
+
 class Node(BaseModel):
     """A broker or a controller."""
 
