@@ -299,6 +299,8 @@ fencepost.as.version string "" as:release
     Kafka release whose API versions are advertised; by default, all supported versions
 eligible.leader.replicas.enable boolean true
     Enable eligible leader replicas in a new cluster (KIP-966)
+initial.transaction.version int 2 0..2
+    Level of transaction.version in a new cluster. From 2, every transaction has its own epoch (KIP-890)
 min.incremental.fetch.session.eviction.ms int 120000 0..
     Idle time after which a fetch session can be evicted
 group.share.auto.offset.reset string latest as:offset-reset group:share.auto.offset.reset

@@ -172,7 +172,7 @@ class ManualFaults:
 
     @cached_property
     def _operator(self) -> Operator:
-        from fencepost.lab.operations.operator import Operator  # pydantic and aiokafka would slow down every start
+        from fencepost.lab.operations.operator import Operator  # pydantic would slow down every start
 
         properties = self._target.access.client_properties(ADMIN).get("librdkafka", {})
         return Operator(self._target, self._table, ClientSecurity.from_properties(properties))

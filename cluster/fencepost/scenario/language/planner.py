@@ -35,8 +35,11 @@ from fencepost.scenario.language.step_planner import StepPlanner, bound_names
 
 _T = TypeVar("_T")
 
-_FEATURES: Mapping[str, str] = {"eligible.leader.replicas.version": "eligible.leader.replicas.enable"}
-"""Kafka's features that can be switched, and the config that switches each here."""
+_FEATURES: Mapping[str, tuple[str, tuple[str, ...]]] = {
+    "eligible.leader.replicas.version": ("eligible.leader.replicas.enable", ("false", "true")),
+    "transaction.version": ("initial.transaction.version", ("0", "1", "2")),
+}
+"""Kafka's features that can be set, each with the config that does it here and that config's value for each level."""
 
 
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
@@ -184,12 +187,11 @@ def _brokers_to_come(scenario: Scenario, known: list[str]) -> tuple[BrokerSpec, 
 def _feature_properties(features: Mapping[str, int]) -> dict[str, str]:
     properties: dict[str, str] = {}
     for name, level in features.items():
-        if name not in _FEATURES or level not in (0, 1):
-            known = ", ".join(f"{feature}: 0|1" for feature in _FEATURES)
-            raise ScenarioError(
-                [f"cluster/features/{name}: {level} is not supported; the supported feature is {known}"]
-            )
-        properties[_FEATURES[name]] = "true" if level else "false"
+        config, values = _FEATURES.get(name, ("", ()))
+        if level not in range(len(values)):
+            known = " and ".join(f"{one}: 0 to {len(levels) - 1}" for one, (_, levels) in _FEATURES.items())
+            raise ScenarioError([f"cluster/features/{name}: {level} is not supported; the features are {known}"])
+        properties[config] = values[level]
     return properties
 
 

@@ -10,7 +10,7 @@ from fencepost.base.config.configs import OWN_NAMES
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.plan import Plan
 
-_BY_FEATURE = ("eligible.leader.replicas.enable",)
+_BY_FEATURE = ("eligible.leader.replicas.enable", "initial.transaction.version")
 """Configs of Fencepost's own that Apache Kafka has as the level of a feature."""
 
 

@@ -9,10 +9,6 @@ import asyncio
 from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from typing import Any
 
-from aiokafka import AIOKafkaConsumer
-from aiokafka import TopicPartition as ClientPartition
-from aiokafka import errors as kafka_errors
-
 from fencepost.analysis.model import ClusterState
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import PROBE, READER
@@ -29,20 +25,20 @@ from fencepost.base.trace.events import (
     TopicDeleted,
 )
 from fencepost.base.units import US_PER_SECOND
+from fencepost.client.consumer.records import ConsumerRecord
+from fencepost.client.errors import ClientError
+from fencepost.client.producer import Producer
 from fencepost.lab import StoredReplica, Target
+from fencepost.lab.targets.producers import new_producer
+from fencepost.lab.targets.reader import read_partitions
 from fencepost.scenario.language.keyed_records import consumed
-from fencepost.scenario.language.schema import Client
 from fencepost.scenario.run.observer import Observer
-from fencepost.scenario.workloads.clients import connect, make_consumer, make_producer
 
 RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
 """How long a healed cluster may take to become whole; several sessions, elections and lag times in a row."""
 
 PROGRESS_US_MAX = 60 * US_PER_SECOND
 READ_BACK_US_MAX = 180 * US_PER_SECOND
-RETRY_S = 0.5
-POLL_MS = 500
-_POLL_RECORDS_MAX = 5000
 
 _RECOVERY_KINDS = (
     ControllerActivated.kind,
@@ -152,22 +148,11 @@ class ReadBack:
         failures: list[str] = []
 
         async def probe() -> None:
-            # Idempotent, so that its own retries are not mistaken for duplicates of the workload.
-            configs = {"enable.idempotence": "true"}
-            producer = make_producer(self._target, PROBE, Client(produce=PROBE, partition=None, config=configs))
+            producer = new_producer(self._target, PROBE, {"batch.size": "0"})
             try:
-                await connect(producer)
-                for partition in self._own():
-                    try:
-                        value = f"{PROBE}-{partition}".encode()
-                        key = PROBE.encode()  # a compacted topic rejects records without a key
-                        await producer.send_and_wait(
-                            partition.topic, value=value, key=key, partition=partition.partition
-                        )
-                    except kafka_errors.KafkaError as error:
-                        failures.append(f"{partition} rejects writes: {type(error).__name__}")
+                failures.extend(filter(None, await asyncio.gather(*(_probe(producer, one) for one in self._own()))))
             finally:
-                await producer.stop()
+                producer.close_now()
 
         if not await self._run_client(PROBE, probe, PROGRESS_US_MAX):
             failures.append("no record was acknowledged in time")
@@ -179,45 +164,16 @@ class ReadBack:
         partitions = [partition for partition in self._own() if self._is_led(partition)]
         if not partitions:
             return is_readable
-        complete = False
+
+        def report(records: list[ConsumerRecord]) -> None:
+            with self._observer.batching():
+                for record in records:
+                    self._target.emit(READER, consumed(record, final=True))
 
         async def read() -> None:
-            nonlocal complete
-            consumer = make_consumer(self._target, READER, isolation_level="read_committed")
-            try:
-                await connect(consumer)
-                await self._read_to_end(consumer, partitions)
-                complete = True
-            finally:
-                await consumer.stop()
+            self.stable_offsets = await read_partitions(self._target, READER, partitions, report)
 
-        finished = await self._run_client(READER, read, READ_BACK_US_MAX)
-        return finished and complete and is_readable
-
-    async def _read_to_end(self, consumer: AIOKafkaConsumer, partitions: Sequence[TopicPartition]) -> None:
-        wanted = [ClientPartition(partition.topic, partition.partition) for partition in partitions]
-        consumer.assign(wanted)
-        while True:
-            try:
-                await consumer.seek_to_beginning(*wanted)
-                ends = await consumer.end_offsets(wanted)
-                break
-            except kafka_errors.KafkaError:
-                await asyncio.sleep(RETRY_S)
-        positions = dict.fromkeys(wanted, 0)
-        for partition in wanted:
-            positions[partition] = await consumer.position(partition)
-        while any(positions[partition] < ends[partition] for partition in wanted):
-            polled = await consumer.getmany(timeout_ms=POLL_MS, max_records=_POLL_RECORDS_MAX)
-            with self._observer.batching():
-                for partition in sorted(polled):
-                    end = ends[partition]
-                    for record in polled[partition]:
-                        if record.offset < end:
-                            self._target.emit(READER, consumed(record, final=True))
-            for partition in wanted:  # retention or a transaction marker moves a position without returning a record
-                positions[partition] = await consumer.position(partition)
-        self.stable_offsets = {TopicPartition(*partition): ends[partition] for partition in wanted}
+        return await self._run_client(READER, read, READ_BACK_US_MAX) and bool(self.stable_offsets) and is_readable
 
     async def replicas(self) -> Mapping[TopicPartition, Mapping[str, StoredReplica]]:
         """Read the in-sync replicas of every partition that has a leader from their nodes' disks."""
@@ -238,11 +194,22 @@ class ReadBack:
     async def _run_client(self, name: str, main: Callable[[], Coroutine[Any, Any, None]], timeout_us: int) -> bool:
         handle = self._target.spawn_client(name, main)
         try:
-            await asyncio.wait_for(handle.wait(), timeout_us / US_PER_SECOND)
+            async with asyncio.timeout(timeout_us / US_PER_SECOND):
+                await handle.wait()
         except TimeoutError:
-            handle.kill()  # closing a producer would wait for the write that timed out
+            handle.kill()
             return False
         return True
+
+
+async def _probe(producer: Producer, partition: TopicPartition) -> str:
+    """Write a record, and return what went wrong, or nothing. It has a key, because a compacted topic requires one."""
+    value = f"{PROBE}-{partition}".encode()
+    try:
+        await (await producer.send(partition.topic, value, PROBE.encode(), partition=partition.partition))
+    except ClientError as error:
+        return f"{partition} rejects writes: {error.root_cause.name}"
+    return ""
 
 
 def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition], removed: Collection[str]) -> list[str]:

@@ -73,8 +73,8 @@ class Traffic:
     async def close(self) -> None:
         """Stop writing and reading."""
         tasks, self._tasks = self._tasks, []
-        while pending := [task for task in tasks if task.cancel()]:  # aiokafka can swallow a cancellation
-            await asyncio.wait(pending, timeout=2)
+        if pending := [task for task in tasks if task.cancel()]:
+            await asyncio.wait(pending)
 
     def queue(self, count: int, injection: Injection | None = None) -> list[Record]:
         """Generate `count` inputs that should yield output, and the filtered ones in between."""

@@ -7,10 +7,7 @@ from collections.abc import Mapping
 
 from fencepost.lab import Target
 from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.workloads.libraries.aiokafka_clients import connect, make_consumer, make_producer
 from fencepost.scenario.workloads.registry import kind_of
-
-__all__ = ["Workloads", "connect", "make_consumer", "make_producer"]
 
 
 class Workloads:

@@ -49,7 +49,7 @@ def feature_level(image: MetadataImage, configs: Configs, name: str) -> int:
         return level
     if name == ELR_FEATURE and not configs.flag("eligible.leader.replicas.enable"):
         return 0
-    return FEATURES[name].initial
+    return configs.integer("initial.transaction.version") if name == "transaction.version" else FEATURES[name].initial
 
 
 def elr_is_enabled(image: MetadataImage, configs: Configs) -> bool:

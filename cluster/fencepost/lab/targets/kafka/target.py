@@ -353,7 +353,10 @@ def _features(spec: ClusterSpec, release: tuple[int, int]) -> dict[str, int]:
     """Return the feature levels to format with. Raises LabError (usage) for a feature that the release lacks."""
     given = spec.properties.get(_ELR_CONFIG, "").lower()
     if release >= _ELR_SINCE:
-        return {_ELR_FEATURE: int(given == "true")} if given else {}
+        features = {_ELR_FEATURE: int(given == "true")} if given else {}
+        if level := spec.properties.get("initial.transaction.version"):  # older releases have only the first protocol
+            features["transaction.version"] = int(level)
+        return features
     if given == "true":
         cause = f"Apache Kafka {release[0]}.{release[1]} has no eligible leader replicas."
         raise LabError(cause, f"Use Kafka 4.0 or later, or remove {_ELR_CONFIG}.", USAGE)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 from collections.abc import Mapping
 from typing import Any
@@ -28,7 +27,7 @@ from fencepost.scenario.language.client_configs import (
     assignor_names,
 )
 from fencepost.scenario.language.client_schema import Client
-from fencepost.scenario.workloads.libraries import RETRY_S, Library
+from fencepost.scenario.workloads.libraries import Library
 from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 
 _ASSIGNORS = {one.name: one for one in (RangePartitionAssignor, RoundRobinPartitionAssignor, StickyPartitionAssignor)}
@@ -79,17 +78,6 @@ def check_installed_version(_: Target, name: str, client: Client) -> None:
     for config in client.config:
         if config in CONSUMER_CONFIGS and CONSUMER_CONFIGS[config][0] not in supported:
             raise LabError(f"{name}: the installed aiokafka does not support {config}.", "Upgrade aiokafka.", USAGE)
-
-
-async def connect(client: AIOKafkaProducer | AIOKafkaConsumer, pause_s: float = RETRY_S) -> None:
-    """Start a client, retrying while the cluster is unreachable. The caller applies a timeout."""
-    while True:
-        try:
-            await client.start()
-        except kafka_errors.KafkaError:
-            await asyncio.sleep(pause_s)
-        else:
-            return
 
 
 def _workload_consumer(target: Target, name: str, client: Client) -> AIOKafkaConsumer:
