@@ -10,7 +10,8 @@ from lone_broker import LoneBroker, batch, on_broker, run_ready
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
-from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor, RateWindow
+from fencepost.base.rate import Rate
+from fencepost.server.broker.quotas import FETCH, PRODUCE, ClientQuotas, QuotaSensor
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity, read_snapshot, write_snapshot
 
 DESCRIBE, ALTER = 48, 49
@@ -203,17 +204,8 @@ def test_changing_a_quota_keeps_the_measured_rate() -> None:
 # --- measurement ---------------------------------------------------------------------------------
 
 
-def test_rate_spans_all_windows_but_one_and_old_samples_expire() -> None:
-    rate = RateWindow(11, 1000)
-    rate.record(1000, 0)
-    assert (rate.amount(0), rate.span_ms(0)) == (1000, 10_000)
-    rate.record(500, 10_400)
-    assert (rate.amount(10_400), rate.span_ms(10_400)) == (1500, 10_400)
-    assert rate.amount(11_000) == 500
-
-
 def test_throttle_time_brings_the_rate_down_to_the_quota() -> None:
-    sensor = QuotaSensor(RateWindow(11, 1000), 100.0, 10_000)
+    sensor = QuotaSensor(Rate(11, 1000), 100.0, 10_000)
     assert sensor.charge(1000, 0) == 0, "a burst may use the quota of all windows but one"
     assert sensor.charge(500, 0) == 5000, "150 B/s over 10 s falls to 100 B/s after 5 s more"
     assert sensor.burst_bytes == 1000
@@ -302,6 +294,19 @@ def test_batch_larger_than_the_quota_is_still_fetched() -> None:
         assert offset >= 2
 
     on_broker(run)
+
+
+def test_quota_with_a_single_window_throttles_for_the_time_that_the_bytes_take() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        await alter(broker, entry(("client-id", "test"), producer_byte_rate=1000.0, consumer_byte_rate=1000.0))
+        produced = await broker.client().request(0, 7, produce(bytes(2_000)))
+        assert error_of(produced.responses[0].partition_responses[0]) == "NONE"
+        assert timedelta(seconds=2) < produced.throttle_time < timedelta(seconds=2.2)
+        fetched = await broker.client().request(1, 7, fetch(0))
+        assert len(fetched.responses[0].partitions[0].records) > 2_000
+
+    on_broker(run, {"quota.window.num": "1"})
 
 
 def test_no_sensors_are_created_without_quotas() -> None:

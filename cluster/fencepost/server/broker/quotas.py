@@ -9,49 +9,22 @@ unauthenticated client is the user ANONYMOUS.
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Mapping
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.limits import CLIENT_METERS_MAX
+from fencepost.base.rate import Rate
 from fencepost.server.metadata import MetadataImage, QuotaEntity, quota_entity
 
 PRODUCE, FETCH = "producer_byte_rate", "consumer_byte_rate"
 
 
-class RateWindow:
-    """An amount a second over the last windows (Kafka's `Rate` over a `SampledStat`)."""
-
-    def __init__(self, windows: int, window_ms: int) -> None:
-        self._windows = windows
-        self._window_ms = window_ms
-        self._samples: deque[list[float]] = deque()  # [when it began, how much], the oldest first
-
-    def record(self, amount: float, now_ms: int) -> None:
-        """Add an amount now; a negative one takes the last back."""
-        if not self._samples or now_ms - self._samples[-1][0] >= self._window_ms:
-            self._samples.append([now_ms, 0.0])
-        self._samples[-1][1] += amount
-
-    def amount(self, now_ms: int) -> float:
-        """Return what is counted now."""
-        while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:
-            self._samples.popleft()
-        return sum(amount for _, amount in self._samples)
-
-    def span_ms(self, now_ms: int) -> float:
-        """Return the time that the amount is spread over: at least all windows but one, so that a burst is no rate."""
-        elapsed_ms = now_ms - self._samples[0][0] if self._samples else 0
-        missing = self._windows - 1 - elapsed_ms // self._window_ms
-        return elapsed_ms + max(missing, 0) * self._window_ms
-
-
 class QuotaSensor:
     """Measures one client, or the clients that share a quota, against a limit (Kafka: `Sensor`)."""
 
-    def __init__(self, window: RateWindow, limit: float, burst_ms: int) -> None:
+    def __init__(self, rate: Rate, limit: float, burst_ms: int) -> None:
         self.limit = limit
-        self._window = window
+        self._rate = rate
         self._burst_ms = burst_ms
 
     @property
@@ -61,18 +34,18 @@ class QuotaSensor:
 
     def charge(self, size_bytes: int, now_ms: int) -> int:
         """Record bytes, and return the throttle time in milliseconds; 0 if the client is within its quota."""
-        self._window.record(size_bytes, now_ms)
-        span_ms = self._window.span_ms(now_ms)
-        rate = self._window.amount(now_ms) * 1000 / span_ms
+        self._rate.record(size_bytes, now_ms)
+        span_ms = self._rate.span_ms(now_ms)
+        rate = self._rate.amount(now_ms) * 1000 / span_ms
         return round((rate - self.limit) / self.limit * span_ms) if rate > self.limit else 0
 
     def refund(self, size_bytes: int, now_ms: int) -> None:
         """Undo the last charge, for a response that is not sent."""
-        self._window.record(-size_bytes, now_ms)
+        self._rate.record(-size_bytes, now_ms)
 
     def is_idle(self, now_ms: int) -> bool:
         """Whether no bytes are recorded. A fetch that exceeds the quota even then would be throttled forever."""
-        return self._window.amount(now_ms) <= 0
+        return self._rate.amount(now_ms) <= 0
 
 
 class ClientQuotas:
@@ -83,7 +56,7 @@ class ClientQuotas:
         self._windows = configs.integer("quota.window.num")
         self._window_ms = 1000 * configs.integer("quota.window.size.seconds")
         self._limits: Mapping[QuotaEntity, Mapping[str, float]] = {}
-        self._rates: dict[tuple[str, QuotaEntity], RateWindow] = {}
+        self._rates: dict[tuple[str, QuotaEntity], Rate] = {}
         self._sensors: dict[tuple[str, str, str], QuotaSensor | None] = {}
 
     def image_changed(self, image: MetadataImage) -> None:
@@ -120,11 +93,11 @@ class ClientQuotas:
                 return QuotaSensor(self._rate(kind, shared), limit, (self._windows - 1) * self._window_ms)
         return None
 
-    def _rate(self, kind: str, shared: QuotaEntity) -> RateWindow:
+    def _rate(self, kind: str, shared: QuotaEntity) -> Rate:
         if (kind, shared) not in self._rates:
             if len(self._rates) >= CLIENT_METERS_MAX:
                 del self._rates[next(iter(self._rates))]
-            self._rates[kind, shared] = RateWindow(self._windows, self._window_ms)
+            self._rates[kind, shared] = Rate(self._windows, self._window_ms)
         return self._rates[kind, shared]
 
 

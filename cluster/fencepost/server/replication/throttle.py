@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import deque
-
 from fencepost.base.config.configs import Configs
+from fencepost.base.rate import Rate
 
 UNLIMITED = 2**63 - 1
 
@@ -14,9 +13,8 @@ class Throttle:
 
     def __init__(self, name: str, configs: Configs) -> None:
         self._name = name
-        self._windows = configs.integer("replication.quota.window.num")
-        self._window_ms = 1000 * configs.integer("replication.quota.window.size.seconds")
-        self._samples: deque[list[int]] = deque()  # [window start, bytes], oldest first
+        window_ms = 1000 * configs.integer("replication.quota.window.size.seconds")
+        self._rate = Rate(configs.integer("replication.quota.window.num"), window_ms)
         self._limit = UNLIMITED
         self.reconfigure(configs)
 
@@ -25,17 +23,10 @@ class Throttle:
 
     def record(self, size_bytes: int, now_ms: int) -> None:
         """Record bytes sent or fetched for throttled replicas."""
-        if not self._samples or now_ms - self._samples[-1][0] >= self._window_ms:
-            self._samples.append([now_ms, 0])
-        self._samples[-1][1] += size_bytes
+        self._rate.record(size_bytes, now_ms)
 
     def is_exceeded(self, now_ms: int) -> bool:
         """Whether the measured rate exceeds the limit. The rate is averaged over at least one window."""
         if self._limit == UNLIMITED:
             return False
-        while self._samples and now_ms - self._samples[0][0] >= self._windows * self._window_ms:
-            self._samples.popleft()
-        if not self._samples:
-            return False
-        span_ms = max(now_ms - self._samples[0][0], self._window_ms)
-        return sum(size_bytes for _, size_bytes in self._samples) * 1000 > self._limit * span_ms
+        return self._rate.amount(now_ms) * 1000 > self._limit * self._rate.simple_span_ms(now_ms)
