@@ -127,8 +127,10 @@ def test_describe_topic_partitions_paginates() -> None:
             None,
         )
         assert await page(broker, (), 0) == ([("a", "NONE", [0])], {"topic_name": "a", "partition_index": 1})
-        gone = {"topic_name": "bb", "partition_index": 1}
-        assert await page(broker, (), 9, gone) == ([("c", "NONE", [0])], None), "the cursor's topic was deleted"
+        deleted_topic = {"topic_name": "bb", "partition_index": 1}
+        assert await page(broker, (), 9, deleted_topic) == ([("c", "NONE", [0])], None), (
+            "the cursor's topic was deleted"
+        )
         wrong = {"topic_name": "a", "partition_index": -1}
         assert await page(broker, ("a",), 9, wrong) == ([("a", "INVALID_REQUEST", [])], None)
 

@@ -1,10 +1,10 @@
-# Where Fencepost differs from Apache Kafka 4.2, on purpose. docs/kafka.md is made from this file.
+# Intentional differences between Fencepost and Apache Kafka 4.2. docs/kafka.md is generated from this file.
 #
-#   kafka, fencepost   what each of them does
+#   kafka, fencepost   the behavior of each
 #   why                the reason
-#   seen               how `make parity` sees it: fields of replies (`*` stands for anything) whose values differ so.
-#                      A difference that no entry matches fails there, and so does an entry that matches none.
-#                      Without `seen` it concerns what no client is told.
+#   seen               the response fields in which `make parity` observes the difference (`*` matches any text).
+#                      It fails on a difference that no entry matches, and on an entry that matches no difference.
+#                      An entry without `seen` is not visible to clients.
 
 - kafka: Error messages come from Java exceptions, and some errors have none
   fencepost: Messages state the cause and, if there is one, the remedy

@@ -1,6 +1,6 @@
 """ShareFetch (API 78), versions 1 and 2: acquires records for one member of a share group.
 
-The response has whole batches, and `acquired_records` says which of their offsets are locked for the member. The
+The response has whole batches, and `acquired_records` lists the offsets that are locked for the member. The
 request waits for `min_bytes`, at most `max_wait_ms`; a partition has no records until the share coordinator has
 returned its state. Acknowledgements in the request are applied first. Epoch 0 opens the member's session, and -1 closes
 it and releases what was not acknowledged.
