@@ -32,7 +32,7 @@ Results = Sequence[tuple[TopicKey, Sequence[FetchResult]]]
 RequestedTopics = list[tuple[TopicKey, list[FetchPartition]]]
 
 
-class _CachedPartition:
+class _SessionPartition:
     """One partition of a session: its fetch position, and the offsets last sent to the client."""
 
     __slots__ = ("high_watermark", "log_start_offset", "requested")
@@ -61,7 +61,7 @@ class FetchSession:
         self.uses_topic_ids = uses_topic_ids
         self.created_ms = now_ms
         self.used_ms = now_ms
-        self._partitions: dict[PartitionKey, _CachedPartition] = {}
+        self._partitions: dict[PartitionKey, _SessionPartition] = {}
         self._topics: RequestedTopics | None = None
         self._add_partitions(topics)
 
@@ -94,7 +94,7 @@ class FetchSession:
             for requested in parts:
                 cached = self._partitions.get((key, requested.partition))
                 if cached is None:
-                    self._partitions[key, requested.partition] = _CachedPartition(requested)
+                    self._partitions[key, requested.partition] = _SessionPartition(requested)
                 else:
                     cached.requested = requested
                 self._topics = None
