@@ -1,0 +1,272 @@
+"""Runs one design in the simulator, and returns Fencepost's result together with the facts."""
+
+import asyncio
+from contextlib import asynccontextmanager
+from random import Random
+
+from aiokafka import AIOKafkaConsumer, TopicPartition
+from tests.oracle.applications import Billing, Shop, read_without_group
+from tests.oracle.designs import ProducerDesign
+from tests.oracle.facts import Facts
+from tests.oracle.libraries import GROUP, TOPIC
+from tests.oracle.segment_files import read_log
+
+from fencepost.base.own_clients import OPERATOR
+from fencepost.scenario import run_story
+from fencepost.testing.sim import Sim
+
+CHECKS = ("no-lost-acks", "no-duplicates", "per-partition-order", "worked-at-least-once", "worked-at-most-once")
+
+_LEADER = f"leader({TOPIC}-0)"
+_FOLLOWERS = f"followers({TOPIC}-0)"
+_STEP_S = 0.05
+_DRAIN_S = 20.0
+
+
+def run(design):
+    """Return the run, and the facts."""
+    facts = Facts()
+    config = {
+        "offsets.topic.num.partitions": 1,
+        "offsets.topic.replication.factor": 2,
+        "offsets.retention.minutes": 1,
+        "offsets.retention.check.interval.ms": 500,
+        "transaction.state.log.num.partitions": 1,
+        "transaction.state.log.replication.factor": 2,
+        "transaction.state.log.min.isr": 1,
+        "log.retention.check.interval.ms": 200,
+        "log.initial.task.delay.ms": 0,
+        "group.consumer.session.timeout.ms": 1500,
+        "auto.leader.rebalance.enable": False,
+    }
+    topic = {"partitions": design.partitions, "replication-factor": 2, "config": {"segment.ms": 400}}
+    cluster = {
+        "brokers": design.brokers,
+        "controllers": 1,
+        "profile": "fast",
+        "config": config,
+        "topics": {TOPIC: topic},
+    }
+    document = {"lab": "v1", "name": "generated", "duration": "5m", "cluster": cluster}
+    return run_story(document, lambda lab: _Experiment(lab, design, facts).run(), seed=design.seed), facts
+
+
+class _Experiment:
+    def __init__(self, lab, design, facts):
+        self._lab, self._design, self._facts = lab, design, facts
+        self._sim = Sim(lab, design.seed)
+        self._rng = Random(f"{design.seed}/timing")
+        self._partitions = design.partitions
+        self._shops = [Shop(self._sim, facts, "shop", self._client_id("shop"), design.producer)]
+        if design.has_feeder:
+            self._shops.append(Shop(self._sim, facts, "feeder", self._client_id("feeder"), ProducerDesign()))
+        names = [f"billing-{number}" for number in range(1, design.consumer.instances + 1)]
+        self._members = [Billing(self._sim, facts, name, self._client_id(name), design.consumer) for name in names]
+        self._tasks = []
+
+    def _client_id(self, name):
+        return "app" if self._design.shares_client_id else name
+
+    async def run(self):
+        design, shop = self._design, self._shops[0]
+        shop.limit = design.backlog
+        await self._sim.client(shop.name, shop.run)
+        await asyncio.sleep(_STEP_S)
+        self._facts.backlog_ends = {
+            number: max(self._log(number), default=-1) + 1 for number in range(self._partitions)
+        }
+        self._launch(self._members[0].name, self._members[0].run)
+        if design.has_reader:
+            self._launch("reader", lambda: read_without_group(self._sim, self._client_id("reader")))
+        assert await self._until_idle(self._members[:1], 0.0), "the group did not start"
+        shop.limit = float("inf")
+        producing = [self._launch(one.name, one.run) for one in self._shops]
+        await self._pause()
+        for member in self._members[1:]:
+            self._facts.happened.add("reassignment")
+            self._launch(member.name, member.run)
+        for event in design.events:
+            await self._pause()
+            self._facts.happened.add(event)
+            await self._inject(event)
+        await self._settle()
+        await self._pause()
+        if not design.drains:
+            await self._fault("kill", self._member_names())
+        for one in self._shops:
+            one.limit = 0
+        await asyncio.gather(*producing)
+        await self._finish()
+        for name in CHECKS:
+            self._sim.check(name)
+
+    async def _finish(self):
+        facts = self._facts
+        positions = await self._until_idle(self._members, 1.0) if self._design.drains else {}
+        facts.has_drained = bool(positions)
+        await self._fault("stop" if positions else "kill", self._member_names())
+        await self._lab.wait("isr-full")
+        await asyncio.sleep(0.5)  # the last markers and commits are replicated
+        facts.log_starts = await self._log_starts()
+        for number in range(self._partitions):
+            facts.logs[number] = self._log(number)
+        async with self._auditor(GROUP) as auditor:
+            for number in range(self._partitions):
+                committed = await auditor.committed(TopicPartition(TOPIC, number))
+                facts.frontiers[number] = positions.get(number, committed or 0)
+        for task in self._tasks:
+            if task.done():
+                task.result()
+
+    def _launch(self, name, main):
+        self._tasks.append(asyncio.create_task(self._sim.client(name, main)))
+        return self._tasks[-1]
+
+    def _member_names(self):
+        return [member.name for member in self._members]
+
+    async def _pause(self):
+        await asyncio.sleep(self._rng.uniform(0.3, 0.9))
+
+    async def _until_idle(self, members, quiet_s):
+        """Wait until the members have shared all partitions and polled nothing for a while. Return their positions."""
+        loop = asyncio.get_running_loop()
+        deadline_s, since_s, processed = loop.time() + _DRAIN_S, loop.time(), None
+        while loop.time() < deadline_s:
+            await asyncio.sleep(_STEP_S)
+            if processed != self._facts.delivered.total() + self._facts.processed.total():
+                processed, since_s = self._facts.delivered.total() + self._facts.processed.total(), loop.time()
+            if all(member.positions is not None for member in members):
+                known = [item for member in members for item in member.positions.items()]
+                is_shared = sorted(number for number, _ in known) == list(range(self._partitions))
+                if is_shared and loop.time() - since_s >= quiet_s:
+                    return dict(known)
+        return {}  # a power loss can leave a transactional offset pending for good
+
+    async def _settle(self):
+        await self._sim.heal()
+        for condition in ("all-partitions-led", "isr-full"):
+            await self._sim.wait(condition)
+
+    # --- events ---
+
+    async def _fault(self, verb, targets, lasts_s=0.0, **options):
+        """Inject a fault. If it has a duration, wait for that and heal it."""
+        broken = await self._sim.fault(verb, targets, optional=True, **options)
+        if lasts_s:
+            await asyncio.sleep(lasts_s)
+            await self._sim.heal(broken.id)
+
+    async def _inject(self, event):
+        lasts_s = self._rng.choice((0.3, 1.0, 2.0))
+        verb, _, noun = event.partition("-")
+        targets = {
+            "leader": _LEADER,
+            "coordinator": f"coordinator(group:{GROUP})",
+            "consumer": "billing-1",
+            "producer": "shop",
+        }
+        if noun in targets:
+            await self._fault(verb, targets[noun], lasts_s, for_="1m")
+        elif event == "lose-responses":
+            await self._fault("lose-reply", "brokers", lasts_s, apis=["Produce"], rate="40%")
+        elif event == "reject-writes":
+            await self._fault("fail", "brokers", lasts_s, apis=["Produce"], error="NOT_ENOUGH_REPLICAS", rate="50%")
+        elif event == "reject-commits":
+            await self._fault("fail", "brokers", lasts_s, apis=["OffsetCommit"], error="COORDINATOR_NOT_AVAILABLE")
+        elif event == "power-loss":
+            await self._fault("power-off", "brokers", lasts_s)
+        else:
+            await self._settle()
+            await getattr(self, f"_{event.replace('-', '_')}")()
+
+    async def _lose_unreplicated(self):
+        await self._fault("hold", f"{_LEADER} -> {_FOLLOWERS}")
+        await asyncio.sleep(0.5)
+        await self._fault("kill", _LEADER, 1.5)
+        await self._sim.heal()
+
+    async def _unclean_election(self):
+        await self._fault("stop", _FOLLOWERS, as_="stale")
+        await asyncio.sleep(0.8)
+        await self._fault("kill", _LEADER)
+        await self._fault("start", "$stale")
+        await asyncio.sleep(1.5)
+        await self._fault("elect", {"unclean": f"{TOPIC}-0"})
+        await self._pause()
+        await self._sim.heal()
+
+    async def _add_partition(self):
+        self._partitions += 1
+        await self._sim.add_partitions(topic=TOPIC, total=self._partitions)
+
+    async def _retention(self):
+        async with self._deleting():
+            await self._sim.config(topic=TOPIC, set={"retention.ms": 300})
+            for _ in range(8):
+                await asyncio.sleep(0.1)
+                self._archive()
+            await self._sim.config(topic=TOPIC, set={"retention.ms": None})
+
+    async def _delete_records(self):
+        async with self._deleting():
+            await self._fault("delete-records", {"partition": f"{TOPIC}-0"})
+
+    @asynccontextmanager
+    async def _deleting(self):
+        """Keep a copy of what the block deletes. Half of the time the group is away, and is overtaken."""
+        is_away = self._rng.random() < 0.5
+        if is_away:
+            await self._fault("stop", self._member_names(), for_="1m")
+            await self._pause()
+        self._seen = {number: {} for number in range(self._partitions)}
+        self._archive()
+        yield
+        self._archive()
+        await asyncio.sleep(0.1)
+        for number, start in (await self._log_starts()).items():
+            self._facts.deleted[number] |= {offset: one for offset, one in self._seen[number].items() if offset < start}
+        await self._sim.heal()
+
+    async def _expire_offsets(self):
+        async with self._without_members():
+            await self._fault("clock", "brokers", 0.7, bump="2m")
+
+    async def _rewind_group(self):
+        async with self._without_members():
+            await self._fault("reset-offsets", {"group": GROUP, "topic": TOPIC, "to": "earliest"})
+
+    async def _advance_group(self):
+        async with self._without_members():
+            await self._fault("reset-offsets", {"group": GROUP, "topic": TOPIC, "to": "latest"})
+
+    @asynccontextmanager
+    async def _without_members(self):
+        await self._fault("stop", self._member_names(), for_="1m")
+        await asyncio.sleep(1.8 if self._design.consumer.static else 0.4)
+        yield
+        await self._sim.heal()
+
+    # --- what the brokers hold ---
+
+    def _log(self, number):
+        """Return the union of a partition's replicas, which are in sync whenever this is called."""
+        entries = {}
+        for broker in self._lab.target.spec.brokers:
+            for offset, entry in read_log(self._lab.target.files(broker.name), f"{TOPIC}-{number}").items():
+                assert entries.setdefault(offset, entry) == entry, f"the replicas differ at {number}@{offset}"
+        return entries
+
+    def _archive(self):
+        for number, seen in self._seen.items():
+            seen.update(self._log(number))
+
+    def _auditor(self, group=None):
+        """Return a client that looks up offsets under Fencepost's own name, so that it is not part of the run."""
+        options = {"client_id": OPERATOR, "group_id": group, "enable_auto_commit": False}
+        return AIOKafkaConsumer(bootstrap_servers=self._sim.bootstrap, **options)
+
+    async def _log_starts(self):
+        async with self._auditor() as auditor:
+            starts = await auditor.beginning_offsets([TopicPartition(TOPIC, one) for one in range(self._partitions)])
+        return {partition.partition: offset for partition, offset in starts.items()}

@@ -1,0 +1,41 @@
+"""What the generated application did and saw, and what the brokers' files held. No trace event is used."""
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, field
+
+
+@dataclass
+class Send:
+    """One call of `send`. `session` numbers the producer objects, and `offset` is -1 with acks=0.
+
+    In a transaction, `is_acknowledged` means that the commit has returned.
+    """
+
+    serial: int
+    session: int
+    acks: str
+    partition: int
+    value: bytes
+    offset: int | None = None
+    is_acknowledged: bool = False
+
+
+@dataclass
+class Facts:
+    """Records are keyed by (partition, offset, value), and the other mappings by partition."""
+
+    sends: list[Send] = field(default_factory=list)
+    delivered: Counter = field(default_factory=Counter)
+    processed: Counter = field(default_factory=Counter)
+    backlog_ends: dict = field(default_factory=dict)
+    """The end offsets before the group first subscribed."""
+    frontiers: dict = field(default_factory=dict)
+    """Where the group would continue: its member's position at the end, or else its committed offset."""
+    has_drained: bool = False
+    log_starts: dict = field(default_factory=dict)
+    logs: dict = field(default_factory=dict)
+    """The entries of the final logs, by offset."""
+    deleted: defaultdict = field(default_factory=lambda: defaultdict(dict))
+    """The entries that retention or DeleteRecords removed, by offset."""
+    happened: set = field(default_factory=set)
+    """The names of the events, and `seek` and `reassignment` if a consumer did that."""

@@ -1,0 +1,91 @@
+"""Check Fencepost's verdicts, counts and causes against what generated applications really did.
+
+python -m tests.oracle.sweep 1 2000    seeds 1 to 2,000
+python -m tests.oracle.sweep 17        one seed, with its design and Fencepost's output
+"""
+
+import argparse
+import logging
+import sys
+from collections import Counter, defaultdict
+from concurrent.futures import ProcessPoolExecutor
+from typing import NamedTuple
+
+from tests.oracle import experiment
+from tests.oracle.comparison import Disagreement, disagreements, is_inconclusive
+from tests.oracle.designs import draw
+from tests.oracle.truth import truth_of
+
+from fencepost.analysis.report import terminal_text
+
+INCONCLUSIVE_SHARE_MAX = 0.05
+
+
+class Trial(NamedTuple):
+    """`is_inconclusive` is None unless the application is correct, reports its processing, and lost nothing."""
+
+    seed: int
+    disagreements: list[Disagreement]
+    is_inconclusive: bool | None = None
+    outcomes: tuple[tuple[str, str], ...] = ()
+    text: str = ""
+
+
+def try_design(design):
+    run, facts = experiment.run(design)
+    truth, result = truth_of(design, facts), run.result.to_json()
+    should_pass = design.is_correct and design.consumer.reports and not truth.lost and not truth.records("skipped")
+    return Trial(
+        design.seed,
+        list(disagreements(design, facts, truth, result)),
+        is_inconclusive(result) if should_pass else None,
+        tuple((check.id, check.outcome) for check in run.result.checks if check.id in experiment.CHECKS),
+        f"{design}\n{terminal_text(run.result)}",
+    )
+
+
+def _try_seed(seed):
+    logging.disable()
+    try:
+        return try_design(draw(seed))
+    except Exception as error:  # noqa: BLE001  # reported, so that one seed does not end the sweep
+        return Trial(seed, [Disagreement("crash", type(error).__name__, "a result", str(error))])
+
+
+def _print_summary(trials):
+    classes = defaultdict(list)
+    for trial in trials:
+        for one in trial.disagreements:
+            classes[one.kind, one.subject].append((trial.seed, one))
+    for (kind, subject), found in sorted(classes.items()):
+        print(f"{kind} {subject}: seeds {' '.join(dict.fromkeys(str(seed) for seed, _ in found))}")
+        print(f"    expected {found[0][1].expected}\n    observed {found[0][1].observed}")
+    outcomes = Counter(outcome for trial in trials for outcome in trial.outcomes)
+    for name in experiment.CHECKS:
+        print(f"{name}: " + ", ".join(f"{outcomes[name, one]} {one}" for one in ("holds", "violated", "unknown")))
+    print(f"{sum(bool(trial.disagreements) for trial in trials)} of {len(trials)} runs disagree with the oracle")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("first", type=int)
+    parser.add_argument("last", type=int, nargs="?")
+    parser.add_argument("--jobs", type=int, help="processes; one per core by default")
+    options = parser.parse_args()
+    if options.last is None:
+        logging.disable()
+        trials = [try_design(draw(options.first))]
+        print(trials[0].text)
+    else:
+        with ProcessPoolExecutor(options.jobs) as pool:
+            trials = list(pool.map(_try_seed, range(options.first, options.last + 1)))
+    _print_summary(trials)
+    correct = [trial for trial in trials if trial.is_inconclusive is not None]
+    undecided = [trial.seed for trial in correct if trial.is_inconclusive]
+    print(f"{len(undecided)} of {len(correct)} correct applications that report are inconclusive", *undecided)
+    is_decisive = len(undecided) <= INCONCLUSIVE_SHARE_MAX * len(correct)
+    return 0 if is_decisive and not any(trial.disagreements for trial in trials) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

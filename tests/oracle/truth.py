@@ -1,0 +1,118 @@
+"""The oracle: the outcome of every record, from the facts alone. It imports nothing from Fencepost."""
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Truth:
+    """Records are (partition, offset, value). `lost` and `reordered` hold sends, and the others records."""
+
+    log: dict
+    """Every record that the final log holds or held before a deletion: stored, blocked, aborted or removed."""
+    group: dict
+    """Every committed record: processed, repeated, pending, skipped or before_subscription."""
+    lost: list
+    duplicates: list
+    reordered: list
+    causes: set
+    """The cause codes that a result may name."""
+
+    def records(self, outcome):
+        return [record for record, one in (*self.log.items(), *self.group.items()) if one == outcome]
+
+
+def truth_of(design, facts):
+    log, serials, committed = {}, {}, []
+    for partition, entries in facts.logs.items():
+        for entry, outcome, is_committed in _outcomes(entries, facts.deleted[partition], facts.log_starts[partition]):
+            record = (partition, entry.offset, entry.value)
+            log[record], serials[record] = outcome, entry.serial
+            if is_committed:
+                committed.append(record)
+    kept = {serials[record] for record in committed} | {serials[one] for one in log if log[one] == "blocked"}
+    lost = [send for send in facts.sends if send.is_acknowledged and send.serial not in kept]
+    copies = defaultdict(list)
+    for record in committed:
+        copies[record[2]].append(record)
+    duplicates = [record for same in copies.values() for record in same[1:]]
+    causes = _causes(design, facts, lost, [[serials[record] for record in same] for same in copies.values()])
+    group = {record: _group_outcome(design, facts, record) for record in committed if log[record] != "blocked"}
+    return Truth(log, group, lost, duplicates, _reordered(facts, [serials[record] for record in committed]), causes)
+
+
+def _outcomes(entries, deleted, log_start):
+    """Yield each record of a partition with its outcome, and whether it was committed."""
+    log = sorted((deleted | entries).values())
+    decisions, next_marker = {}, {}
+    for entry in reversed(log):
+        if entry.marker:
+            next_marker[entry.producer_id] = entry.marker
+        else:
+            decisions[entry] = next_marker.get(entry.producer_id, "open") if entry.is_transactional else "commit"
+    stable = min(
+        (one.offset for one in decisions if decisions[one] == "open" and one.offset >= log_start), default=None
+    )
+    for entry in reversed(decisions):
+        if decisions[entry] == "abort":
+            outcome = "aborted"
+        elif entry.offset < log_start or entry.offset not in entries:
+            outcome = "removed"
+        else:
+            outcome = "stored" if stable is None or entry.offset < stable else "blocked"
+        yield entry, outcome, decisions[entry] == "commit"
+
+
+def _group_outcome(design, facts, record):
+    partition, offset, _ = record
+    if facts.processed[record]:
+        return "processed" if facts.processed[record] == 1 else "repeated"
+    is_backlog = offset < facts.backlog_ends.get(partition, 0)
+    if is_backlog and design.consumer.reset == "latest" and not facts.delivered[record]:
+        return "before_subscription"
+    frontier = facts.frontiers[partition]
+    if frontier > max(facts.logs[partition], default=-1) + 1 and not facts.has_drained:
+        frontier = 0  # the next member finds its offset out of range, and resets to the earliest
+    is_gone = offset < facts.log_starts[partition] or offset not in facts.logs[partition]
+    return "skipped" if offset < frontier or is_gone else "pending"
+
+
+def _reordered(facts, serials):
+    """Return the sends whose first copy lies behind a later send of the same producer to the same partition."""
+    latest, found = {}, []
+    for send in (facts.sends[serial] for serial in dict.fromkeys(serials)):
+        stream = (send.session, send.partition)
+        if send.serial < latest.get(stream, -1):
+            found.append(send)
+        latest[stream] = max(send.serial, latest.get(stream, -1))
+    return found
+
+
+def _causes(design, facts, lost, serials_by_value):
+    def happened(*events):
+        return not facts.happened.isdisjoint(events)
+
+    leader_failed = happened("kill-leader", "pause-leader", "isolate-leader", "kill-coordinator", "stop-leader")
+    may_truncate = leader_failed or happened("lose-unreplicated", "unclean-election", "power-loss")
+    deletes = any(facts.deleted.values())
+    may_reassign = may_truncate or happened("reassignment", "pause-consumer", "add-partition", "reject-commits")
+    conditions = {
+        "committed-offset": may_reassign,
+        "no-offset": may_reassign or bool(design.backlog),
+        "offset-expired": happened("expire-offsets"),
+        "offset-lost": happened("power-loss", "unclean-election"),
+        "out-of-range": may_truncate or deletes or happened("seek"),
+        "operator-reset": happened("rewind-group", "advance-group"),
+        "truncation": may_truncate,
+        "seek": happened("seek"),
+        "retention": happened("retention") and deletes,
+        "delete-records": happened("delete-records") and deletes,
+        "retry": any(max(Counter(serials).values()) > 1 for serials in serials_by_value),
+        "sent-twice": any(len(set(serials)) > 1 for serials in serials_by_value),
+        "acks-0": design.producer.acks == "0",
+        "acks-1": any(send.acks == "1" for send in lost),
+        "unclean-election": happened("unclean-election"),
+        "disk-loss": happened("power-loss"),
+        "unknown": True,
+    }
+    return {cause for cause, is_true in conditions.items() if is_true}
