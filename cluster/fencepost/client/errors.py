@@ -149,7 +149,7 @@ class IllegalState(ClientError):
 
 
 class Kafka(ClientError):
-    """The producer cannot continue, usually because of the earlier error that is this one's argument."""
+    """A failure without a class of its own: corrupt data, an unexpected code, or the earlier error in its argument."""
 
 
 class BufferExhausted(Timeout):

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 from consumer_apps import ORDERS, Member, new_consumer, offsets, produce, read, simulated, until
 
-from fencepost.client.consumer.errors import CommitFailed
 from fencepost.client.consumer.positions import Position
+from fencepost.client.errors import CommitFailed
 
 EAGER = {"heartbeat_interval_ms": 300, "session_timeout_ms": 3_000}
 COOPERATIVE = {**EAGER, "partition_assignment_strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}

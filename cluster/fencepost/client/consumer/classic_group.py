@@ -15,10 +15,9 @@ from fencepost.base.ids import TopicPartition
 from fencepost.client.consumer.background import Background
 from fencepost.client.consumer.classic_member import ClassicMember, Generation, State
 from fencepost.client.consumer.config import ConsumerConfig
-from fencepost.client.consumer.errors import Kafka
 from fencepost.client.consumer.group import Group, RebalanceListener
 from fencepost.client.consumer.positions import Positions
-from fencepost.client.errors import ClientError
+from fencepost.client.errors import ClientError, Kafka
 from fencepost.client.timing import Signal, now_ms
 from fencepost.protocol.wire import ApiKey, Fields, MalformedMessage
 

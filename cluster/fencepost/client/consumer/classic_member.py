@@ -17,8 +17,8 @@ from fencepost.base.ids import TopicPartition
 from fencepost.client.consumer import wire
 from fencepost.client.consumer.assignors import COOPERATIVE_STICKY, STICKY, Member, assign
 from fencepost.client.consumer.config import ConsumerConfig
-from fencepost.client.consumer.errors import CommitFailed, error_for
-from fencepost.client.errors import BrokerError, ClientError
+from fencepost.client.consumer.errors import error_for
+from fencepost.client.errors import BrokerError, ClientError, CommitFailed
 from fencepost.protocol.wire import INT32, Fields, Message
 
 COORDINATOR_MOVED = (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR)

@@ -3,15 +3,7 @@
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode
-from fencepost.client.errors import BrokerError, ClientError
-
-
-class Kafka(ClientError):
-    """Corrupt data, or an error code that the client does not expect in a response."""
-
-
-class CommitFailed(ClientError):
-    """The consumer is no longer a member of its group. Another member may own its partitions."""
+from fencepost.client.errors import BrokerError, ClientError, Kafka
 
 
 class NoOffsetForPartition(ClientError):

@@ -13,11 +13,10 @@ from itertools import islice
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
 from fencepost.client.consumer.config import ConsumerConfig
-from fencepost.client.consumer.errors import Kafka
 from fencepost.client.consumer.fetch_session import FetchSession, PartitionFetch
 from fencepost.client.consumer.positions import PartitionState, Position, Positions
 from fencepost.client.consumer.records import ConsumerRecord, RecordReader
-from fencepost.client.errors import STALE_METADATA, BrokerError, ClientError, IllegalState
+from fencepost.client.errors import STALE_METADATA, BrokerError, ClientError, IllegalState, Kafka
 from fencepost.client.metadata import Metadata, Node
 from fencepost.protocol.wire import Message
 

@@ -13,10 +13,10 @@ from fencepost.base.ids import TopicPartition
 from fencepost.client.consumer.background import Background, Coordinator
 from fencepost.client.consumer.classic_member import COORDINATOR_MOVED, Generation
 from fencepost.client.consumer.config import ConsumerConfig
-from fencepost.client.consumer.errors import CommitFailed, error_for
+from fencepost.client.consumer.errors import error_for
 from fencepost.client.consumer.positions import Position, Positions
 from fencepost.client.consumer.wire import by_topic
-from fencepost.client.errors import RETRIABLE, ClientError
+from fencepost.client.errors import RETRIABLE, ClientError, CommitFailed
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.wire import ApiKey, Fields
 

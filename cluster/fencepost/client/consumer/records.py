@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from fencepost.base.errors import KafkaError
 from fencepost.base.ids import NO_EPOCH, TopicPartition
-from fencepost.client.consumer.errors import Kafka
+from fencepost.client.errors import Kafka
 from fencepost.protocol.records import BatchHeader, iterate_headers, read_batch_records, read_marker
 from fencepost.protocol.records.header import compute_crc
 

@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fencepost.base.config.client_configs import refusal
+from fencepost.base.config.types import reset_duration_ms
+from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig, assignor_names
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.client_schema import Client
@@ -70,7 +72,8 @@ LIBRDKAFKA_CONSUMER = frozenset(
 )
 
 JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id"}
-JAVA_CONSUMER = LIBRDKAFKA_CONSUMER
+JAVA_CONSUMER = frozenset(ConsumerConfig.names()) - {"client.id", "group.id"}
+SHARE_CONSUMER = frozenset(ShareConsumerConfig.names()) - {"client.id", "group.id"}
 
 _PRODUCERS = {"java": JAVA_PRODUCER, "aiokafka": frozenset(PRODUCER_CONFIGS), "librdkafka": LIBRDKAFKA_PRODUCER}
 _CONSUMERS = {"java": JAVA_CONSUMER, "aiokafka": frozenset(CONSUMER_CONFIGS), "librdkafka": LIBRDKAFKA_CONSUMER}
@@ -79,6 +82,12 @@ _MEMBERSHIP = {ASSIGNORS, "auto.commit.interval.ms", "group.instance.id", "group
 _FIXED_IN_A_COPY = {"enable.auto.commit", "enable.idempotence", "isolation.level", "auto.offset.reset"}
 _CLASSIC_ONLY = ("session.timeout.ms", "heartbeat.interval.ms", ASSIGNORS)
 _SCENARIO_KEYS = {"acks": "acks", "group.id": "group", "transactional.id": "transactional-id"}
+_SET_BY_THE_SHARE_GROUP = {
+    "auto.offset.reset": "group.share.auto.offset.reset",
+    "heartbeat.interval.ms": "group.share.heartbeat.interval.ms",
+    "isolation.level": "group.share.isolation.level",
+    "session.timeout.ms": "group.share.session.timeout.ms",
+}
 _SESSION_TIMEOUT_MS = {"java": 45_000, "aiokafka": 10_000, "librdkafka": 45_000}
 _LIBRARY_ASSIGNORS = {
     "java": ("range", "roundrobin", "sticky", "cooperative-sticky"),
@@ -87,14 +96,10 @@ _LIBRARY_ASSIGNORS = {
 }
 
 
-def assignor_names(value: str) -> list[str]:
-    """Return the protocol names for a list of assignors, which may be written as Java class names."""
-    names = [name.strip().removeprefix("org.apache.kafka.clients.consumer.") for name in value.split(",")]
-    return [name.removesuffix("Assignor").replace("Cooperative", "cooperative-").lower() for name in names]
-
-
 def accepted_configs(client: Client, library: str) -> set[str]:
     """Return the configs that a client can set with a library."""
+    if client.share_group is not None:
+        return set(SHARE_CONSUMER if library == "java" else ())
     accepted: set[str] = set()
     if client.writes:
         accepted.update(_PRODUCERS[library])
@@ -139,6 +144,8 @@ def _name_problem(client: Client, name: str) -> str:
     accepted = accepted_configs(client, client.library)
     if name in _SCENARIO_KEYS:
         return f"not a config of this client: use the key {_SCENARIO_KEYS[name]}, next to config"
+    if client.share_group is not None and name in _SET_BY_THE_SHARE_GROUP:
+        return f"the broker sets this for a share group: put {_SET_BY_THE_SHARE_GROUP[name]} in cluster/config"
     if name not in accepted:
         others = [library for library in _LIBRARY_ASSIGNORS if name in accepted_configs(client, library)]
         hint = f"; it needs library: {' or '.join(others)}" if others else did_you_mean(name, sorted(accepted))
@@ -156,7 +163,9 @@ def _value_problem(client: Client, name: str, value: str) -> str:
     if name == ASSIGNORS and not set(assignor_names(value)) <= set(known):
         return f"the assignors of {client.library} are {', '.join(known)}"
     if name == "auto.offset.reset" and value.startswith("by_duration:"):
-        return "a scenario's clients start at the earliest or the latest offset"
+        if client.library != "java":
+            return f"{client.library} starts at the earliest or the latest offset; by_duration needs library: java"
+        return "write an ISO 8601 duration, as in by_duration:PT1H" if reset_duration_ms(value) is None else ""
     if name == "rebalance.timeout.ms" and not value.isdecimal():
         return "write a number of milliseconds"
     if name == "max.in.flight.requests.per.connection" and client.library == "librdkafka":

@@ -6,6 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, model_validator
 
+from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
 from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.field_types import (
     ConfigText,
@@ -68,7 +69,11 @@ class Client(Strict):
     work: DurationUs = Field(default=0, description="Processing time per record.")
     commit: Literal["before", "after"] = "after"
     lifetime: DurationUs | None = Field(default=None, description="Exit after this time, even in a batch, and restart.")
-    on_poison: Literal["crash", "skip"] = "crash"
+    on_poison: Literal["crash", "skip", "release", "reject"] = "crash"
+
+    share_group: str | None = Field(default=None, min_length=1)
+    release: Share = Field(default=0.0, description="The share of deliveries to release for another attempt.")
+    reject: Share = Field(default=0.0, description="The share of deliveries to reject for good.")
 
     @model_validator(mode="after")
     def _keys_fit_the_job(self) -> Client:
@@ -76,7 +81,9 @@ class Client(Strict):
             raise ValueError("a client has one job: produce, consume, transact or run")
         if (self.transact is None) != (self.to is None):
             raise ValueError("transact: TOPIC and to: TOPIC must be used together")
-        if self.consume is None or self.group is None:
+        if self.consume is None or self.share_group is None:
+            self._reject("a consumer in a share group: consume: TOPIC, share-group: NAME", "share_group release reject")
+        if self.consume is None or (self.group is None and self.share_group is None):
             self._reject("a consumer in a group: consume: TOPIC, group: NAME", "group work commit lifetime on_poison")
         if (self.transactional_id is None) != (self.transaction is None):
             raise ValueError("transactional-id and transaction (how long each stays open) must be used together")
@@ -104,6 +111,28 @@ class Client(Strict):
         if self.is_enabled("enable.auto.commit"):
             self._reject("manual commits: leave it out with enable.auto.commit", "commit")
         return self
+
+    @model_validator(mode="after")
+    def _share_keys_agree(self) -> Client:
+        if self.share_group is None:
+            if self.on_poison in ("release", "reject"):
+                raise ValueError(f"on-poison: {self.on_poison} needs a share group; a consumer group can crash or skip")
+            return self
+        if self.group is not None or self.partition is not None:
+            raise ValueError("a share group assigns partitions to its members: leave group and partition out")
+        if self.library != "java":
+            raise ValueError("share-group needs library: java, the default of lab: v2")
+        if self.commit == "before":
+            raise ValueError("a share consumer acknowledges records after its work: write commit: after, or no commit")
+        if self.release + self.reject > 1:
+            raise ValueError("release and reject add up to more than 100%")
+        if not self._only_accepts and self.config.get("share.acknowledgement.mode") == "implicit":
+            raise ValueError("share.acknowledgement.mode: implicit accepts every record: leave it out")
+        return self
+
+    @property
+    def _only_accepts(self) -> bool:
+        return not self.release and not self.reject and self.on_poison in ("crash", "skip")
 
     def _reject(self, purpose: str, keys: str) -> None:
         for key in keys.split():
@@ -143,6 +172,44 @@ class Client(Strict):
         names = ProducerConfig.names()
         properties = {name: value for name, value in self.config.items() if name in names} | {"acks": str(self.acks)}
         return properties if self.transactional_id is None else properties | {"transactional.id": self.transactional_id}
+
+    @property
+    def consumer_properties(self) -> dict[str, str]:
+        """The configs of its consumer, if `library` is java."""
+        if self.share_group is not None:
+            mode = "implicit" if self._only_accepts else "explicit"
+            names, implied = (
+                ShareConsumerConfig.names(),
+                {"group.id": self.share_group, "share.acknowledgement.mode": mode},
+            )
+        else:
+            names, implied = ConsumerConfig.names(), {"auto.offset.reset": self.offset_reset}
+            implied["enable.auto.commit"] = str(self.commits_automatically)
+            implied |= {} if self.group is None else {"group.id": self.group}
+        return implied | {name: value for name, value in self.config.items() if name in names}
+
+    @property
+    def commits_automatically(self) -> bool:
+        """Whether `enable.auto.commit` is in effect. It is Java's default, unless the `commit` key is given."""
+        if "enable.auto.commit" in self.config or self.library != "java":
+            return self.is_enabled("enable.auto.commit")
+        return self.consume is not None and self.group is not None and "commit" not in self.model_fields_set
+
+    @property
+    def commits_before_work(self) -> bool:
+        """Whether it can commit records that it has not processed.
+
+        Java auto-commits inside `poll`, when the previous batch is done, but also when it closes in the middle of one.
+        """
+        if self.commits_automatically:
+            return self.library != "java" or self.lifetime is not None
+        return self.commit == "before"
+
+    @property
+    def offset_reset(self) -> str:
+        """Its `auto.offset.reset`."""
+        is_java_default = self.library == "java" and self.transact is None
+        return self.config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
 
     @property
     def commits_offsets(self) -> bool:

@@ -26,6 +26,7 @@ from fencepost.base.trace.events import (
     RecordUnknown,
 )
 from fencepost.base.trace.groups import GroupStateChanged
+from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.lab.selectors import coordinator
 from fencepost.scenario.language.comparisons import Value, size_of
@@ -72,7 +73,13 @@ COUNTERS: Mapping[str, tuple[str, ...]] = {
     "acked": (*PRODUCE_CHANGES, RecordAcknowledged.kind),
     "failed": (*PRODUCE_CHANGES, RecordFailed.kind),
     "unknown": (*PRODUCE_CHANGES, RecordUnknown.kind),
-    "consumed": (*CLIENT_CHANGES, RecordsFetched.kind, ShareRecordsFetched.kind, RecordConsumed.kind),
+    "consumed": (
+        *CLIENT_CHANGES,
+        RecordsFetched.kind,
+        ShareRecordsFetched.kind,
+        RecordConsumed.kind,
+        ShareRecordProcessed.kind,
+    ),
 }
 
 OF_CLIENT = ("batches", "bytes", "assigned", "errors", "latency")

@@ -90,6 +90,6 @@ def _client(client: Client) -> ClientSetting:
         transactional=client.is_transactional,
         isolation=client.isolation,
         group=client.group or "",
-        commit="before" if client.is_enabled("enable.auto.commit") else client.commit,
-        offset_reset=client.config.get("auto.offset.reset", "earliest"),
+        commit="before" if client.commits_before_work else "after",
+        offset_reset=client.offset_reset,
     )

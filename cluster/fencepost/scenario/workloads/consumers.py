@@ -6,18 +6,15 @@ import asyncio
 from collections import defaultdict
 from typing import Any
 
-from aiokafka import AIOKafkaConsumer, TopicPartition
-from aiokafka import errors as kafka_errors
-
 from fencepost.base.trace.events import ConsumerPlaced
 from fencepost.lab import Target
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
-from fencepost.scenario.workloads.libraries import RETRY_S
+from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 
 POLL_MS = 500
-_OFFSET_TIMEOUT_S = 5.0
+OFFSET_TIMEOUT_S = 5.0
 
 
 class Consumer(Workload):
@@ -45,7 +42,7 @@ class Consumer(Workload):
         if self._is_busy:
             self.problem = ""
 
-    def report_assignment(self, partitions: list[TopicPartition]) -> None:
+    def report_assignment(self, partitions: list[Any]) -> None:
         """Trace the partitions that the consumer now owns."""
         names = tuple(f"{partition.topic}-{partition.partition}" for partition in sorted(partitions))
         self.emit(ConsumerPlaced(names, by_group=self.client.group is not None))
@@ -60,35 +57,35 @@ class Consumer(Workload):
             self._advanced.add(event.partition)
         seen[event.offset] = event.value
 
-    async def poll(self, consumer: AIOKafkaConsumer) -> list[Any]:
-        """Return the next records, ordered by partition. Raises KafkaError, after a back-off."""
+    async def poll(self, consumer: Any) -> list[Any]:
+        """Return the next records, ordered by partition. Raises the library's error, after a back-off."""
         self._is_busy = False
         try:
             polled = await consumer.getmany(timeout_ms=POLL_MS)
-        except kafka_errors.KafkaError as error:
-            self.problem = f"cannot read {self.client.topic}: {type(error).__name__}"
+        except self.library.error as error:
+            self.problem = f"cannot read {self.client.topic}: {error_name(error)}"
             await asyncio.sleep(RETRY_S)
             raise
         return [record for partition in sorted(polled) for record in polled[partition]]
 
-    async def check_recovery(self, consumer: AIOKafkaConsumer) -> None:
+    async def check_recovery(self, consumer: Any) -> None:
         """Update `problem` at the end of a run. Call it only when all polled records are processed."""
         if not self.is_run_ending:
             return
         waiting = sorted(one for one in consumer.assignment() if one.partition not in self._advanced)
         try:
-            async with asyncio.timeout(_OFFSET_TIMEOUT_S):
-                if self.client.group is not None and self.client.library != "librdkafka":
+            async with asyncio.timeout(OFFSET_TIMEOUT_S):
+                if self.client.group is not None and self.client.library == "aiokafka":
                     await _skip_to_committed(consumer, waiting)
                 ends = await consumer.end_offsets(waiting) if waiting else {}
                 behind = [one for one in waiting if await consumer.position(one) < ends[one]]
-        except (kafka_errors.KafkaError, TimeoutError) as error:
-            self.problem = f"cannot find its position in {self.client.topic}: {type(error).__name__}"
+        except (self.library.error, TimeoutError) as error:
+            self.problem = f"cannot find its position in {self.client.topic}: {error_name(error)}"
         else:
             self.problem = f"makes no progress on {behind[0].topic}-{behind[0].partition}" if behind else ""
 
 
-async def _skip_to_committed(consumer: AIOKafkaConsumer, partitions: list[TopicPartition]) -> None:
+async def _skip_to_committed(consumer: Any, partitions: list[Any]) -> None:
     """Move a member that its group has left behind to the group's position.
 
     aiokafka keeps fetching until it learns of its eviction. Proving its recovery with those old records would hide
@@ -106,7 +103,7 @@ class StandaloneConsumer(Consumer):
     @classmethod
     def accepts(cls, client: Client) -> bool:
         """Accept consumers without a group."""
-        return client.consume is not None and client.group is None
+        return client.consume is not None and client.group is None and client.share_group is None
 
     async def run(self) -> None:
         """Read from the offset that `auto.offset.reset` selects."""
@@ -118,7 +115,7 @@ class StandaloneConsumer(Consumer):
             while self.should_run:
                 try:
                     records = await self.poll(consumer)
-                except kafka_errors.KafkaError:
+                except self.library.error:
                     continue
                 for record in records:
                     self.report_processed(record)
@@ -126,19 +123,16 @@ class StandaloneConsumer(Consumer):
         await consumer.stop()
 
 
-async def partitions_to_read(workload: Workload, consumer: AIOKafkaConsumer) -> list[TopicPartition]:
+async def partitions_to_read(workload: Workload, consumer: Any) -> list[Any]:
     """Return the partitions of the workload's topic. If a step creates the topic, wait for it."""
     client = workload.client
     if client.partition is not None and client.consume is not None:
-        return [TopicPartition(client.topic, client.partition)]
+        return [workload.library.partition(client.topic, client.partition)]
     count = next((topic.partitions for topic in workload.target.spec.topics if topic.name == client.topic), 0)
     while not count and workload.should_run:
         await asyncio.sleep(RETRY_S)
         try:
-            if client.library == "librdkafka":
-                count = len(await consumer.partitions_for(client.topic))
-            else:  # aiokafka's public calls would ask the broker to create the topic
-                count = len((await consumer._client.fetch_all_metadata()).partitions_for_topic(client.topic) or ())
-        except kafka_errors.KafkaError as error:
-            workload.problem = f"cannot find {client.topic}: {type(error).__name__}"
-    return [TopicPartition(client.topic, number) for number in range(count)]
+            count = len(await consumer.partitions_for(client.topic))
+        except workload.library.error as error:
+            workload.problem = f"cannot find {client.topic}: {error_name(error)}"
+    return [workload.library.partition(client.topic, number) for number in range(count)]

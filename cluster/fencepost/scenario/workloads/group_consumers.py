@@ -4,7 +4,7 @@ A record counts as consumed when it has been processed. At the end of its `lifet
 exits as an application does on an exception: it abandons its batch, closes the client, and is restarted.
 
 A member that exceeds `max.poll.interval.ms` leaves its group. aiokafka would still commit for it, as a non-member, and
-an empty group accepts that. The Java client rejects such a commit, and so does this workload.
+an empty group accepts that. Java's classic consumer rejects such a commit, so the workload skips it elsewhere.
 """
 
 from __future__ import annotations
@@ -14,15 +14,13 @@ import math
 from contextlib import suppress
 from typing import Any
 
-from aiokafka import AIOKafkaConsumer, ConsumerRebalanceListener, TopicPartition
-from aiokafka import errors as kafka_errors
-
+from fencepost.base.errors import ErrorCode
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.consumers import Consumer
 from fencepost.scenario.workloads.records import POISON
 
-_RESTART_DELAY_S = 1.0
+RESTART_DELAY_S = 1.0
 
 
 class GroupConsumer(Consumer):
@@ -39,10 +37,10 @@ class GroupConsumer(Consumer):
             consumer = self.new_consumer(self.client)
             if await self.connect(consumer):
                 await self._consume(consumer)
-            with suppress(kafka_errors.KafkaError):  # closing repeats the error that ended the client
+            with suppress(self.library.error):  # closing repeats the error that ended the client
                 await consumer.stop()
 
-    async def _consume(self, consumer: AIOKafkaConsumer) -> None:
+    async def _consume(self, consumer: Any) -> None:
         loop, client = asyncio.get_running_loop(), self.client
         membership = _Membership(self)
         consumer.subscribe([client.topic], listener=membership)
@@ -51,22 +49,28 @@ class GroupConsumer(Consumer):
         while self.should_run and loop.time() < exit_s:
             try:
                 records = await self.poll(consumer)
-            except kafka_errors.GroupAuthorizationFailedError:
-                return  # fatal in aiokafka
-            except kafka_errors.KafkaError:
+            except self.library.error as error:
+                if self._is_fatal(error):
+                    return
                 continue
             eviction_s = loop.time() + poll_interval_s
             if records and client.commit == "before":
-                await self._commit(consumer, membership)
+                await self._commit(consumer)
             if not await self._process(records, exit_s):
                 return
             if client.commit == "after" and loop.time() >= eviction_s:
                 self.problem = "a batch takes longer than max.poll.interval.ms"
+                if client.library == "java":
+                    await self._commit(consumer)
                 continue
             if records and client.commit == "after":
-                await self._commit(consumer, membership)
+                await self._commit(consumer)
             if membership.has_joined:
                 await self.check_recovery(consumer)
+
+    def _is_fatal(self, error: Exception) -> bool:
+        """Java's `poll` retries whatever can be retried, so any exception ends the application."""
+        return self.client.library == "java" or self.library.code_of(error) is ErrorCode.GROUP_AUTHORIZATION_FAILED
 
     async def _process(self, records: list[Any], exit_s: float) -> bool:
         """Process a batch. Return False if the application exits in the middle of it."""
@@ -75,7 +79,7 @@ class GroupConsumer(Consumer):
         for record in records:
             if self.client.on_poison == "crash" and (record.value or b"").startswith(POISON):
                 self.problem = f"crashes on the poison record at {record.topic}-{record.partition}@{record.offset}"
-                await asyncio.sleep(_RESTART_DELAY_S)
+                await asyncio.sleep(RESTART_DELAY_S)
                 return False
             if work_s:
                 await asyncio.sleep(work_s)
@@ -84,37 +88,23 @@ class GroupConsumer(Consumer):
             self.report_processed(record)
         return True
 
-    async def _commit(self, consumer: AIOKafkaConsumer, membership: _Membership) -> None:
+    async def _commit(self, consumer: Any) -> None:
         self._is_busy = False  # a commit that blocks forever is not progress
-        if not self.client.is_enabled("enable.auto.commit"):
-            with suppress(kafka_errors.KafkaError):  # the partition's next owner resumes at the previous commit
-                if self.client.library == "librdkafka":
-                    await consumer.commit()
-                else:
-                    await _commit_changes(consumer, membership.committed)
+        if not self.client.commits_automatically:
+            with suppress(self.library.error):  # the partition's next owner resumes at the previous commit
+                await consumer.commit()
 
 
-async def _commit_changes(consumer: AIOKafkaConsumer, committed: dict[TopicPartition, int]) -> None:
-    """Commit only the positions that have moved, as librdkafka does, so that idle partitions cost no writes."""
-    assignment = consumer._subscription.subscription.assignment  # `position()` would wait for unknown positions
-    moved = {
-        partition: state._position
-        for partition, state in (assignment._tp_state.items() if assignment else ())
-        if state._position is not None and state._position != committed.get(partition)
-    }
-    await consumer.commit(moved or None)
-    committed.update(moved)
+class _Membership:
+    """The rebalance listener, as each library's adapter calls it."""
 
-
-class _Membership(ConsumerRebalanceListener):  # type: ignore[misc]  # aiokafka is untyped
     def __init__(self, member: Consumer) -> None:
         self._member = member
-        self.committed: dict[TopicPartition, int] = {}
         self.has_joined = False
 
-    async def on_partitions_revoked(self, revoked: list[TopicPartition]) -> None:
+    def on_revoked(self) -> None:
         self.has_joined = False
 
-    async def on_partitions_assigned(self, assigned: list[TopicPartition]) -> None:
-        self.has_joined, self.committed = True, {}
-        self._member.report_assignment(assigned)
+    def on_assigned(self, assignment: list[Any]) -> None:
+        self.has_joined = True
+        self._member.report_assignment(assignment)

@@ -48,6 +48,8 @@ class TransactionalCopy(Workload):
         config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
         if client.library == "aiokafka":
             config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
+        elif client.library == "java":
+            config.setdefault("max.poll.records", str(RECORDS_MAX))
         self._settings = client.model_copy(
             update={"transactional_id": name, "group": name, "acks": "all", "config": config}
         )

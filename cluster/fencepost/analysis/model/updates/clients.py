@@ -34,6 +34,7 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.shares import ShareRecordProcessed
 
 
 def _on_sent(cluster: ClusterView, traced: Traced, event: RecordSent) -> None:
@@ -87,6 +88,15 @@ def _on_consumed(cluster: ClusterView, traced: Traced, event: RecordConsumed) ->
     client.consumed += 1
     client.positions[partition_key(event.topic, event.partition)] = event.offset + 1
     client.consume_times_us.append(traced.time_us)
+
+
+def _on_share_processed(cluster: ClusterView, traced: Traced, event: ShareRecordProcessed) -> None:
+    client = cluster.client(traced.node)
+    partition = partition_key(event.topic, event.partition)
+    client.positions[partition] = max(client.positions.get(partition, 0), event.offset + 1)
+    if event.acknowledgement == "accept":
+        client.consumed += 1
+        client.consume_times_us.append(traced.time_us)
 
 
 def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> None:
@@ -179,6 +189,7 @@ UPDATES: Updates = {
     ClientIdentified.kind: _on_identified,
     ClientDisconnected.kind: _on_disconnected,
     HandshakeFailed.kind: _on_login_failed,
+    ShareRecordProcessed.kind: _on_share_processed,
     ShareRecordsFetched.kind: _on_share_fetched,
     LoginFailed.kind: _on_login_failed,
     ProduceAppended.kind: _on_produce_appended,

@@ -13,6 +13,7 @@ from aiokafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssigno
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
 
 from fencepost.base.errors import ErrorCode
+from fencepost.client.consumer.config import assignor_names
 from fencepost.lab import Target
 from fencepost.lab.client.metadata_backoff import back_off_without_leader
 from fencepost.lab.client.request_timeouts import report_timeouts
@@ -24,10 +25,10 @@ from fencepost.scenario.language.client_configs import (
     CONSUMER_CONFIGS,
     PRODUCER_CONFIGS,
     ConfigTable,
-    assignor_names,
 )
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.libraries import Library
+from fencepost.scenario.workloads.libraries.aiokafka_consumer import WorkloadConsumer
 from fencepost.scenario.workloads.libraries.aiokafka_guard import new_producer
 
 _ASSIGNORS = {one.name: one for one in (RangePartitionAssignor, RoundRobinPartitionAssignor, StickyPartitionAssignor)}
@@ -40,14 +41,16 @@ def make_producer(target: Target, name: str, client: Client) -> AIOKafkaProducer
     return new_producer(target, acks=client.acks, transactional_id=client.transactional_id, **options)
 
 
-def make_consumer(target: Target, name: str, group: str | None = None, **options: Any) -> AIOKafkaConsumer:
+def make_consumer(
+    target: Target, name: str, group: str | None = None, kind: Any = AIOKafkaConsumer, **options: Any
+) -> AIOKafkaConsumer:
     """Return an unstarted consumer. By default it starts at the earliest offset and does not commit automatically."""
     defaults = {
         "auto_offset_reset": "earliest",
         "enable_auto_commit": False,
         "request_timeout_ms": max(REQUEST_TIMEOUT_MS[target.spec.profile], 5_000),
     }
-    consumer = AIOKafkaConsumer(group_id=group, **_connection(target, name), **(defaults | options))
+    consumer = kind(group_id=group, **_connection(target, name), **(defaults | options))
     back_off_without_leader(consumer._client, options.get("retry_backoff_ms", 100))
     report_timeouts(consumer._client)
     return consumer
@@ -81,7 +84,7 @@ def check_installed_version(_: Target, name: str, client: Client) -> None:
 
 
 def _workload_consumer(target: Target, name: str, client: Client) -> AIOKafkaConsumer:
-    return make_consumer(target, name, client.group, **arguments(client.config, CONSUMER_CONFIGS))
+    return make_consumer(target, name, client.group, WorkloadConsumer, **arguments(client.config, CONSUMER_CONFIGS))
 
 
 def _code_of(error: BaseException) -> ErrorCode:

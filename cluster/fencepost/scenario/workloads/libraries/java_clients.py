@@ -16,6 +16,7 @@ from fencepost.lab import Target
 from fencepost.lab.targets.producers import new_producer
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.libraries import Library
+from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 
 
 class JavaProducer:
@@ -89,14 +90,10 @@ async def _repeat_on_timeout(call: Callable[[], Awaitable[None]]) -> None:
             return await call()
 
 
-def _consumer(target: Target, name: str, client: Client) -> Any:
-    raise NotImplementedError
-
-
 LIBRARY = Library(
     check=lambda *_: None,  # it runs on every backend
     producer=JavaProducer,
-    consumer=_consumer,
+    consumer=JavaConsumer,
     partition=TopicPartition,
     error=ClientError,
     error_for=BrokerError,

@@ -15,9 +15,10 @@ from itertools import count
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from aiokafka import ConsumerRebalanceListener, TopicPartition
+from aiokafka import TopicPartition
 from aiokafka import errors as kafka_errors
 
+from fencepost.client.consumer.config import assignor_names
 from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
@@ -26,7 +27,6 @@ from fencepost.scenario.language.client_configs import (
     ASSIGNORS,
     LIBRDKAFKA_CONSUMER,
     LIBRDKAFKA_PRODUCER,
-    assignor_names,
 )
 from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.workloads.libraries import aiokafka_clients
@@ -247,7 +247,7 @@ class RemoteConsumer(RemoteClient):
         finally:
             self.kill()
 
-    def subscribe(self, topics: list[str], listener: ConsumerRebalanceListener) -> None:
+    def subscribe(self, topics: list[str], listener: Any) -> None:
         """Join the group."""
         self._listener = listener
         self._deferred.append(("subscribe", topics))
@@ -283,7 +283,7 @@ class RemoteConsumer(RemoteClient):
         if assignment is not None:
             self._assignment = {TopicPartition(*partition) for partition in assignment}
             self._polled.clear()
-            await self._listener.on_partitions_assigned(self._assignment)
+            self._listener.on_assigned(self._assignment)
         polled: dict[TopicPartition, list[_Record]] = {}
         for record in map(_Record._make, rows):
             polled.setdefault(TopicPartition(record.topic, record.partition), []).append(record)

@@ -1,0 +1,79 @@
+"""Gives the Java client's model the interface that consuming workloads use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, TypeVar
+
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.client.consumer.config import ConsumerConfig, FetchConfig
+from fencepost.client.consumer.consumer import Consumer
+from fencepost.client.consumer.group import Change
+from fencepost.client.consumer.records import ConsumerRecord
+from fencepost.client.security import Security
+from fencepost.lab import Target
+from fencepost.lab.targets.admin_client import ExternalCluster, client_security
+from fencepost.lab.targets.producers import bootstrap_of
+from fencepost.scenario.language.client_schema import Client
+
+_Config = TypeVar("_Config", bound=FetchConfig)
+_NO_TOPIC_CREATION = {"allow.auto.create.topics": "false"}
+_TOPIC_TIMEOUT_MS = 500
+
+
+def connection_of(
+    kind: type[_Config], target: Target, name: str, properties: Mapping[str, str]
+) -> tuple[_Config, list[tuple[str, int]], Security]:
+    """Return a consumer's configs, addresses and credentials. It never creates a topic in a cluster of the user's."""
+    guard = _NO_TOPIC_CREATION if isinstance(target, ExternalCluster) else {}
+    config = kind.from_properties({**properties, **guard, "client.id": name})
+    return config, bootstrap_of(target), client_security(target, name, "SCRAM-SHA-256")
+
+
+class JavaConsumer:
+    """A `Consumer` connects on demand, so `start` cannot fail."""
+
+    def __init__(self, target: Target, name: str, client: Client) -> None:
+        self._target, self._name = target, name
+        self._consumer = Consumer(*connection_of(ConsumerConfig, target, name, client.consumer_properties))
+        self.assign, self.assignment, self.seek = self._consumer.assign, self._consumer.assignment, self._consumer.seek
+        self.position, self.end_offsets = self._consumer.position, self._consumer.end_offsets
+        self.stop = self._consumer.close
+
+    async def start(self) -> None:
+        """Do nothing."""
+
+    def subscribe(self, topics: Iterable[str], listener: Any) -> None:
+        """Join the group. The listener receives the whole assignment, even after a cooperative rebalance."""
+
+        def on_change(change: Change, _: list[TopicPartition]) -> None:
+            if change == "assigned":
+                listener.on_assigned(self.assignment())
+            else:
+                listener.on_revoked()
+
+        self._consumer.subscribe(topics, on_change)
+
+    async def partitions_for(self, topic: str) -> list[TopicPartition]:
+        """Return the partitions of a topic, without creating it."""
+        observer = Consumer(*connection_of(ConsumerConfig, self._target, self._name, _NO_TOPIC_CREATION))
+        try:
+            return await observer.partitions_for(topic, _TOPIC_TIMEOUT_MS)
+        finally:
+            await observer.close()
+
+    async def seek_to_committed(self) -> dict[TopicPartition, int]:
+        """Return the committed offsets, at which a newly assigned consumer starts."""
+        committed = await self._consumer.committed(self.assignment())
+        return {partition: position.offset for partition, position in committed.items()}
+
+    async def getmany(self, timeout_ms: int, max_records: int | None = None) -> dict[TopicPartition, list[Any]]:
+        """Poll for records. The limit is the consumer's own `max.poll.records`."""
+        polled: dict[TopicPartition, list[ConsumerRecord]] = {}
+        for record in await self._consumer.poll(timeout_ms):
+            polled.setdefault(partition_key(record.topic, record.partition), []).append(record)
+        return polled
+
+    async def commit(self) -> None:
+        """Commit only the positions that have moved, so that idle partitions cost no writes."""
+        await self._consumer.commit(self._consumer.uncommitted())

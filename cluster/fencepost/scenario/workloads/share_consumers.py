@@ -1,0 +1,129 @@
+"""The workload that is a member of a share group: it polls, processes, and accepts, releases or rejects each record.
+
+A record counts as consumed when the member has processed and accepted it. When the application exits, at the end of its
+`lifetime` or at a poison record, closing the client releases the records that it has not acknowledged.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from random import Random
+
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import ConsumerPlaced
+from fencepost.base.trace.shares import ShareRecordProcessed
+from fencepost.base.units import US_PER_SECOND
+from fencepost.client.consumer.config import ShareConsumerConfig
+from fencepost.client.consumer.records import ConsumerRecord
+from fencepost.client.consumer.share_consumer import ShareConsumer
+from fencepost.client.consumer.share_session import AcknowledgeType
+from fencepost.client.errors import ClientError
+from fencepost.lab import Target
+from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.keyed_records import name_of
+from fencepost.scenario.workloads.base import Workload
+from fencepost.scenario.workloads.consumers import OFFSET_TIMEOUT_S, POLL_MS
+from fencepost.scenario.workloads.group_consumers import RESTART_DELAY_S
+from fencepost.scenario.workloads.libraries import RETRY_S
+from fencepost.scenario.workloads.libraries.java_consumer import connection_of
+from fencepost.scenario.workloads.records import POISON
+
+
+class ShareGroupConsumer(Workload):
+    """A member has recovered when each of its partitions has delivered a record to it, or has none left."""
+
+    def __init__(self, target: Target, name: str, client: Client, seed: int) -> None:
+        super().__init__(target, name, client, seed)
+        self._rng = Random(f"{seed}/{name}/acknowledgements")
+        self._assignment: list[TopicPartition] = []
+        self._advanced: set[int] = set()  # partitions with deliveries since the faults were healed
+        self._is_busy = False
+
+    @classmethod
+    def accepts(cls, client: Client) -> bool:
+        """Accept consumers with a share group."""
+        return client.share_group is not None
+
+    def stop_sending(self) -> None:
+        """Keep polling until there is evidence that the member works."""
+        super().stop_sending()
+        self.problem = "it is stuck joining, fetching or acknowledging"
+
+    def on_finish_timeout(self) -> None:
+        """Accept a slow member that is still working through a batch."""
+        if self._is_busy:
+            self.problem = ""
+
+    async def run(self) -> None:
+        """Consume, and start a new client whenever the application exits."""
+        while self.should_run:
+            properties = self.client.consumer_properties
+            config, bootstrap, security = connection_of(ShareConsumerConfig, self.target, self.name, properties)
+            consumer = ShareConsumer(config, [self.client.topic], bootstrap, security)
+            try:
+                await self._consume(consumer, is_explicit=config.share_acknowledgement_mode == "explicit")
+            except ClientError as error:
+                self.problem = f"cannot read {self.client.topic}: {error.name}"
+                await asyncio.sleep(RETRY_S)
+            self._is_busy = False
+            await consumer.close()
+
+    async def _consume(self, consumer: ShareConsumer, *, is_explicit: bool) -> None:
+        clock, client = asyncio.get_running_loop().time, self.client
+        exit_s = math.inf if client.lifetime is None else clock() + client.lifetime / US_PER_SECOND
+        while self.should_run and clock() < exit_s:
+            records = await consumer.poll(POLL_MS)
+            self._report_assignment(consumer.assignment())
+            for record in records:
+                decision = await self._process(record)
+                if decision is None or clock() >= exit_s:
+                    return
+                self._report_processed(record, decision)
+                if is_explicit:
+                    consumer.acknowledge(record, decision)
+            self._is_busy = False
+            if records and "commit" in client.model_fields_set:
+                await consumer.commit()  # the broker redelivers what it could not acknowledge
+            if self.is_run_ending and consumer.is_stable:
+                await self._check_recovery(consumer)
+        await consumer.commit()
+
+    async def _process(self, record: ConsumerRecord) -> AcknowledgeType | None:
+        """Return the decision about a record, or None if the application crashes."""
+        client = self.client
+        is_poison = (record.value or b"").startswith(POISON)
+        if is_poison and client.on_poison == "crash":
+            self.problem = f"crashes on the poison record at {record.topic}-{record.partition}@{record.offset}"
+            await asyncio.sleep(RESTART_DELAY_S)
+            return None
+        if client.work:
+            await asyncio.sleep(client.work / US_PER_SECOND)
+        if is_poison:
+            return AcknowledgeType.ACCEPT if client.on_poison == "skip" else AcknowledgeType[client.on_poison.upper()]
+        draw = self._rng.random()
+        if draw < client.release:
+            return AcknowledgeType.RELEASE
+        return AcknowledgeType.REJECT if draw < client.release + client.reject else AcknowledgeType.ACCEPT
+
+    def _report_assignment(self, partitions: list[TopicPartition]) -> None:
+        if partitions != self._assignment:
+            self._assignment = partitions
+            self.emit(ConsumerPlaced(tuple(map(str, partitions)), by_group=False))
+
+    def _report_processed(self, record: ConsumerRecord, decision: AcknowledgeType) -> None:
+        assert self.client.share_group is not None
+        place = self.client.share_group, record.topic, record.partition, record.offset
+        self.emit(ShareRecordProcessed(*place, name_of(record), record.delivery_count, decision.name.lower()))
+        self._is_busy = self.is_run_ending
+        if self.is_run_ending:
+            self._advanced.add(record.partition)
+
+    async def _check_recovery(self, consumer: ShareConsumer) -> None:
+        waiting = [one for one in consumer.assignment() if one.partition not in self._advanced]
+        try:
+            lag = await consumer.lag(waiting, int(OFFSET_TIMEOUT_S * 1000)) if waiting else 0
+        except ClientError as error:
+            self.problem = f"cannot find its group's lag in {self.client.topic}: {error.name}"
+        else:
+            self.problem = "" if lag == 0 else f"receives nothing from {', '.join(map(str, waiting))}"
