@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
+import signal
 from pathlib import Path
 
 import pytest
-from command_line import Shell, bootstrap
+from command_line import Shell, bootstrap, eventually
 
 pytestmark = pytest.mark.live
 
@@ -21,7 +23,24 @@ def test_a_kept_cluster_is_listed_and_comes_back_on_its_ports(tmp_path: Path) ->
     assert listed.returncode == 4
     command = f"fencepost {' '.join(start)}"
     assert f"Cluster default is down; its data is kept. Start it again: {command}\n" in listed.stderr
-    assert shell.run(*start).returncode == 0
+    assert "`fencepost down` stopped it" in listed.stderr
+    again = shell.run("up", "-d")
+    assert again.returncode == 0, again.stderr
+    assert "Using the stored settings: --port 0\n" in again.stderr
     assert bootstrap(shell) == before
     shell.run("down", "--purge")
     assert "is kept" not in shell.run("ps").stderr
+
+
+@pytest.mark.thorough
+def test_ps_shows_the_url_of_a_running_cluster_and_why_it_ended(tmp_path):
+    shell = Shell(tmp_path)
+    ready = shell.ask("up", "-d", "-n", "1", "--combined", "--port", "0", "--http", "0", "--for", "60s")
+    assert shell.ask("ps")["http"] == ready["http"]
+    os.kill(ready["nodes"][0]["pid"], signal.SIGKILL)
+    eventually(lambda: "b1 crashed: signal 9" in shell.run("ps").stderr)
+    listed = shell.run("ps")
+    assert ready["http"]["url"] in listed.stdout
+    assert ready["http"]["token"] not in listed.stdout + listed.stderr
+    os.kill(ready["supervisor_pid"], signal.SIGKILL)
+    eventually(lambda: "Its supervisor was killed" in shell.run("ps").stderr)

@@ -171,3 +171,12 @@ def test_the_solution_of_every_exercise_can_be_typed_into_its_editors() -> None:
         solution = solved(document, exercise)
         answer = json.dumps(editable_parts(solution, exercise.yours))
         assert make_plan(document_of(Source(scenario=name, answer=answer))).scenario == make_plan(solution).scenario
+
+
+def test_edited_scenario_runs_again(client, tmp_path):
+    path = tmp_path / "edited.yaml"
+    names = []
+    for name in ("before", "edited"):
+        path.write_text(f"{{lab: v1, name: {name}, duration: 1s, cluster: {{brokers: 1, controllers: 1}}}}")
+        names.append(watched(client, scenario=str(path))[0]["head"]["name"])
+    assert names == ["before", "edited"]

@@ -46,6 +46,12 @@ def node_configs(texts: list[str]) -> dict[str, str]:
     return {name: _from_file(value) for name, value in properties(texts, "--config").items()}
 
 
+def with_absolute_path(value: str) -> str:
+    """Make a config's `${file:PATH:NAME}` reference independent of the current directory."""
+    match = _IN_FILE.fullmatch(value)
+    return value if match is None else f"${{file:{Path(match['path']).absolute()}:{match['name']}}}"
+
+
 def _from_file(value: str) -> str:
     match = _IN_FILE.fullmatch(value)
     if match is None:

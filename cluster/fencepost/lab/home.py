@@ -15,10 +15,14 @@ from fencepost.lab.private_files import write_privately
 DEFAULT_NAME = "default"
 SOCKET_FILE = "control.sock"
 SUPERVISOR_LOG = "supervisor.log"
+SETTINGS_FILE = "settings.json"
+"""In the data directory."""
 TRACE_DIRECTORY = "trace"
 _OLD_TRACE_FILE = "events.jsonl"
 _DATA_PATH_FILE = "data-directory"
 _START_FILE = "start.json"
+_END_FILE = "ended.txt"
+_END_BYTES = 1024
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")
 
@@ -83,6 +87,23 @@ def last_start(name: str) -> tuple[str, dict[str, int]]:
         return "", {}
 
 
+def note_end(name: str, reason: str) -> None:
+    """Record why a cluster ended. The file is overwritten in place, which also works on a full disk."""
+    with (
+        suppress(OSError),
+        os.fdopen(os.open(cluster_home(name) / _END_FILE, os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file,
+    ):
+        file.write(reason.encode(errors="replace")[:_END_BYTES].ljust(_END_BYTES))
+
+
+def last_end(name: str) -> str:
+    """Return why a cluster that is not running ended; nothing if that is not known."""
+    try:
+        return (cluster_home(name) / _END_FILE).read_text(encoding="utf-8", errors="replace").strip()
+    except OSError:
+        return ""
+
+
 def kept_clusters() -> list[str]:
     """Return the names of clusters whose data are there, running or not, sorted."""
     started = [entry.parent.name for entry in home().glob(f"*/{_START_FILE}")]
@@ -106,7 +127,7 @@ def remove_merged_trace(name: str) -> None:
 
 def remove_cluster_home(name: str) -> None:
     """Remove Fencepost's own files from a cluster's directory, and the directory if that empties it."""
-    for file in (SOCKET_FILE, SUPERVISOR_LOG, _DATA_PATH_FILE, _START_FILE):
+    for file in (SOCKET_FILE, SUPERVISOR_LOG, _DATA_PATH_FILE, _START_FILE, _END_FILE):
         (cluster_home(name) / file).unlink(missing_ok=True)
     remove_merged_trace(name)
     forget_empty_home(name)

@@ -11,13 +11,14 @@ import re
 from fencepost.base.units import US_PER_SECOND
 
 _UNITS_US = {"us": 1, "ms": 1_000, "s": US_PER_SECOND, "m": 60 * US_PER_SECOND, "h": 3600 * US_PER_SECOND}
-_DURATION = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|h)")
-_RATE = re.compile(r"(\d+(?:\.\d+)?)/(ms|s|m|h)")
-_SHARE = re.compile(r"(\d+(?:\.\d+)?)%")
-_DRIFT = re.compile(r"(-?\d+(?:\.\d+)?)%")
-_SIZE = re.compile(r"(\d+(?:\.\d+)?) ?(B|[KMG]i?B)")
+# Numbers have at most 15 digits before the point, so that no arithmetic on them overflows.
+_DURATION = re.compile(r"(\d{1,15}(?:\.\d+)?)(us|ms|s|m|h)")
+_RATE = re.compile(r"(\d{1,15}(?:\.\d+)?)/(ms|s|m|h)")
+_SHARE = re.compile(r"(\d{1,15}(?:\.\d+)?)%")
+_DRIFT = re.compile(r"(-?\d{1,15}(?:\.\d+)?)%")
+_SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?(B|[KMG]i?B)")
 _UNITS_BYTES = {"B": 1, "KB": 10**3, "MB": 10**6, "GB": 10**9, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30}
-_BANDWIDTH = re.compile(r"(\d+(?:\.\d+)?)([KM]?)B/s")
+_BANDWIDTH = re.compile(r"(\d{1,15}(?:\.\d+)?)([KM]?)B/s")
 
 
 def parse_duration_us(text: object) -> int:

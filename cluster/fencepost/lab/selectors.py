@@ -112,6 +112,9 @@ class Variable:
 
 Selector = Name | RoleOf | Pick | Difference | Variable
 
+_OPERATORS_MAX = 100
+"""Selectors are evaluated recursively."""
+
 _TERM = re.compile(r"(?P<dollar>\$)?(?P<name>[A-Za-z0-9_][A-Za-z0-9_.:-]*)\s*(?P<open>\()?")
 
 
@@ -134,6 +137,8 @@ def parse_selector(text: str) -> Selector:
 
 def parse_selector_at(text: str, position: int) -> tuple[Selector, int]:
     """Read a selector that starts at `position`; return it and where it ends. Raises SelectorError."""
+    if text.count("(") + text.count(" - ") > _OPERATORS_MAX:
+        raise SelectorError(f"{text[:40]!r}... has more than {_OPERATORS_MAX} brackets and minus signs")
     selector, position = _parse_term(text, position)
     while text.startswith(" - ", position):
         right, position = _parse_term(text, position + 3)

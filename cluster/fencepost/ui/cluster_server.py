@@ -52,11 +52,16 @@ class ClusterServer:
         """Return the URL at which the web UI shows the cluster."""
         return f"{self.url}/?{urlencode({'token': self.token, 'cluster': cluster})}"
 
+    def access(self, cluster: str) -> dict[str, str]:
+        """Return the `http` object of `up --json` and `ps --json`."""
+        return {"url": self.url, "token": self.token, "ui": self.ui_url(cluster)}
+
     @asynccontextmanager
     async def serving(self, supervisor: Supervisor, bootstrap: str) -> AsyncIterator[None]:
         """Serve from the time that the cluster is ready. Earlier connections wait in the socket's backlog."""
+        supervisor.http = self.access(supervisor.name)
         routes = api_routes(ClusterApi(supervisor, bootstrap))
-        app = make_app(self._port, self.token, routes=routes, any_host=not self._is_local)
+        app = make_app(self._port, self.token, routes=routes, cluster=supervisor.name, any_host=not self._is_local)
         # With httptools, uvicorn would drop the body of a request that offers HTTP/2, as Java's client does.
         config = uvicorn.Config(app, http="h11", ws="none", log_level="error", timeout_graceful_shutdown=1)
         server = _EmbeddedServer(config)

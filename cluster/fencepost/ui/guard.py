@@ -1,13 +1,14 @@
-"""Access control for the web server: host and origin checks, the token, and security headers."""
+"""Access control for the web server: host and origin checks, the token, body size and security headers."""
 
 from __future__ import annotations
 
 import secrets
 
-from starlette.requests import Request
-from starlette.responses import PlainTextResponse
+from starlette.requests import ClientDisconnect, Request
+from starlette.responses import JSONResponse, PlainTextResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+_BODY_BYTES_MAX = 1 << 20
 _HEADERS = (
     (b"content-security-policy", b"default-src 'self'; img-src data:; frame-ancestors 'none'; base-uri 'none'"),
     (b"referrer-policy", b"no-referrer"),  # the URL contains the token
@@ -16,7 +17,7 @@ _HEADERS = (
 
 
 class Guard:
-    """Rejects other hosts (DNS rebinding), other origins, and API requests without the token.
+    """Rejects other hosts (DNS rebinding), other origins, API requests without the token, and large bodies.
 
     `any_host` is for a container, whose published host and port are unknown. `/metrics` then needs the token too.
     """
@@ -28,16 +29,31 @@ class Guard:
         self._token = token
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        if scope["type"] == "http" and (reason := self._rejection(scope)):
+        if scope["type"] != "http":
+            await self._app(scope, receive, send)
+            return
+        if reason := self._rejection(scope):
             await PlainTextResponse(f"{reason}\n", status_code=403)(scope, receive, send)
             return
+        try:
+            body = await _read_body(Request(scope, receive))
+        except ClientDisconnect:
+            return
+        if body is None:
+            error = {"cause": "The request is larger than 1 MiB.", "remedy": "Send a smaller body."}
+            await JSONResponse(error, 400)(scope, receive, send)
+            return
+        unread: list[Message] = [{"type": "http.request", "body": body}]
+
+        async def receive_again() -> Message:
+            return unread.pop() if unread else await receive()
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 message["headers"] = [*message["headers"], *_HEADERS]
             await send(message)
 
-        await self._app(scope, receive, send_with_headers)
+        await self._app(scope, receive_again, send_with_headers)
 
     def _rejection(self, scope: Scope) -> str:
         request = Request(scope)
@@ -54,6 +70,18 @@ class Guard:
         ):
             return "The token is missing or wrong. Use the URL or the token that Fencepost printed."
         return ""
+
+
+async def _read_body(request: Request) -> bytes | None:
+    """Return the body, or None as soon as it is known to be too large."""
+    if int(request.headers.get("content-length", 0)) > _BODY_BYTES_MAX:  # the HTTP parser has validated the header
+        return None
+    body = bytearray()
+    async for chunk in request.stream():
+        body += chunk
+        if len(body) > _BODY_BYTES_MAX:
+            return None
+    return bytes(body)
 
 
 def _token_of(request: Request) -> str:

@@ -26,7 +26,6 @@ from fencepost.testing.variables import expand_variables
 from fencepost.ui import http_schema as schema
 
 PREFIX = "/api/v1"
-_BODY_BYTES_MAX = 1 << 20
 
 
 class ClusterApi:
@@ -181,11 +180,7 @@ def _route(api: ClusterApi, operation: _Operation) -> Route:
 async def _body(request: Request, model: type[BaseModel]) -> BaseModel:
     keys = ", ".join(field.alias or name for name, field in model.model_fields.items())
     remedy = f"Send a JSON object in UTF-8. Its keys are: {keys}."
-    content = b""
-    async for chunk in request.stream():
-        content += chunk
-        if len(content) > _BODY_BYTES_MAX:
-            raise LabError("The request is larger than 1 MiB.", remedy, USAGE)
+    content = await request.body()
     try:
         return model.model_validate_json(content.removeprefix(b"\xef\xbb\xbf"))
     except ValidationError as error:

@@ -37,9 +37,9 @@ def _defaults(kind: FaultKind) -> dict[str, Any]:
     return {name: value for name, value in read_value(example).items() if name != kind.verb}
 
 
-def library() -> dict[str, Any]:
-    """Return everything as one object."""
-    running = _running()
+def library(cluster: str = "") -> dict[str, Any]:
+    """Return everything as one object. With a `cluster`, other clusters are left out."""
+    running = _running([cluster] if cluster else cluster_names())
     return {
         "scenarios": _bundled(),
         "chapters": [
@@ -87,9 +87,9 @@ def save_prediction(name: str, choice: str) -> None:
                 raise LabError(f"Your progress was not saved: {error}.", "Check FENCEPOST_HOME.") from error
 
 
-def _running() -> list[dict[str, Any]]:
+def _running(names: list[str]) -> list[dict[str, Any]]:
     found = []
-    for name in filter(is_running, cluster_names()):
+    for name in filter(is_running, names):
         try:
             known = ask(name, "ps")
         except LabError:

@@ -18,10 +18,14 @@ from fencepost.scenario.run.run_folder import resolved_document
 from fencepost.ui.sources import Source
 
 
+def scenario_path(source: Source) -> Path:
+    """Return the file of a source's scenario. Raises LabError."""
+    return Path(source.run) / "scenario.yaml" if source.run else scenario_file(Path(source.scenario))
+
+
 def document_of(source: Source) -> Document:
     """Return the source's scenario, with the answer to its exercise applied. Raises ScenarioError and LabError."""
-    path = Path(source.run) / "scenario.yaml" if source.run else scenario_file(Path(source.scenario))
-    document = read_document(read_text(path))
+    document = read_document(read_text(scenario_path(source)))
     return _answered(document, source.answer) if source.answer else document
 
 

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import re
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from typing import Any
@@ -46,6 +47,10 @@ from fencepost.ui.streams import Streams
 
 _CHANGED = "b-"
 _TOPIC = r"^[A-Za-z0-9._-]{1,249}$"
+
+
+class _OtherCluster(Exception):
+    """A request names a cluster that this server's token is not for."""
 
 
 class _Fault(BaseModel):
@@ -80,8 +85,13 @@ class _NewRecord(BaseModel):
     headers: list[str] = []
 
 
-def make_app(port: int, token: str, *, routes: Sequence[BaseRoute] = (), any_host: bool = False) -> ASGIApp:
-    """Return the application for one port. `routes` are served too, behind the same guard."""
+def make_app(
+    port: int, token: str, *, routes: Sequence[BaseRoute] = (), cluster: str = "", any_host: bool = False
+) -> ASGIApp:
+    """Return the application for one port. `routes` are served too, behind the same guard.
+
+    The server of a `cluster` gives no access to other clusters.
+    """
     streams = Streams()
 
     @asynccontextmanager
@@ -104,10 +114,15 @@ def make_app(port: int, token: str, *, routes: Sequence[BaseRoute] = (), any_hos
             Route("/api/clusters/{name}/records", _send_record, methods=["POST"]),
             Mount("/static", StaticFiles(directory=ASSETS)),
         ],
-        exception_handlers={LabError: _rejected, ScenarioError: _rejected, ValidationError: _invalid},
+        exception_handlers={
+            LabError: _rejected,
+            ScenarioError: _rejected,
+            ValidationError: _invalid,
+            _OtherCluster: _forbidden,
+        },
         lifespan=lifespan,
     )
-    app.state.streams = streams
+    app.state.streams, app.state.cluster = streams, cluster
     return Guard(app, port, token, any_host=any_host)
 
 
@@ -116,8 +131,28 @@ def _streams(request: Request) -> Streams:
     return streams
 
 
+def _permitted(request: Request, name: str) -> str:
+    """Return a cluster's name if this server may access it."""
+    if request.app.state.cluster not in ("", name):
+        raise _OtherCluster
+    return name
+
+
+def _cluster(request: Request) -> str:
+    return _permitted(request, request.path_params["name"])
+
+
+def _source(request: Request) -> Source:
+    source = read_source(request.query_params.multi_items())
+    if source.cluster:
+        _permitted(request, source.cluster)
+    return source
+
+
 def _library(request: Request) -> Response:
-    return JSONResponse({"faults": faults()} if request.query_params.get("only") == "faults" else library())
+    if request.query_params.get("only") == "faults":
+        return JSONResponse({"faults": faults()})
+    return JSONResponse(library(request.app.state.cluster))
 
 
 async def _progress(request: Request) -> Response:
@@ -127,22 +162,22 @@ async def _progress(request: Request) -> Response:
 
 
 async def _watch(request: Request) -> Response:
-    source = read_source(request.query_params.multi_items())
+    source = _source(request)
     recording = _streams(request).open(source)
     # A cluster may have a new recording by now, with other numbers.
     after = "" if source.cluster else request.headers.get("last-event-id", "")
 
     async def events() -> AsyncIterator[str]:
-        async for number, text in recording.follow(int(after) if after.isdecimal() else -1):
+        async for number, text in recording.follow(int(after) if re.fullmatch(r"[0-9]{1,18}", after) else -1):
             yield f"id: {number}\ndata: {text}\n\n"
 
     return StreamingResponse(events(), media_type="text/event-stream", headers={"Cache-Control": "no-store"})
 
 
 async def _scenario(request: Request) -> Response:
-    source = read_source(request.query_params.multi_items())
+    source = _source(request)
     if source.cluster:
-        watched = _streams(request).recordings.get(Source(cluster=source.cluster))
+        watched = _streams(request).of_cluster(source.cluster)
         document = await asyncio.to_thread(
             live_scenario, source.cluster, dict(watched.state if watched else {}), source.steps
         )
@@ -177,27 +212,32 @@ def _attachment(name: str) -> dict[str, str]:
 async def _break(request: Request) -> Response:
     given = _Fault.model_validate_json(await request.body())
     fault = fault_request(given.verb, given.targets, given.options or {}, clients=given.clients, lasts=given.lasts)
-    return JSONResponse(await asyncio.to_thread(ask, request.path_params["name"], "break", fault=fault))
+    return JSONResponse(await asyncio.to_thread(ask, _cluster(request), "break", fault=fault))
 
 
 async def _heal(request: Request) -> Response:
     given = _Heal.model_validate_json(await request.body())
-    return JSONResponse(await asyncio.to_thread(ask, request.path_params["name"], "heal", what=given.id or "all"))
+    return JSONResponse(await asyncio.to_thread(ask, _cluster(request), "heal", what=given.id or "all"))
 
 
 def _read_records(request: Request) -> Response:
     wanted = _RecordRange.model_validate(dict(request.query_params))
-    return JSONResponse({"records": read_records(request.path_params["name"], **wanted.model_dump())})
+    return JSONResponse({"records": read_records(_cluster(request), **wanted.model_dump())})
 
 
 async def _send_record(request: Request) -> Response:
     record = _NewRecord.model_validate_json(await request.body())
-    return JSONResponse(await asyncio.to_thread(send_record, request.path_params["name"], **record.model_dump()))
+    return JSONResponse(await asyncio.to_thread(send_record, _cluster(request), **record.model_dump()))
 
 
 async def _rejected(_request: Request, error: Exception) -> Response:
     assert isinstance(error, LabError | ScenarioError)
     return JSONResponse(problem_of(error), 400)
+
+
+async def _forbidden(_request: Request, _error: Exception) -> Response:
+    remedy = "Use that cluster's own URL and token, or `fencepost ui`."
+    return JSONResponse({"cause": "This token is for another cluster.", "remedy": remedy}, 403)
 
 
 async def _invalid(_request: Request, error: Exception) -> Response:

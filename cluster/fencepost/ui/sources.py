@@ -16,6 +16,8 @@ from dataclasses import dataclass
 
 from fencepost.lab.errors import USAGE, LabError
 
+_SEED_DIGITS_MAX = 100
+
 
 @dataclass(frozen=True, slots=True)
 class Source:
@@ -62,6 +64,6 @@ def read_source(parameters: Iterable[tuple[str, str]]) -> Source:
 def _seed(text: str) -> int | None:
     if not text:
         return None
-    if not (text.isascii() and text.isdecimal()):
+    if not (text.isascii() and text.isdecimal() and len(text) <= _SEED_DIGITS_MAX):
         raise LabError(f"{text!r} is not a seed.", "Write a whole number.", USAGE)
     return int(text)

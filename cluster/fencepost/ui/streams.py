@@ -3,40 +3,53 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from dataclasses import asdict
+from hashlib import sha256
 from pathlib import Path
 
 from fencepost.analysis.report.player import saved_messages
 from fencepost.lab.errors import LabError
+from fencepost.scenario import ScenarioError
 from fencepost.scenario.run.run_folder import PLAYED_FILE
 from fencepost.ui.jobs import problem_of, run_job
 from fencepost.ui.live import follow_cluster
+from fencepost.ui.plans import scenario_path
 from fencepost.ui.recordings import Recording
 from fencepost.ui.sources import Source
 
 _RECORDINGS_MAX = 12
 _LIVE_BYTES_MAX = 12 << 20
+_HASHED_BYTES_MAX = 16 << 20
+
+_Key = tuple[Source, bytes]
+"""A source and the hash of its files, so that an edited scenario runs again."""
 
 
 class Streams:
-    """A cache of recordings. The least recently requested one that nobody follows is dropped first."""
+    """A cache of recordings. The least recently requested one that no browser follows is dropped first."""
 
     def __init__(self) -> None:
-        self.recordings: dict[Source, Recording] = {}
+        self.recordings: dict[_Key, Recording] = {}
         self._tasks: dict[Recording, asyncio.Task[None]] = {}
 
     def open(self, source: Source) -> Recording:
         """Return the recording of a source, starting it if necessary."""
-        recording = self.recordings.pop(source, None)
-        idle = [key for key, other in self.recordings.items() if not other.is_followed]
-        for key in idle[: max(0, len(self.recordings) + 1 - _RECORDINGS_MAX)]:
-            if (task := self._tasks.get(self.recordings.pop(key))) is not None:
+        key = source, _content_hash(source)
+        recording = self.recordings.pop(key, None)
+        idle = [other for other, one in self.recordings.items() if not one.is_followed]
+        for other in idle[: max(0, len(self.recordings) + 1 - _RECORDINGS_MAX)]:
+            if (task := self._tasks.get(self.recordings.pop(other))) is not None:
                 task.cancel()
         if recording is None:
             recording = Recording(_LIVE_BYTES_MAX if source.cluster else None)
-            self._tasks[recording] = asyncio.create_task(self._fill(source, recording))
-        self.recordings[source] = recording
+            self._tasks[recording] = asyncio.create_task(self._fill(key, recording))
+        self.recordings[key] = recording
         return recording
+
+    def of_cluster(self, name: str) -> Recording | None:
+        """Return the recording of a running cluster, if a browser is watching it."""
+        return self.recordings.get((Source(cluster=name), b""))
 
     async def close(self) -> None:
         """Stop all work."""
@@ -44,8 +57,8 @@ class Streams:
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
 
-    async def _fill(self, source: Source, recording: Recording) -> None:
-        is_reusable = False
+    async def _fill(self, key: _Key, recording: Recording) -> None:
+        source, is_reusable = key[0], False
         try:
             if source.cluster:
                 await follow_cluster(source.cluster, recording)
@@ -64,5 +77,18 @@ class Streams:
             del self._tasks[recording]
             if not recording.has_ended:  # a browser must not go on showing it as current
                 recording.add({"error": {"cause": "The updates have stopped.", "remedy": "Reload the page."}})
-            if not is_reusable and self.recordings.get(source) is recording:
-                del self.recordings[source]
+            if not is_reusable and self.recordings.get(key) is recording:
+                del self.recordings[key]
+
+
+def _content_hash(source: Source) -> bytes:
+    """Hash the scenario of a source, and the result if it is a saved run, whose folder may be written again."""
+    if source.cluster:
+        return b""
+    digest = sha256()
+    with suppress(OSError, ValueError, LabError, ScenarioError):  # the run reports a file that cannot be read
+        for path in (scenario_path(source), *([Path(source.run) / "result.json"] if source.run else [])):
+            if path.is_file():
+                with path.open("rb") as file:
+                    digest.update(file.read(_HASHED_BYTES_MAX))
+    return digest.digest()

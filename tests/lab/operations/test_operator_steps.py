@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import subprocess
 import sys
 from typing import Any
@@ -10,7 +11,13 @@ import pytest
 
 import fencepost
 from fault_stories import events, tell
-from fencepost.base.trace.events import LogStartMoved, RecordUnknown, TopicConfigApplied, TopicDeleted
+from fencepost.base.trace.events import (
+    BrokerConfigApplied,
+    LogStartMoved,
+    RecordUnknown,
+    TopicConfigApplied,
+    TopicDeleted,
+)
 from fencepost.base.trace.faults import OffsetsReset
 from fencepost.cli.faults.break_ import _mapping
 from fencepost.lab import USAGE, LabError
@@ -104,6 +111,18 @@ def test_a_throttle_slows_a_move_to_a_new_broker_and_is_then_removed() -> None:
         return took_us[0] / 1e6
 
     assert move_s() < 1 and 5 < move_s(throttle="250KB/s") < 25
+
+
+def test_throttle_rates_are_removed_when_two_reassignments_end_together() -> None:
+    async def story(lab: Lab) -> None:
+        moves = ({"partition": f"orders-{index}", "to": ["b1", "b2"], "throttle": "1MB/s"} for index in (0, 1))
+        await asyncio.gather(*(succeed(lab, "reassign", move) for move in moves))
+        await lab.sleep("5s")
+
+    run = tell(story, topics="{orders: {partitions: 2, replication-factor: 3}}", clients="{}")
+    rates = [each.event.configs for each in events(run, BrokerConfigApplied) if each.node == "b1"]
+    assert any(rates)
+    assert rates[-1] == ()
 
 
 def test_the_command_line_reads_a_mapping_or_words() -> None:

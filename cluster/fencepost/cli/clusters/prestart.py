@@ -72,9 +72,13 @@ def reader_may_leave() -> Iterator[None]:
 
 
 def let_go(log: Path) -> None:
-    """Live on without a terminal, and tell the waiting process. Raises BrokenPipeError when it has gone."""
+    """Leave the terminal and notify the waiting process. Raises BrokenPipeError if that has exited."""
     os.setsid()
-    with open(os.devnull, "rb") as nothing, log.open("wb") as written:
+    try:
+        log.write_bytes(b"")
+    except OSError:  # the cluster runs without a log
+        log = Path(os.devnull)
+    with open(os.devnull, "rb") as nothing, log.open("ab") as written:
         os.dup2(nothing.fileno(), 0)
         os.dup2(written.fileno(), 1)
         os.dup2(written.fileno(), 2)

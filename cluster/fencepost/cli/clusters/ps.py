@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import shlex
+
 import typer
 
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
-from fencepost.lab.home import kept_clusters, last_start
+from fencepost.lab.home import kept_clusters, last_end, last_start
 from fencepost.lab.supervisor.client import ask, is_running
 
 
@@ -18,8 +20,8 @@ def register(app: typer.Typer) -> None:
 def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     """Show the nodes of a cluster and its bootstrap servers."""
     if not is_running(name):
-        _tell_kept()
-    status = ask(name, "ps")  # says that it is not running, and what is
+        _show_stopped(besides=name)
+    status = ask(name, "ps", with_http=True)  # for a cluster that is not running, the error says why it ended
     if as_json:
         show_json(status)
         return
@@ -39,11 +41,19 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     show_table(("NODE", "ID", "ROLES", "STATE", "CONTROLLER", "PID", "KAFKA", "RPC"), rows)
     if status["bootstrap"]:
         typer.echo(f"export BOOTSTRAP_SERVERS={status['bootstrap']}")
-    _tell_kept()
+    if "http" in status:
+        typer.echo(f"export FENCEPOST_URL={shlex.quote(status['http']['url'])}")
+        say("Its token and the address of the web UI: fencepost ps --json")
+    for node in status["nodes"]:
+        if node.get("crash"):
+            say(f"{node['name']} crashed: {node['crash']}")
+    _show_stopped(besides=name)
 
 
-def _tell_kept() -> None:
-    """Say which clusters are down but have their data, and what starts them."""
+def _show_stopped(besides: str) -> None:
+    """List the clusters that are down but have their data, with the command that starts each, and why it ended."""
     for kept in kept_clusters():
         if not is_running(kept):
             say(f"Cluster {kept} is down; its data is kept. Start it again: {last_start(kept)[0]}")
+            if kept != besides and (reason := last_end(kept)):
+                say(f"  {reason}")

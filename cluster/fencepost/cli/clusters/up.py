@@ -8,39 +8,38 @@ from __future__ import annotations
 import gc
 import shlex
 import sys
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
-from dataclasses import replace
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Literal, NamedTuple
 
 import typer
 
-from fencepost.base.kafka_releases import RELEASES
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.units import US_PER_SECOND
 from fencepost.cli.clusters import prestart
 from fencepost.cli.clusters.published import with_published
-from fencepost.cli.options import DEFAULT, JsonOption, NameOption, check_profile, node_configs, read_listeners
+from fencepost.cli.clusters.settings import Settings, save_settings
+from fencepost.cli.clusters.up_spec import cluster_of
+from fencepost.cli.options import DEFAULT, JsonOption, NameOption, read_listeners
 from fencepost.cli.show import say, show_json
-from fencepost.lab import USAGE, ClusterSpec, LabError, TopicSpec, numbered_cluster
+from fencepost.lab import USAGE, ClusterSpec, LabError
 from fencepost.lab.faults.parsing import duration_us
-from fencepost.lab.home import SUPERVISOR_LOG, cluster_home
+from fencepost.lab.home import SUPERVISOR_LOG, cluster_home, own_data_directory
 from fencepost.lab.quantities import parse_size_bytes
-from fencepost.lab.security.credentials import java_properties_text, properties_text, security_protocol
+from fencepost.lab.security.credentials import java_properties_text, properties_text
 from fencepost.lab.supervisor.lifetime import Lifetime
 from fencepost.lab.targets.docker.engine import IMAGE
 
 if TYPE_CHECKING:
     from fencepost.base.security.listeners import Listener
     from fencepost.lab.targets.local.target import LocalTarget
+    from fencepost.runtime.live.launcher import NodeExit
     from fencepost.ui.cluster_server import ClusterServer
 
-_REPLICATION_FACTOR = 3
 _INTERRUPTED = 130
 _TRACE_LIMIT_BYTES_MIN = 1_000_000
-_SET_BY_SCENARIO = ("brokers", "controllers", "combined", "rack")
 
 
 def register(app: typer.Typer) -> None:
@@ -83,7 +82,7 @@ def up(
     ] = None,
     config: Annotated[list[str] | None, typer.Option("--config", help="A broker config, name=value.")] = None,
     security: Annotated[
-        str, typer.Option("--security", help="Require authentication: sasl (passwords), tls, or both.")
+        str, typer.Option("--security", help="Require authentication: sasl (passwords), tls, both, or none.")
     ] = "",
     users: Annotated[
         Path | None, typer.Option("--users", help="With --security: a file with a line name=password for each user.")
@@ -94,6 +93,9 @@ def up(
     as_version: Annotated[
         str, typer.Option("--as-version", help="Advertise the API versions of an older Kafka, such as 2.8.")
     ] = "",
+    reset_settings: Annotated[
+        bool, typer.Option("--reset-settings", help="Do not reuse the settings that are stored with the data.")
+    ] = False,
     trace: Annotated[
         bool, typer.Option("--trace", help="Record the nodes' events, for conditions and checks.")
     ] = False,
@@ -117,27 +119,11 @@ def up(
     ready_file: Annotated[Path | None, typer.Option(help="Create this file when the cluster is ready.")] = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Start a cluster; it is ready when it accepts acks=all."""
-    spec = _spec(
-        brokers=brokers,
-        controllers=controllers,
-        combined=combined,
-        profile=profile,
-        topics=topic or [],
-        configs=config or [],
-        racks=rack or [],
-        as_version=as_version,
-        protocol=security_protocol(security, users),
-    )
-    if scenario is not None:
-        given = [
-            name for name in context.params if getattr(context.get_parameter_source(name), "name", "") != "DEFAULT"
-        ]
-        spec = _scenario_spec(scenario, variant, spec, given, node_configs(config or []))
-    elif variant is not None:
-        raise LabError("--variant needs --from.", "Name the scenario with --from.", USAGE)
+    """Start a cluster; it is ready when it accepts acks=all. On existing data, it reuses the last settings."""
+    data = data_dir.absolute() if data_dir else own_data_directory(name)
+    spec, settings = cluster_of(context, data)
     spec.check()
-    several = read_listeners(listeners, advertised_listeners, spec.protocol)
+    several = read_listeners(settings.listeners, settings.advertised_listeners, spec.protocol)
     if published:
         several = with_published(several, published, len(spec.brokers))
     lifetime = Lifetime(until_exit_of, None if for_ is None else duration_us(for_, "--for") / US_PER_SECOND, temporary)
@@ -152,8 +138,9 @@ def up(
         server = ClusterServer(http_host, http or 0)
 
     def on_ready(ready: dict[str, Any]) -> None:
+        _store(data, settings)
         if server is not None and (http is not None or as_json):
-            ready["http"] = {"url": server.url, "token": server.token, "ui": server.ui_url(name)}
+            ready["http"] = server.access(name)
         with prestart.reader_may_leave():
             _announce(ready, as_json, attached=not detach)
             if server is not None and ui and not as_json:
@@ -166,14 +153,26 @@ def up(
     kept = "removed" if temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None
     start = _Start(
-        name, spec, data_dir, port, several, trace, trace_limit_bytes, ui, lifetime, image, users, server, published
+        name,
+        spec,
+        data,
+        settings.port,
+        several,
+        trace,
+        trace_limit_bytes,
+        ui,
+        lifetime,
+        image,
+        users,
+        server,
+        published,
     )
     was_ready = _run(start, on_ready)
     gc.freeze()  # `down` waits for this process, and the collection at exit is slow
     if not was_ready:
         say(f"Interrupted before the cluster was ready; the data is {kept}.")
         raise typer.Exit(_INTERRUPTED)
-    say(f"Stopped; the data is {kept}.")
+    _log(f"Stopped; the data is {kept}.")
 
 
 def _trace_limit_bytes(text: str) -> int:
@@ -186,62 +185,11 @@ def _trace_limit_bytes(text: str) -> int:
     return limit_bytes
 
 
-def _spec(
-    *,
-    brokers: int,
-    controllers: int | None,
-    combined: bool,
-    profile: str,
-    topics: list[str],
-    configs: list[str],
-    racks: list[str],
-    as_version: str,
-    protocol: str,
-) -> ClusterSpec:
-    check_profile(profile)
-    if as_version and as_version not in RELEASES:
-        remedy = f"Choose one of {', '.join(RELEASES)}, or leave --as-version out."
-        raise LabError(f"{as_version!r} is not a supported Kafka release.", remedy, USAGE)
-    quorum = controllers if controllers is not None else min(3, brokers) if combined else 3
-    # Kafka's own default is one replica, which would leave nothing to see when a broker goes.
-    replicated = {"default.replication.factor": str(min(_REPLICATION_FACTOR, max(1, brokers)))}
-    older = {"fencepost.as.version": as_version} if as_version else {}
-    numbered = numbered_cluster(brokers, quorum, combined=combined)
-    return replace(
-        numbered,
-        brokers=tuple(
-            replace(broker, rack=racks[number % len(racks)] if racks else "")
-            for number, broker in enumerate(numbered.brokers)
-        ),
-        profile=profile,
-        properties={**replicated, **older, **node_configs(configs)},
-        topics=tuple(TopicSpec.parse(text) for text in topics),
-        protocol=protocol,
-    )
-
-
-def _scenario_spec(
-    file: Path, variant: str | None, options: ClusterSpec, given: Sequence[str], configs: Mapping[str, str]
-) -> ClusterSpec:
-    """Return a scenario's cluster, with the options that were given applied to it. Nothing of the scenario is run."""
-    from fencepost.cli.scenarios.scenario_files import load
-    from fencepost.scenario import ScenarioError, make_plan
-
-    for name in _SET_BY_SCENARIO:
-        if name in given:
-            raise LabError(f"--{name} cannot be combined with --from.", "Change the scenario's `cluster:`.", USAGE)
+def _store(data: Path, settings: Settings) -> None:
     try:
-        spec = make_plan(load(file), variant).cluster
-    except ScenarioError as error:
-        raise LabError(f"{file}: {'; '.join(error.problems)}", "See `fencepost validate`.", USAGE) from None
-    version = {name: value for name, value in options.properties.items() if name == "fencepost.as.version"}
-    return replace(
-        spec,
-        profile=options.profile if "profile" in given else spec.profile,
-        protocol=options.protocol if "security" in given else spec.protocol,
-        properties={**spec.properties, **version, **configs},
-        topics=tuple({topic.name: topic for topic in (*spec.topics, *options.topics)}.values()),
-    )
+        save_settings(data, settings)
+    except OSError as error:
+        _log(f"The settings could not be stored: {error.strerror}. Give all options again at the next start.")
 
 
 class _Start(NamedTuple):
@@ -249,7 +197,7 @@ class _Start(NamedTuple):
 
     name: str
     spec: ClusterSpec
-    data: Path | None
+    data: Path
     port: int
     listeners: Sequence[Listener]
     trace: bool
@@ -273,7 +221,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
         supervisor = Supervisor(
             start.name,
             start.spec,
-            data_directory=None if start.data is None else start.data.absolute(),
+            data_directory=start.data,
             kafka_port=start.port,
             listeners=start.listeners,
             users_file=start.users,
@@ -281,7 +229,7 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
             trace_limit_bytes=start.trace_limit_bytes,
             is_watched=start.ui,
             make_target=_target_type(start.image),
-            on_crash=lambda end: say(f"{end.name} exited unexpectedly. Restart it: fencepost break start {end.name}"),
+            on_crash=_report_crash,
             lifetime=start.lifetime,
             command=shlex.join(["fencepost", *sys.argv[1:]]),
         )
@@ -301,6 +249,16 @@ def _run(start: _Start, on_ready: Callable[[dict[str, Any]], None]) -> bool:
             return await supervisor.run(ready)
 
     return asyncio.run(supervise())
+
+
+def _report_crash(end: NodeExit) -> None:
+    _log(f"{end.name} exited unexpectedly: {end.description}. Restart it: fencepost break start {end.name}")
+
+
+def _log(text: str) -> None:
+    """Print a diagnostic if possible: the disk of the log may be full, or the terminal gone."""
+    with suppress(OSError):
+        say(text)
 
 
 def _target_type(image: str) -> Callable[..., LocalTarget]:

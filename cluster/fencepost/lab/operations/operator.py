@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from datetime import timedelta
 
@@ -47,6 +47,7 @@ class Operator:
         self._turns: dict[str, asyncio.Lock] = {}
         self._producers: dict[str, StepProducer] = {}
         self._throttles: list[asyncio.Task[None]] = []
+        self._throttled_moves = 0
         self._is_finishing = False
         self._lockouts: set[tuple[str | None, ...]] = set()
 
@@ -192,31 +193,52 @@ class Operator:
         if operation.throttle is None:
             await router.request(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
             return
-        throttled = await _throttle(router, partition, replicas, operation.throttle)
+        self._throttled_moves += 1
+        try:
+            throttled = await _throttle(router, partition, replicas, operation.throttle)
+        except BaseException:
+            self._throttled_moves -= 1
+            raise
         try:
             await router.request(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
         finally:
             self._throttles.append(asyncio.create_task(self._unthrottle_when_done(partition, throttled)))
 
     async def _unthrottle_when_done(self, partition: TopicPartition, throttled: Mapping[str, str]) -> None:
-        """Do what `kafka-reassign-partitions --verify` does."""
+        """Do what `kafka-reassign-partitions --verify` does. The last move to finish removes the cluster's rates."""
         with self._router() as router:
-            while True:
-                await asyncio.sleep(_REASSIGNMENT_POLL_S)
-                try:
-                    listed = await router.request(ApiKey.LIST_PARTITION_REASSIGNMENTS, _by_index(partition))
-                    if self._is_finishing or not any(topic.partitions for topic in listed.topics):
-                        await self._unthrottle(router, partition.topic, throttled)
-                        return
-                except Rejected as rejected:  # other errors pass when the cluster is healed
-                    if rejected.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
-                        return
+            await _retry(lambda: self._unthrottle_if_moved(router, partition, throttled))
+            self._throttled_moves -= 1
+            await _retry(lambda: self._remove_rates(router), delay_s=0)
 
-    async def _unthrottle(self, router: Router, topic: str, throttled: Mapping[str, str]) -> None:
-        if all(task.done() or task is asyncio.current_task() for task in self._throttles):
+    async def _unthrottle_if_moved(
+        self, router: Router, partition: TopicPartition, throttled: Mapping[str, str]
+    ) -> bool:
+        listed = await router.request(ApiKey.LIST_PARTITION_REASSIGNMENTS, _by_index(partition))
+        if not self._is_finishing and any(topic.partitions for topic in listed.topics):
+            return False
+        request = _config_request(_TOPIC, partition.topic, throttled, _SUBTRACT)
+        await router.request(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
+        return True
+
+    async def _remove_rates(self, router: Router) -> bool:
+        if not self._throttled_moves:
             rates = _config_request(_BROKER, "", dict.fromkeys(_THROTTLE_RATES))
             await router.request(ApiKey.INCREMENTAL_ALTER_CONFIGS, rates)
-        await router.request(ApiKey.INCREMENTAL_ALTER_CONFIGS, _config_request(_TOPIC, topic, throttled, _SUBTRACT))
+        return True
+
+
+async def _retry(attempt: Callable[[], Awaitable[bool]], delay_s: float = _REASSIGNMENT_POLL_S) -> None:
+    """Repeat an attempt until it returns True, or its topic is deleted. Other errors end when the cluster is healed."""
+    while True:
+        await asyncio.sleep(delay_s)
+        delay_s = _REASSIGNMENT_POLL_S
+        try:
+            if await attempt():
+                return
+        except Rejected as rejected:
+            if rejected.code is ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+                return
 
 
 async def _throttle(router: Router, partition: TopicPartition, replicas: list[int], rate: float) -> Mapping[str, str]:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
-from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names
+from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_end
 from fencepost.lab.platform_support import is_posix, require_posix
 
 
@@ -27,7 +27,7 @@ def ask(name: str, command: str, **arguments: Any) -> Any:
     except (FileNotFoundError, ConnectionRefusedError) as error:
         others = [other for other in cluster_names() if other != name and is_running(other)]
         remedy = f"Running: {', '.join(others)}; choose with --name." if others else "Start one: fencepost up."
-        raise LabError(f"No cluster called {name} is running.", remedy) from error
+        raise LabError(f"No cluster called {name} is running. {last_end(name)}".rstrip(), remedy) from error
     except OSError as error:
         cause = f"The supervisor of {name} is unreachable: {error.strerror or error}."
         raise LabError(cause, f"Its socket is in {directory}; it may belong to another user.") from error

@@ -12,7 +12,7 @@ import signal
 import socket
 import time
 import traceback
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
@@ -29,6 +29,7 @@ from fencepost.lab.home import (
     last_start,
     make_cluster_home,
     note_data_directory,
+    note_end,
     note_start,
     own_data_directory,
     remove_cluster_home,
@@ -123,22 +124,37 @@ class Supervisor:
             "renew-watch": self._renew_watch,
         }
         self.ready = asyncio.Event()
+        self.http: Mapping[str, str] = {}
+        """The `url`, `token` and `ui` address of its web server, if it has one."""
         self._stopping = asyncio.Event()
+        self._stop_reason = ""
         self._server: asyncio.AbstractServer | None = None
 
     async def run(self, on_ready: Callable[[dict[str, Any]], None]) -> bool:
-        """Start the cluster, tell when it accepts acks=all, serve until stopped. Raises LabError.
+        """Start the cluster, call `on_ready` when it accepts acks=all, and serve until it is stopped.
 
-        Returns whether it was ever ready: it may be stopped before.
+        Returns whether it became ready before that. Raises LabError.
         """
+        note_end(self.name, "Its supervisor was killed, or the machine shut down.")  # stands unless it is replaced
+        try:
+            was_ready = await self._serve_until_stopped(on_ready)
+            self._note_end(self._stop_reason)
+            return was_ready
+        except Exception as error:
+            self._note_end(error.cause.partition("\n")[0].rstrip(".:") if isinstance(error, LabError) else repr(error))
+            raise
+        finally:
+            await self._close()
+
+    async def _serve_until_stopped(self, on_ready: Callable[[dict[str, Any]], None]) -> bool:
         loop = asyncio.get_running_loop()
         for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-            loop.add_signal_handler(number, self._stopping.set)
+            loop.add_signal_handler(number, self._stop, f"its supervisor received {number.name}")
         stopping = asyncio.create_task(self._stopping.wait())
         lost = asyncio.create_task(self.target.lost.wait())
         starting = asyncio.create_task(self._start())
         over = asyncio.create_task(self._lifetime.process_is_over())
-        over.add_done_callback(lambda _: self._stopping.set())
+        over.add_done_callback(lambda _: self._stop(f"process {self._lifetime.until_exit_of} exited (--until-exit-of)"))
         try:
             await asyncio.wait((starting, stopping), return_when=asyncio.FIRST_COMPLETED)
             if not starting.done():
@@ -150,6 +166,7 @@ class Supervisor:
             await asyncio.wait((stopping, lost), timeout=self._lifetime.for_s, return_when=asyncio.FIRST_COMPLETED)
             if lost.done():
                 raise LabError("The nodes' parent process died, and all nodes with it.", "Start again: fencepost up.")
+            self._stop("its time limit expired (--for)")
             if not self.target.is_ours:
                 await self.faults.heal("all")
             elif not self._lifetime.is_temporary:  # data that is discarded needs no controlled shutdown
@@ -160,7 +177,14 @@ class Supervisor:
             for task in (starting, stopping, lost, over):
                 task.cancel()
             await asyncio.gather(starting, stopping, lost, over, return_exceptions=True)
-            await self._close()
+
+    def _stop(self, reason: str) -> None:
+        """Begin to shut down. The first reason counts."""
+        self._stop_reason = self._stop_reason or reason
+        self._stopping.set()
+
+    def _note_end(self, reason: str) -> None:
+        note_end(self.name, f"It ended at {time.strftime('%Y-%m-%d %H:%M:%S')}: {reason}.")
 
     async def _start(self) -> dict[str, Any]:
         began_s = time.monotonic()
@@ -177,7 +201,7 @@ class Supervisor:
         note_start(self.name, self._command, ports)
         given = self.target.access.client_properties()
         access = {"client_properties": given} if given else {}
-        return {**self._ps({}), **access, "started_in_s": round(time.monotonic() - began_s, 3)}
+        return {**self._ps(), **access, "started_in_s": round(time.monotonic() - began_s, 3)}
 
     async def _close(self) -> None:
         if self._server is not None:
@@ -222,11 +246,11 @@ class Supervisor:
 
     async def _ps_now(self, request: dict[str, Any]) -> dict[str, Any]:
         observation = await self.target.observe(timeout_s=0.5)
-        return {**self._ps(request), "active_controller": observation.active_controller()} | {
-            "nodes": [self._node(name, observation) for name in self.target.node_names]
-        }
+        nodes = [self._node(name, observation) for name in self.target.node_names]
+        status = {**self._ps(), "active_controller": observation.active_controller(), "nodes": nodes}
+        return status | ({"http": self.http} if self.http and request.get("with_http") else {})
 
-    def _ps(self, _request: dict[str, Any]) -> dict[str, Any]:
+    def _ps(self) -> dict[str, Any]:
         target = self.target
         return {
             "name": self.name,
@@ -249,6 +273,7 @@ class Supervisor:
             "id": int(target.node_ids[name]),
             "roles": roles,
             "state": self.faults.node_state(name),
+            "crash": target.crashes[name].description if name in target.crashes else None,
             "fenced": None if reply is None or "broker" not in roles else reply.fenced,
             "pid": target.pid(name),
             "kafka": address.kafka if address.kafka_port else None,
@@ -257,7 +282,7 @@ class Supervisor:
         }
 
     async def _down(self, _request: dict[str, Any]) -> dict[str, Any]:
-        self._stopping.set()
+        self._stop("`fencepost down` stopped it")
         # The client waits for the end of this process; this response says that it has begun.
         is_kept = not self._lifetime.is_temporary
         directory = str(self._data_path)

@@ -25,6 +25,11 @@ class NodeExit:
     status: int
     cause: str
 
+    @property
+    def description(self) -> str:
+        """The cause, or else the signal or exit code."""
+        return self.cause or (f"signal {-self.status}" if self.status < 0 else f"exit code {self.status}")
+
 
 class ZygoteGone(Exception):
     """The zygote died, and all nodes with it."""

@@ -141,6 +141,9 @@ class _Part:
     sent: Callable[[Scope], Value] | None = None  # of a counter: the records that the same clients sent
 
 
+_LENGTH_MAX = 2000
+_BRACKETS_MAX = 50
+
 _OPERATOR = re.compile(r"\s*(==|!=|<=|>=|<|>|in(?=\s))\s*")
 _WORD = re.compile(r"\s*(\$?[A-Za-z_][A-Za-z0-9_-]*|-?\d+(?:\.\d+)?)")
 _DURATION_UNIT = re.compile(r"(ms|s)\b")
@@ -152,6 +155,8 @@ _FUNCTIONS = (*OF_PARTITION, *OF_KEY, *COUNTERS, *OF_CLIENT, "metric", "lag", "r
 
 def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
     """Read a condition. Raises SelectorError for what is malformed or names what the scenario does not have."""
+    if len(text) > _LENGTH_MAX or text.count("(") > _BRACKETS_MAX:
+        raise SelectorError(f"{text[:40]!r}... has more than {_LENGTH_MAX} characters or {_BRACKETS_MAX} brackets")
     parser = _Parser(text, vocabulary)
     left = parser.value()
     operator = _OPERATOR.match(text, parser.position)

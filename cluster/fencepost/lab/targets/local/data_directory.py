@@ -14,8 +14,9 @@ from pathlib import Path
 from typing import Any
 
 from fencepost.lab.errors import LabError
+from fencepost.lab.home import SETTINGS_FILE
 from fencepost.lab.private_files import lock_file
-from fencepost.lab.spec import ClusterSpec
+from fencepost.lab.spec import BrokerSpec, ClusterSpec
 from fencepost.server.storage.identity import IDENTITY_PATH
 
 _FILE = "cluster.json"
@@ -106,6 +107,18 @@ class DataDirectory:
         return ids[0] if ids else new_cluster_id()
 
 
+def stored_topology(path: Path) -> ClusterSpec | None:
+    """Return the nodes of the cluster in a directory; None if it holds none, or does not say which."""
+    try:
+        known = _known(path)
+    except OSError:
+        return None
+    if known is None or not isinstance(known.get("controllers"), list):
+        return None
+    brokers = tuple(BrokerSpec(str(name)) for name in known["brokers"])
+    return ClusterSpec(brokers, tuple(map(str, known["controllers"])), bool(known.get("combined")))
+
+
 def _known(path: Path) -> dict[str, Any] | None:
     """Return what `cluster.json` says; None when it is missing or damaged."""
     try:
@@ -174,7 +187,7 @@ def _remove_own_files(path: Path) -> None:
     for entry in list(path.iterdir()):
         if entry.name in folders:
             shutil.rmtree(entry)
-    for name in (_FILE, _LOCK):
+    for name in (SETTINGS_FILE, _FILE, _LOCK):
         (path / name).unlink(missing_ok=True)
     if not any(path.iterdir()):
         path.rmdir()

@@ -628,11 +628,10 @@ class LocalTarget:
     def _raise_crash(self) -> None:
         """Raise LabError when a node has ended that should run."""
         for name, end in self.crashes.items():
-            how = f"signal {-end.status}" if end.status < 0 else f"exit code {end.status}"
             log = self.directory(name) / LOG_FILE
             if end.cause:
                 raise LabError(f"{name} could not start: {end.cause}.", f"Its log: {log}")
-            raise LabError(f"{name} ended with {how}:\n{_tail(log)}", f"Full log: {log}")
+            raise LabError(f"{name} ended with {end.description}:\n{_tail(log)}", f"Full log: {log}")
         if self.lost.is_set():
             raise ZygoteGone
 

@@ -1,0 +1,109 @@
+"""The options of `fencepost up` that are stored with a cluster's data, and reused when it starts again.
+
+Forgetting them could open a secured cluster to everyone, or let the default retention delete its records.
+"""
+
+from __future__ import annotations
+
+import json
+import shlex
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass, field, fields, replace
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from fencepost.base.config.configs import DEFINITIONS
+from fencepost.base.security.listeners import PLAINTEXT
+from fencepost.cli.options import read_listeners
+from fencepost.lab.errors import LabError
+from fencepost.lab.home import SETTINGS_FILE
+from fencepost.lab.private_files import write_privately
+from fencepost.lab.security.credentials import SECURITY
+
+NO_SECURITY = "none"
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """Each field is named after its option. A secret in `config` may be a `${file:...}` reference."""
+
+    security: str = NO_SECURITY
+    profile: str = "kafka"
+    as_version: str = ""
+    rack: tuple[str, ...] = ()
+    port: int = 9092
+    listeners: str = ""
+    advertised_listeners: str = ""
+    config: dict[str, str] = field(default_factory=dict)
+
+    def overridden(self, given: Mapping[str, Any]) -> Settings:
+        """Apply explicit options. Configs are overridden one by one."""
+        base = self
+        if "listeners" in given:
+            base = replace(self, advertised_listeners="")
+        elif "port" in given and self.listeners:  # the port replaces the listeners, but not their authentication
+            protocols = [one.protocol for one in read_listeners(self.listeners, "") if one.protocol != PLAINTEXT]
+            security = security_option(protocols[0]) if protocols and self.security == NO_SECURITY else self.security
+            base = replace(self, security=security, listeners="", advertised_listeners="")
+        return replace(base, **{**given, "config": {**self.config, **given.get("config", {})}})
+
+    def options(self) -> dict[str, str]:
+        """Return each setting as command-line text, by option or config name. Secrets are hidden."""
+        values = {name: getattr(self, name) for name in STORED_OPTIONS if name not in ("rack", "config")}
+        texts = {name: f"--{name.replace('_', '-')} {shlex.quote(str(value))}" for name, value in values.items()}
+        texts["rack"] = " ".join(f"--rack {shlex.quote(rack)}" for rack in self.rack) or "no racks"
+        for name, value in self.config.items():
+            is_public = name in DEFINITIONS and not DEFINITIONS[name].is_sensitive
+            texts[f"config {name}"] = f"--config {shlex.quote(f'{name}={value}' if is_public else f'{name}=...')}"
+        return texts
+
+
+STORED_OPTIONS = tuple(one.name for one in fields(Settings))
+
+
+def security_option(protocol: str) -> str:
+    """Return the value of `--security` that gives listeners a protocol."""
+    return next((option for option, known in SECURITY.items() if known == protocol), NO_SECURITY)
+
+
+def notices(stored: Settings, used: Settings, given: Mapping[str, Any]) -> Iterator[str]:
+    """Describe which stored settings a start reuses, and which it changes."""
+    defaults, before, after = Settings().options(), stored.options(), used.options()
+    explicit = {*given, *(f"config {name}" for name in given.get("config", ()))}
+    reused = [text for key, text in after.items() if key not in explicit and text == before[key] != defaults.get(key)]
+    if reused:
+        yield f"Using the stored settings: {' '.join(reused)}"
+    secrets = {f"config {name}" for name, value in used.config.items() if stored.config.get(name) != value}
+    for key, text in after.items():
+        if text != before.get(key) or key in secrets:
+            yield f"Changing a stored setting: {text} (was {before.get(key, 'not set')})"
+
+
+def load_settings(data: Path) -> Settings | None:
+    """Return the settings in a data directory; None if it has none. Raises LabError."""
+    file = data / SETTINGS_FILE
+    try:
+        return msgspec.json.decode(file.read_bytes(), type=Settings)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except (OSError, ValueError, msgspec.MsgspecError) as error:
+        cause = f"The settings in {file} cannot be read: {getattr(error, 'strerror', None) or error}."
+        raise LabError(cause, "Repair the file, or give all options again with --reset-settings.") from error
+
+
+def save_settings(data: Path, settings: Settings) -> None:
+    """Store the settings, readable only by their owner. Raises OSError."""
+    write_privately(data / SETTINGS_FILE, json.dumps(msgspec.to_builtins(settings), indent=2) + "\n")
+
+
+def security_of_earlier_release(data: Path) -> str:
+    """Return how a cluster without stored settings was secured, judging by the client properties that it wrote."""
+    with suppress(OSError):
+        for line in (data / "security" / "client.properties").read_text(errors="replace").splitlines():
+            name, _, value = line.partition("=")
+            if name == "security.protocol":
+                return security_option(value)
+    return NO_SECURITY

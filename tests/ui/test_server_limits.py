@@ -1,0 +1,68 @@
+"""A cluster's web server serves no other cluster, and rejects oversized input on every route."""
+
+import pytest
+from starlette.testclient import TestClient
+
+from fencepost.lab.quantities import parse_duration_us, parse_size_bytes
+from fencepost.lab.selectors import SelectorError, parse_selector
+from fencepost.scenario.language.expressions import Vocabulary, parse_expression
+from fencepost.ui.server import make_app
+
+POSTS = ["/api/progress", *(f"/api/clusters/mine/{name}" for name in ("break", "heal", "records"))]
+
+
+@pytest.fixture
+def client(tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    app = make_app(8123, "secret", cluster="mine")
+    with TestClient(app, base_url="http://127.0.0.1:8123", headers={"Authorization": "Bearer secret"}) as started:
+        yield started
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("/api/clusters/{}/break", {"verb": "wipe", "targets": "b1"}),
+        ("/api/clusters/{}/heal", {}),
+        ("/api/clusters/{}/records", {"topic": "orders", "value": "tea"}),
+        ("/api/clusters/{}/records?topic=orders&partition=0&first=0&end=1", None),
+        ("/api/scenario?cluster={}", None),
+        ("/api/watch?cluster={}", None),
+    ],
+)
+def test_token_of_one_cluster_is_rejected_for_another(client, path, body):
+    method = "GET" if body is None else "POST"
+    assert client.request(method, path.format("other"), json=body).status_code == 403
+    assert "No cluster called mine is running" in client.request(method, path.format("mine"), json=body).text
+
+
+@pytest.mark.parametrize("path", POSTS)
+@pytest.mark.parametrize("is_chunked", [False, True])
+def test_large_body_is_rejected(client, path, is_chunked):
+    chunks = [b" " * (1 << 20), b"{}"]
+    response = client.post(path, content=iter(chunks) if is_chunked else b"".join(chunks))
+    assert (response.status_code, response.json()["cause"]) == (400, "The request is larger than 1 MiB.")
+
+
+@pytest.mark.parametrize("path", POSTS)
+def test_deeply_nested_body_is_rejected(client, path):
+    response = client.post(path, content='{"targets": ' + "[" * 50_000 + "]" * 50_000 + "}")
+    assert response.status_code == 400
+
+
+@pytest.mark.parametrize("text", ["one(" * 5000 + "b1" + ")" * 5000, " - ".join(["b1"] * 5000)], ids=["nested", "long"])
+def test_oversized_selector_is_rejected(text):
+    with pytest.raises(SelectorError, match="more than 100"):
+        parse_selector(text)
+
+
+@pytest.mark.parametrize("text", ["rate(" * 300 + "acked" + ")" * 300, "acked > " + "9" * 5000], ids=["nested", "long"])
+def test_oversized_condition_is_rejected(text):
+    with pytest.raises(SelectorError, match="more than 2000 characters or 50 brackets"):
+        parse_expression(text, Vocabulary(("b1",), (), {}, ()))
+
+
+@pytest.mark.parametrize(("parse", "unit"), [(parse_duration_us, "s"), (parse_size_bytes, "MB")])
+def test_quantity_beyond_any_float_is_rejected(parse, unit):
+    with pytest.raises(ValueError, match="is not a"):
+        parse("9" * 400 + unit)
