@@ -9,11 +9,13 @@ import copy
 import json
 import re
 from collections.abc import Iterator, Sequence
+from difflib import get_close_matches
 from functools import lru_cache
 from typing import Any
 
 import yaml
 
+from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.errors import ScenarioError
 
@@ -25,6 +27,8 @@ NESTING_MAX = 64
 NODES_MAX = 100_000
 """How many words, lists and mappings a document may have, each alias counted with all that it stands for."""
 
+_ITEM_KINDS = (*BY_VERB, "heal", "when", "always", "never", "sometimes", "eventually", "finally")
+"""A complete step or check has one of these keys."""
 
 _HIDDEN = re.compile("[\u00a0\u2000-\u200f\u202f\u2060\u3000\ufeff]")
 """Invisible characters that YAML does not treat as spaces."""
@@ -188,8 +192,14 @@ def read_value(text: str) -> Any:
 def patched(document: Any, patch: Any) -> Any:
     """Return a document with a merge-patch applied; null deletes; a mapping over a list patches its items by id.
 
-    Raises ScenarioError when a patch names an id that the list does not have.
+    A new id appends a step or a check. Raises ScenarioError when it looks like a misspelling instead.
     """
+    if isinstance(document, dict) and isinstance(patch, dict):
+        document = document | {key: [] for key in ("steps", "expect") if key in patch and key not in document}
+    return _merged(document, patch)
+
+
+def _merged(document: Any, patch: Any) -> Any:
     if not isinstance(patch, dict):
         return copy.deepcopy(patch)
     if isinstance(document, list):
@@ -199,7 +209,7 @@ def patched(document: Any, patch: Any) -> Any:
         if value is None:
             result.pop(key, None)
         else:
-            result[key] = patched(result.get(key), value)
+            result[key] = _merged(result.get(key), value)
     return result
 
 
@@ -244,12 +254,20 @@ def patch_in_words(patch: Any) -> str:
 
 def _patched_list(items: list[Any], patch: Document) -> list[Any]:
     ids = [item.get("id") if isinstance(item, dict) else None for item in items]
-    for key in patch:
-        if key not in ids:
-            known = [name for name in ids if isinstance(name, str)]
-            raise ScenarioError([f"a patch names {key!r}, which does not exist{did_you_mean(key, known)}"])
+    known = [name for name in ids if isinstance(name, str)]
+    added = [_new_item(key, value, known) for key, value in patch.items() if key not in known]
     kept = [item for item, name in zip(items, ids, strict=True) if name not in patch or patch[name] is not None]
-    return [patched(item, patch[item["id"]]) if item.get("id") in patch else item for item in kept]
+    return [_merged(item, patch[item["id"]]) if item.get("id") in patch else item for item in kept] + added
+
+
+def _new_item(key: str, value: Any, known: Sequence[str]) -> Any:
+    """Return the item to append. A misspelled id must not add a second fault where the patch meant to change one."""
+    is_complete = isinstance(value, dict) and any(name in value for name in _ITEM_KINDS)
+    is_explicit = isinstance(value, dict) and value.get("id") == key
+    if is_explicit or (is_complete and not get_close_matches(key, known)):
+        return _merged({"id": key}, value)
+    remedy = f" To add it, write id: {key} in it." if is_complete else ""
+    raise ScenarioError([f"a patch names {key!r}, which does not exist{did_you_mean(key, known)}{remedy}"])
 
 
 def with_override(document: Document, assignment: str) -> Document:
