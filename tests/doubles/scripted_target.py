@@ -62,6 +62,7 @@ class ScriptedTarget:
         self.disks: dict[str, NodeFiles] = {}
         self._subscribers: list[Callable[[Traced], None]] = []
         self._metadata_offset = 0
+        self._last: dict[str, str] = {}
 
     async def start(self) -> None: ...
 
@@ -91,15 +92,16 @@ class ScriptedTarget:
         self._do("crash", name)
 
     def is_running(self, name: str) -> bool:
-        return True
+        return self._last.get(name, "start_node") in ("start_node", "pause", "resume")
 
     def is_paused(self, name: str) -> bool:
-        return False
+        return self._last.get(name) == "pause"
 
     def files(self, name: str) -> NodeFiles:
         return self.disks[name]
 
     def _do(self, verb: str, name: str) -> None:
+        self._last[name] = verb
         self.done.append((self.now_us() // 1000, verb, name))
         self.emit(LAB, NodeFaulted(name, _STATES[verb]))
 

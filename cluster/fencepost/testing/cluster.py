@@ -31,7 +31,6 @@ from fencepost.testing.expectations import CheckKeys, FaultMissed, expectations,
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processing import processed_event
 from fencepost.testing.unawaited import Unawaited, must_await
-from fencepost.testing.variables import expand_variables
 
 _END_S = 30.0
 _REPLICATION_FACTOR = 3
@@ -100,7 +99,6 @@ class Cluster(FaultVerbs[Fault]):
         self.unawaited = Unawaited()
         self._unchecked: list[str] = []  # faults that no check has covered
         self._replicas = min(_REPLICATION_FACTOR, brokers)
-        self._named: dict[str, tuple[str, ...]] = {}
         words = ["--name", self.name, "-n", str(brokers), "--profile", profile, "--port", str(port)]
         words += [] if controllers is None else ["--controllers", str(controllers)]
         for topic, partitions in (topics or {}).items():
@@ -174,18 +172,17 @@ class Cluster(FaultVerbs[Fault]):
         """
         written = {
             "verb": verb,
-            "targets": expand_variables(verb, targets, self._named),
+            "targets": targets,
             "options": scenario_keys(options),
             "clients": [client_ids] if isinstance(client_ids, str) else list(client_ids),
             "lasts": for_,
             "optional": optional,
+            "as_": as_,
         }
         self.was_faulted = True
         fault = Fault(self, ask(self.name, "break", written=written))
         if not optional:
             self._unchecked.append(fault.id)
-        if as_:
-            self._named[as_] = fault.targets
         return fault
 
     def _inject(self, verb: str, argument: Any, options: dict[str, Any]) -> Fault:
@@ -217,7 +214,7 @@ class Cluster(FaultVerbs[Fault]):
 
     def _evaluate(self, condition: str, timeout_s: float, names: Mapping[str, Fault | str]) -> Any:
         given = {name: (one,) if isinstance(one, str) else one.targets for name, one in names.items()}
-        return ask(self.name, "wait", condition=condition, timeout_s=timeout_s, bindings={**self._named, **given})
+        return ask(self.name, "wait", condition=condition, timeout_s=timeout_s, bindings=given)
 
     def create_topic(
         self,
@@ -248,7 +245,7 @@ class Cluster(FaultVerbs[Fault]):
         """
         __tracebackhide__ = True
         checks, timeout_s = expectations(statements, keywords), duration_us(timeout, "timeout") / US_PER_SECOND
-        result: Mapping[str, Any] = ask(self.name, "check", checks=checks, timeout_s=timeout_s, bindings=self._named)
+        result: Mapping[str, Any] = ask(self.name, "check", checks=checks, timeout_s=timeout_s)
         self._unchecked = []
         error = verdict_error(result, result["text"])
         if error is not None:

@@ -24,12 +24,12 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import SelectorError
+from fencepost.lab.supervisor.manual_faults import require_bound
 from fencepost.lab.supervisor.server import Command, Supervisor
 from fencepost.lab.supervisor.trace_log import MARK, Checkpoint
 from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.testing.processing import require_partition
 from fencepost.testing.timeline import Entry, Timeline, section
-from fencepost.testing.variables import unbound_variable
 
 if TYPE_CHECKING:
     from fencepost.scenario.language.expressions import Vocabulary
@@ -97,15 +97,14 @@ class ConditionService:
         vocabulary = await self._vocabulary()
         from fencepost.scenario.language.expressions import Scope, parse_expression
 
-        text, bindings = request["condition"], _bindings(request)
+        own = {name: tuple(names) for name, names in request.get("bindings", {}).items()}
+        text, bindings = request["condition"], self._supervisor.faults.bindings | own
         try:
             expression = parse_expression(text, vocabulary)
         except SelectorError as error:
             remedy = "Write a condition as in a scenario, such as leader(orders-0) != b1."
             raise LabError(f"{error}.", remedy, USAGE) from None
-        for name in expression.variables:
-            if name.partition(".")[0] not in bindings:
-                raise unbound_variable(text, name)
+        require_bound(expression.variables, bindings)
         if expression.at_end_only:
             raise LabError(f"{text!r} needs the whole log, so it cannot be waited for.", "Use it in a check.", USAGE)
         scope = Scope(self.state, bindings)
@@ -140,7 +139,7 @@ class ConditionService:
     async def _check(self, request: dict[str, Any]) -> dict[str, Any]:
         vocabulary = await self._vocabulary()
         return await self._checks.check(
-            request["checks"], vocabulary, _bindings(request), self._start(), request["timeout_s"]
+            request["checks"], vocabulary, dict(self._supervisor.faults.bindings), self._start(), request["timeout_s"]
         )
 
     def _start(self) -> Checkpoint:
@@ -207,10 +206,6 @@ class ConditionService:
                     own.append(Entry(time_us, f"{name} logs: {line if match is None else line[match.end() :]}"))
             entries += own[-_LOG_LINES_MAX:]
         return sorted(entries, key=lambda entry: entry.time_us)
-
-
-def _bindings(request: dict[str, Any]) -> dict[str, tuple[str, ...]]:
-    return {name: tuple(names) for name, names in request.get("bindings", {}).items()}
 
 
 def _value_text(value: object) -> str:

@@ -22,7 +22,6 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.supervisor.server import Supervisor
 from fencepost.testing.expectations import expectations
-from fencepost.testing.variables import expand_variables
 from fencepost.ui import http_schema as schema
 
 PREFIX = "/api/v1"
@@ -34,7 +33,6 @@ class ClusterApi:
     def __init__(self, supervisor: Supervisor, bootstrap: str = "") -> None:
         self._execute = supervisor.execute
         self._bootstrap = bootstrap
-        self._bindings: dict[str, list[str]] = {}
 
     async def get_cluster(self) -> Any:
         """Get the bootstrap servers and the state of each node."""
@@ -51,12 +49,9 @@ class ClusterApi:
 
     async def add_fault(self, body: schema.FaultRequest) -> Any:
         """Inject a fault, or perform an operator step."""
-        targets = expand_variables(body.verb, body.targets, self._bindings)
-        written = {"verb": body.verb, "targets": targets, "options": body.options, "optional": body.optional}
-        fault = await self._execute("break", written=written | {"clients": body.client_ids, "lasts": body.for_})
-        if body.as_ or body.verb == "kill":
-            self._bindings[body.as_ or "victim"] = fault["targets"]
-        return fault
+        written = body.model_dump(include={"verb", "targets", "options", "optional"})
+        written |= {"clients": body.client_ids, "lasts": body.for_, "as_": body.as_ or None}
+        return await self._execute("break", written=written)
 
     async def heal_all(self) -> Any:
         """Heal all faults."""
@@ -96,7 +91,7 @@ class ClusterApi:
         return await self._execute("metrics", node=node)
 
     def _scope(self, timeout: str) -> dict[str, Any]:
-        return {"timeout_s": duration_us(timeout, "timeout") / US_PER_SECOND, "bindings": self._bindings}
+        return {"timeout_s": duration_us(timeout, "timeout") / US_PER_SECOND}
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import pickle
+from contextlib import nullcontext
 from pathlib import Path
 from random import Random
 
@@ -121,7 +122,7 @@ MOMENTS = {"down": 1_000, "up": 1_000}
 )
 def test_what_is_healed_while_it_is_being_broken_is_whole_in_the_end(order: ResolvedFault) -> None:
     target = Hesitating()
-    faults = FaultInjector(target, (), Random(1), strict=True)
+    faults = FaultInjector(target, (), Random(1))
 
     async def heal_in_the_middle() -> None:
         breaking = asyncio.create_task(faults.break_("one", order))
@@ -147,7 +148,7 @@ def test_a_fault_that_ends_by_itself_while_another_is_healed_is_healed() -> None
 
 def test_a_crash_loop_goes_on_when_somebody_else_kills_its_node() -> None:
     target = Refusing()
-    faults = FaultInjector(target, (), Random(1), strict=True)
+    faults = FaultInjector(target, (), Random(1), restarts_crashed=True)
 
     async def kill_between() -> None:
         await faults.break_("loop", ResolvedFault("crash-loop", ("b1",), settings=MOMENTS))
@@ -187,13 +188,36 @@ def test_a_fault_that_failed_on_its_way_is_undone_before_that_is_said() -> None:
     ],
     ids=lambda order: order.verb,
 )
-def test_by_hand_nothing_is_said_to_be_broken_that_is_whole(order: ResolvedFault, tmp_path: Path) -> None:
+def test_fault_that_matches_nothing_has_no_effect(order: ResolvedFault, tmp_path: Path) -> None:
     target = Refusing()
     target.disks["b1"] = NodeDirectory(tmp_path)
-    faults = FaultInjector(target, (), Random(1), strict=True)
     with pytest.raises(LabError, match="changes nothing at b1"):
-        asyncio.run(faults.break_("one", order))
-    assert faults.active == ()
+        FaultInjector(target, (), Random(1)).require_effect(order)
+
+
+@pytest.mark.parametrize(
+    ("verb", "names", "error"),
+    [
+        ("kill", ("b1",), "b1 is not running"),
+        ("kill", ("b1", "b3"), None),
+        ("pause", ("b1",), "b1 is not running"),
+        ("pause", ("b2",), "b2 is already paused"),
+        ("stop", ("b2",), None),
+        ("resume", ("b3",), "b3 is not paused"),
+        ("start", ("b2", "b3"), "b2 is running"),
+        ("start", ("b1", "b3"), None),
+    ],
+)
+def test_fault_is_rejected_only_if_it_would_change_no_target(verb, names, error) -> None:
+    faults = FaultInjector(Refusing(), (), Random(1))
+
+    async def prepare() -> None:
+        await faults.break_("killed", ResolvedFault("kill", ("b1",)))
+        await faults.break_("paused", ResolvedFault("pause", ("b2",)))
+
+    asyncio.run(prepare())
+    with pytest.raises(LabError, match=error) if error else nullcontext():
+        faults.require_effect(ResolvedFault(verb, names))
 
 
 HASTE = """

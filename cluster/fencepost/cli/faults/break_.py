@@ -64,6 +64,9 @@ def _command(kind: FaultKind) -> Callable[..., None]:
         parameters["for_"] = (Annotated[str | None, typer.Option("--for", help=text)], None)
         text = "Let checks pass even if it hits nothing."
         parameters["optional"] = (Annotated[bool, typer.Option("--optional", help=text)], False)
+    if kind.takes != "operation":
+        text = "Save the targets as $NAME, for later selectors."
+        parameters["as_"] = (Annotated[str | None, typer.Option("--as", metavar="NAME", help=text)], None)
     parameters |= {"name": (NameOption, DEFAULT), "as_json": (JsonOption, False)}
     signature = [
         inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, annotation=annotation, default=default)
@@ -119,6 +122,7 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
         clients=given.get("client") or [],
         lasts=given.get("for_"),
         optional=given.get("optional", False),
+        as_=given.get("as_"),
         named=lambda name: f"--{name.removesuffix('s')}",
     )
     row = ask(given["name"], "break", fault=fault)

@@ -15,7 +15,7 @@ from fencepost.base.fault_catalogue import BY_VERB, FaultKind
 from fencepost.base.fault_hits import ANY_CLIENT
 from fencepost.base.ports import Rng
 from fencepost.lab.faults.api_names import check_apis, check_error, kafka_names, rpc_names
-from fencepost.lab.faults.resolved_fault import ResolvedFault
+from fencepost.lab.faults.resolved_fault import ResolvedFault, named
 from fencepost.lab.selectors import (
     Bindings,
     ClusterFacts,
@@ -26,6 +26,7 @@ from fencepost.lab.selectors import (
     RoleOf,
     Selector,
     SelectorError,
+    Variable,
     check_selector,
     describe,
     did_you_mean,
@@ -60,6 +61,11 @@ class FaultAction:
         """Yield every selector."""
         for group in self.groups.values():
             yield from group
+
+    @property
+    def variables(self) -> list[str]:
+        """The names of the `$variables` that it uses."""
+        return [part.name for selector in self.selectors() for part in parts_of(selector) if isinstance(part, Variable)]
 
 
 def split_targets(kind: FaultKind, argument: object) -> dict[str, str]:
@@ -191,6 +197,12 @@ def resolve_action(
         clients=tuple(facts.clients),
         rest=tuple(name for side in sides for name in side if name not in placed),
     )
+
+
+def bindings_of(name: str, action: FaultAction, order: ResolvedFault) -> dict[str, tuple[str, ...]]:
+    """Return what `as: name` binds: the targets or a link's sources, and `name.side` for each side of a partition."""
+    sides = {f"{name}.{side}": named(members) for side, members in zip(action.sides, order.sides, strict=True)}
+    return {name: order.targets if sides else named(order.names), **sides}
 
 
 def _has_unnamed_clients(selector: Selector) -> bool:

@@ -1,4 +1,22 @@
-"""Inject faults into a cluster and its clients, keep the table of active faults, and heal them."""
+"""Injects faults into a cluster and its clients, keeps the table of active faults, and heals them.
+
+Every backend and every caller (scenarios, `Sim`, `Cluster`, the CLI and HTTP) goes through this class. It receives a
+`ResolvedFault`, whose selectors are already names, and acts in one of three ways:
+
+    processes   kill, stop, pause, ...     signals a node or client; healing starts or resumes it
+    rules       partition, slow, fail, ... installs rules under the fault's ID; healing removes them
+    tasks       crash-loop, ...            runs in the background until it is healed or finished
+
+Faults can overlap, so a node comes back only when no active fault keeps it down:
+
+    await injector.break_("f1", ResolvedFault("kill", ("b1",)))
+    await injector.break_("f2", ResolvedFault("kill", ("b1", "b2")))   # b1 is down already: only b2 changes
+    await injector.heal("f1")                                          # f2 keeps b1 down
+    await injector.heal("f2")                                          # starts b1 and b2
+
+The backend says whether a node runs or is paused. A fault that changes nothing is not an error here. Its `report` says
+so, which makes a scenario's checks inconclusive; a caller that prefers an error calls `require_effect` first.
+"""
 
 from __future__ import annotations
 
@@ -26,11 +44,24 @@ from fencepost.server.node.shared_future import result_of
 HEALED = "healed"
 DOWN = tuple(kind.verb for kind in CATALOGUE if kind.takes_down)
 ABSENT = "absent"
+_CRASHED = "crashed"
 BACK = {"start": (*DOWN, "restart"), "add-broker": DOWN, "remove-broker": DOWN, "resume": ("pause",)}
 """The faults that each verb ends."""
 
 _NEED_EFFECT = (*DOWN, "pause", "restart", "crash-loop", "rolling-restart", "bit-rot")
 """Verbs that must change one of their targets. Starting or resuming what already runs omits no fault."""
+
+_UP = ("running", "paused")
+_NOT_RUNNING = (_UP, "is not running", "Start it first: fencepost break start {}.")
+_ALREADY_RUNNING = ("is running", "Only a node that is down can be started.")
+_PRECONDITIONS = {
+    **dict.fromkeys(("kill", "stop", "power-off", "torn-write"), _NOT_RUNNING),
+    "pause": (("running",), "is already paused", "`fencepost ps` shows the state of every node."),
+    "resume": (("paused",), "is not paused", "`fencepost ps` shows the state of every node."),
+    "start": ((*DOWN, _CRASHED), *_ALREADY_RUNNING),
+    "add-broker": ((*DOWN, _CRASHED, ABSENT), *_ALREADY_RUNNING),
+}
+"""For each verb, the states of a node in which it has an effect, and otherwise the problem and the remedy."""
 
 _CLIENT_CHANGES = {
     "kill": (("running", "paused"), "killed"),
@@ -62,7 +93,7 @@ class Fault:
 
     @property
     def verb(self) -> str:
-        """What was done."""
+        """Its verb in the catalogue."""
         return self.order.verb
 
     def report(self, *, final: bool = False) -> FaultHits:
@@ -100,17 +131,20 @@ class Fault:
 
 
 class FaultInjector:
-    """Injects and heals faults. A `strict` one rejects a fault without effect, such as killing a dead node."""
+    """Injects and heals the faults of one cluster.
 
-    def __init__(self, target: Target, clients: Sequence[str], rng: Random, *, strict: bool = False) -> None:
+    A node that exited without a fault has met a bug. Unless `restarts_crashed`, it stays down so that the run fails.
+    """
+
+    def __init__(self, target: Target, clients: Sequence[str], rng: Random, *, restarts_crashed: bool = False) -> None:
         self.on_end: Callable[[str], None] = lambda _fault_id: None
         self._target = target
         self._clients = tuple(clients)
         self._rng = rng
-        self._strict = strict
+        self._restarts_crashed = restarts_crashed
         self._faults: dict[str, Fault] = {}
-        absent = [broker.name for broker in target.spec.brokers if broker.joins_later]
-        self._states = {name: ABSENT if name in absent else "running" for name in target.node_names}
+        self._down = {broker.name: ABSENT for broker in target.spec.brokers if broker.joins_later}
+        """The nodes that are down on purpose, each with the verb that took it down."""
         # Nodes with a faulty or limited disk may exit by themselves.
         self._faulty_disks = dict.fromkeys(broker.name for broker in target.spec.brokers if broker.disk_bytes)
         self._turns = {name: asyncio.Lock() for name in target.node_names}
@@ -123,7 +157,7 @@ class FaultInjector:
 
     @property
     def active(self) -> tuple[Fault, ...]:
-        """What is broken now, oldest first."""
+        """The active faults, oldest first."""
         return tuple(self._faults.values())
 
     @property
@@ -134,10 +168,10 @@ class FaultInjector:
     @property
     def removed_brokers(self) -> tuple[str, ...]:
         """The brokers that were removed for good, which healing does not start."""
-        return tuple(name for name, state in self._states.items() if state == "remove-broker")
+        return tuple(name for name, verb in self._down.items() if verb == "remove-broker")
 
     def meet(self, clients: Sequence[str]) -> None:
-        """Learn of clients that orders may name."""
+        """Add clients that faults may name."""
         self._clients = tuple(dict.fromkeys((*self._clients, *clients)))
 
     def add_client(self, name: str, control: ClientControl) -> None:
@@ -149,11 +183,11 @@ class FaultInjector:
 
     async def provision_brokers(self, names: str) -> None:
         """Prepare the brokers in a comma-separated list that the cluster does not have yet. Raises LabError."""
-        for name in [name for name in map(str.strip, names.split(",")) if name not in self._states]:
+        for name in [name for name in map(str.strip, names.split(",")) if name not in self._target.node_names]:
             if not isinstance(self._target, Expandable):
                 raise LabError("This cluster cannot grow while it runs.", "Use add-broker in a scenario file.", USAGE)
             self._target.provision_broker(name)
-            self._states[name], self._turns[name] = ABSENT, asyncio.Lock()
+            self._down[name], self._turns[name] = ABSENT, asyncio.Lock()
             await self.refresh_clients()  # or active faults would take it for a client
 
     def leave_down(self, name: str) -> None:
@@ -190,8 +224,29 @@ class FaultInjector:
             if name not in self._turns:
                 cause = f"{order.verb} cannot affect the client {name}, because Fencepost does not control its process."
                 raise LabError(cause, "Run it with `sim.client(...)` or under `clients:`, or use isolate.", USAGE)
-        if self._strict and kind.counts_hits and not any(self._rules_of(self.prepare("", order))):
-            raise _no_effect(order)
+
+    def require_effect(self, order: ResolvedFault) -> None:
+        """Raise LabError if a fault would change none of its targets in their current state."""
+        if order.verb in _PRECONDITIONS:
+            states, problem, remedy = _PRECONDITIONS[order.verb]
+            if not any(self._state(name) in states for name in order.names):
+                name = order.names[0]
+                if self._state(name) == ABSENT:
+                    raise LabError(f"{name} has not been added to the cluster.", "Use add-broker.")
+                problem = problem if self._target.is_running(name) or "pause" not in order.verb else "is not running"
+                raise LabError(f"{name} {problem}.", remedy.format(name))
+        elif not self._matches_anything(order):
+            cause = f"{order.verb} changes nothing at {', '.join(order.targets)}."
+            raise LabError(cause, f"See `fencepost break {order.verb} --help`.", USAGE)
+
+    def _matches_anything(self, order: ResolvedFault) -> bool:
+        if order.verb == "bit-rot":
+            return any(
+                damage.rot_candidates(self._target.files(name), order.setting("files") or ()) for name in order.names
+            )
+        if order.verb == "expire-certificate":
+            return any(broker.name in order.names for broker in self._target.spec.brokers)
+        return not BY_VERB[order.verb].counts_hits or any(self._rules_of(self.prepare("", order)))
 
     def prepare(self, fault_id: str, order: ResolvedFault) -> Fault:
         """Return a fault for `inject`. It fixes the known clients, so that ANY_CLIENT covers all that appear later."""
@@ -242,7 +297,6 @@ class FaultInjector:
                     patterns = order.setting("files") or ()
                     fault.flips[name] = damage.rot(self._target.files(name), patterns, count, self._rng)
                     fault.reached[name] = bool(fault.flips[name])
-                self._require_effect(any(fault.flips.values()), fault)
             case "damage":
                 await self._break_nodes(fault)
                 for name in fault.targets:
@@ -264,18 +318,12 @@ class FaultInjector:
         except LabError:
             del self._faults[fault.fault_id]
             raise
-        self._require_effect(bool(keystores), fault)
         await self._apply(fault, Rules(nodes=[CertificateRule(*each) for each in keystores.items()]))
 
     async def _disconnect(self, fault: Fault) -> None:
         assert isinstance(self._target, Networked), "the catalogue says which targets have it"
         for name in fault.targets:
             await self._target.disconnect(name)
-
-    def _require_effect(self, has_effect: bool, fault: Fault) -> None:
-        if self._strict and not has_effect:
-            del self._faults[fault.fault_id]
-            raise _no_effect(fault.order)
 
     # --- rules and their hits ----------------------------------------------------------------------
 
@@ -318,7 +366,7 @@ class FaultInjector:
     # --- nodes -------------------------------------------------------------------------------------
 
     async def _break_nodes(self, fault: Fault) -> None:
-        """Break one node after the other; those before a failure stay in the table."""
+        """Apply a fault to each target in turn. After a failure, it keeps the targets that it has already changed."""
         broken: list[str] = []
         try:
             for name in fault.targets:
@@ -330,30 +378,25 @@ class FaultInjector:
                 self._faults.pop(fault.fault_id, None)
             raise
 
-    async def _strike(self, fault: Fault, verb: str, name: str, *, unless_done: bool = False) -> None:
+    async def _strike(self, fault: Fault, verb: str, name: str) -> None:
         """Apply a verb to one target of a fault, and record whether that changed it."""
         before = fault.reached.get(name, False)
         fault.reached[name] = True  # a change that has begun completes even if this task is cancelled
-        fault.reached[name] = await self._do_to_node(verb, name, unless_done=unless_done) or before
+        fault.reached[name] = await self._do_to_node(verb, name) or before
 
-    async def _do_to_node(self, verb: str, name: str, *, unless_done: bool = False) -> bool:
-        """Apply a verb to a node or client, shielded from cancellation, and return whether that changed it.
+    async def _do_to_node(self, verb: str, name: str, *, is_undo: bool = False) -> bool:
+        """Apply a verb to a node or client, shielded from cancellation, and return whether that changed it."""
+        return await result_of(asyncio.ensure_future(self._in_turn(verb, name, is_undo)))
 
-        `unless_done`: another step may have had the same effect meanwhile, which a strict injector would reject.
-        """
-        return await result_of(asyncio.ensure_future(self._in_turn(verb, name, unless_done)))
-
-    async def _in_turn(self, verb: str, name: str, unless_done: bool) -> bool:
+    async def _in_turn(self, verb: str, name: str, is_undo: bool) -> bool:
         """Serialize the changes to one process, because a stop takes time."""
         async with self._turns[name]:
             if name in self._controls:
-                return await self._change_client(verb, name, is_undo=unless_done)
-            if unless_done and self._strict and self._is_done(verb, name):
-                return False
-            if verb == "restart" and (not self._strict or self._target.is_running(name)):
+                return await self._change_client(verb, name, is_undo=is_undo)
+            if verb == "restart":
                 await self._change("stop", name)
-            elif verb == "add-broker" and self._states[name] == ABSENT:
-                self._states[name] = "stop"
+            elif verb == "add-broker" and self._state(name) == ABSENT:
+                self._down[name] = "stop"
             return await self._change("start" if verb in ("restart", "add-broker") else verb, name)
 
     async def _change_client(self, verb: str, name: str, *, is_undo: bool) -> bool:
@@ -373,49 +416,43 @@ class FaultInjector:
                 self._clients_down.pop(name, None)
         return has_changed
 
-    def _is_done(self, verb: str, name: str) -> bool:
-        if verb == "resume":
-            return not self._target.is_paused(name)
-        return self._target.is_running(name) == (verb == "start")
+    def _state(self, name: str) -> str:
+        """Return running or paused; for a node that is down, the verb that took it down, ABSENT or _CRASHED."""
+        if self._down.get(name) == ABSENT or not self._target.is_running(name):
+            return self._down.get(name, _CRASHED)
+        return "paused" if self._target.is_paused(name) else "running"
 
     async def _change(self, verb: str, name: str) -> bool:
-        state = self._state(verb, name)
-        if verb in DOWN and state not in (*DOWN, ABSENT):
-            if verb in ("stop", "remove-broker") and state == "pause":
+        state = self._state(name)
+        if state == _CRASHED:
+            if self._restarts_crashed or name in self._faulty_disks:
+                state = self._down[name] = "kill"
+            elif verb not in ("start", "resume"):
+                self._down[name] = "kill"  # the error reports the crash, so healing may start it
+                raise LabError(f"{name} is not running: it exited by itself.", "See its log.")
+        if verb in DOWN and state in _UP:
+            if verb in ("stop", "remove-broker") and state == "paused":
                 await self._target.resume(name)  # a frozen process cannot stop gracefully
-            self._states[name] = verb
+            self._down[name] = verb
             await self._take_down(verb, name)
         elif verb == "power-off" and state in ("kill", "stop"):
-            self._states[name] = verb
+            self._down[name] = verb
             await self._target.power_off(name)
             return self._target.kind == "sim"  # only a simulated page cache is known after its process has ended
         elif verb == "remove-broker" and state in DOWN:
-            self._states[name] = verb
+            self._down[name] = verb
         elif verb == "wipe" and state in DOWN:
             self._target.files(name).clear()
         elif verb == "start" and state in DOWN:
             await self._target.start_node(name)
-            self._states[name] = "running"
+            del self._down[name]
         elif verb == "pause" and state == "running":
-            self._states[name] = verb
             await self._target.pause(name)
-        elif verb == "resume" and state == "pause":
+        elif verb == "resume" and state == "paused":
             await self._target.resume(name)
-            self._states[name] = "running"
         else:
             return False
         return True
-
-    def _state(self, verb: str, name: str) -> str:
-        """A strict table asks the target itself, which refuses what makes no sense: a node may have crashed."""
-        if not self._strict:
-            fell = name in self._faulty_disks and not self._target.is_running(name)
-            if fell and self._states[name] in ("running", "pause"):
-                self._states[name] = "kill"  # its disk failed it; one that ended for no such reason is a bug to be seen
-            return self._states[name]
-        if verb == "start":
-            return "kill"
-        return "pause" if verb == "resume" else "running"
 
     async def _take_down(self, verb: str, name: str) -> None:
         match verb:
@@ -435,29 +472,29 @@ class FaultInjector:
                     self._target.files(name).clear()
 
     def _end_undone(self, verb: str, names: tuple[str, ...]) -> None:
-        """A node that was started or resumed later is no longer broken by what came before."""
+        """Remove nodes that a later step started or resumed from the faults that took them down."""
         for fault in list(self._faults.values()):
             if fault.verb in BACK[verb]:
                 fault.targets = tuple(name for name in fault.targets if name not in names)
                 if not fault.targets:
                     self._end(fault.fault_id)
 
-    # --- faults that go on by themselves -----------------------------------------------------------
+    # --- faults with a background task --------------------------------------------------------------
 
     async def _crash_loop(self, fault: Fault) -> None:
         while True:
             for name in fault.targets:
-                await self._strike(fault, "kill", name, unless_done=True)
+                await self._strike(fault, "kill", name)
             await asyncio.sleep(fault.order.seconds("down"))
             for name in fault.targets:
-                await self._do_to_node("start", name, unless_done=True)
+                await self._do_to_node("start", name, is_undo=True)
             await asyncio.sleep(fault.order.seconds("up"))
 
     async def _roll(self, fault: Fault) -> None:
         for name in fault.targets:
-            await self._strike(fault, "stop", name, unless_done=True)
+            await self._strike(fault, "stop", name)
             await asyncio.sleep(fault.order.seconds("down"))
-            await self._do_to_node("start", name, unless_done=True)
+            await self._do_to_node("start", name, is_undo=True)
             await asyncio.sleep(fault.order.seconds("up"))
         self._target.emit(LAB, fault.report(final=True))
         self._end(fault.fault_id)
@@ -465,7 +502,7 @@ class FaultInjector:
     # --- healing -----------------------------------------------------------------------------------
 
     async def heal(self, fault_id: str) -> None:
-        """Undo one fault; nothing happens when it is undone already. Raises LabError when it cannot be just now.
+        """Undo one fault, unless it has ended. Raises LabError if that is not possible now.
 
         An error of the fault's background task is raised after healing.
         """
@@ -473,7 +510,7 @@ class FaultInjector:
         if fault is None:
             return
         async with fault.turn:
-            if fault_id in self._faults:  # nobody else healed it meanwhile
+            if fault_id in self._faults:  # another task may have healed it meanwhile
                 await self._undo(fault)
 
     async def _undo(self, fault: Fault) -> None:
@@ -498,7 +535,7 @@ class FaultInjector:
             verb = "resume" if fault.verb == "pause" else "start"
             for name in fault.targets:
                 if not self._is_kept(name, fault, ("pause",) if verb == "resume" else DOWN):
-                    await self._do_to_node(verb, name, unless_done=True)
+                    await self._do_to_node(verb, name, is_undo=True)
         if BY_VERB[fault.verb].group == "disk" and fault.verb not in DOWN:
             await self._start_crashed(fault)
         self._end(fault_id)
@@ -506,13 +543,13 @@ class FaultInjector:
             raise failure
 
     async def _start_crashed(self, fault: Fault) -> None:
-        """Start nodes that ended because their disk failed them."""
+        """Start the nodes that exited because of a disk error."""
         for name in fault.targets:
             if not self._target.is_running(name) and not self._is_kept(name, fault, DOWN):
                 await self._do_to_node("start", name)
 
     def _is_kept(self, name: str, healed: Fault, verbs: tuple[str, ...]) -> bool:
-        """Whether another fault than the one that is healed still keeps a node down, or paused."""
+        """Whether a fault other than `healed` keeps a node down or paused."""
         others = [fault for fault in self._faults.values() if fault is not healed and name in fault.targets]
         return any(other.verb in verbs for other in others)
 
@@ -529,12 +566,12 @@ class FaultInjector:
             else:
                 await self.heal(fault.fault_id)
         for name in self._target.node_names:
-            if self._states[name] not in (ABSENT, "remove-broker"):
+            if self._down.get(name) not in (ABSENT, "remove-broker"):
                 await self._do_to_node("resume", name)
                 await self._do_to_node("start", name)
 
-    async def let_go(self) -> None:
-        """Undo what would outlast the cluster: nodes are about to end, their files may be used again."""
+    async def close(self) -> None:
+        """Undo what would outlast the cluster, which is about to stop and may start again on its files."""
         for expiry in self._expiries.values():
             expiry.cancel()
         for fault in list(self._faults.values()):
@@ -550,11 +587,6 @@ class FaultInjector:
                 expiry.cancel()
             self._target.emit(LAB, StepEnded(fault_id, HEALED))
             self.on_end(fault_id)
-
-
-def _no_effect(order: ResolvedFault) -> LabError:
-    cause = f"{order.verb} changes nothing at {', '.join(order.targets)}."
-    return LabError(cause, f"See `fencepost break {order.verb} --help`.", USAGE)
 
 
 async def _ended(task: asyncio.Task[None]) -> Exception | None:

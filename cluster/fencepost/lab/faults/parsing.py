@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -12,6 +13,8 @@ from fencepost.lab.faults.options import check_option_names, check_settings, par
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import did_you_mean
 
+_VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_-]*")
+
 
 def fault_request(
     verb: str,
@@ -21,11 +24,13 @@ def fault_request(
     clients: Sequence[str] = (),
     lasts: str | None = None,
     optional: bool = False,
+    as_: str | None = None,
     named: Callable[[str], str] = str,
 ) -> dict[str, Any]:
     """Return the fields of a `BreakRequest`. Raises LabError (usage).
 
-    `targets` is what follows the verb in a scenario step. `named` spells an option as the user wrote it.
+    `targets` is what follows the verb in a scenario step. `as_` names the variable that it binds, which for a kill
+    defaults to `victim`. `named` spells an option as the user wrote it.
     """
     kind = BY_VERB.get(verb)
     if kind is None:
@@ -40,6 +45,8 @@ def fault_request(
         _check_duration(kind, lasts_us)
         if type(optional) is not bool:
             raise ValueError(f"optional: write True or False, not {optional!r}")
+        if as_ and not _VARIABLE.fullmatch(as_):
+            raise ValueError(f"{as_!r} is not a variable name: use letters, digits, _ and -, without $")
         check_client_ids(kind, clients, settings)
         groups = {} if kind.takes == "operation" else split_targets(kind, targets)
     except ValueError as error:
@@ -47,6 +54,8 @@ def fault_request(
     return {
         "verb": verb,
         "selectors": list(groups.values()),
+        "sides": list(groups) if kind.takes == "sides" else [],
+        "variable": "victim" if as_ is None and verb == "kill" else as_ or "",
         "settings": settings,
         "clients": list(clients),
         "for_ms": (lasts_us or 0) / 1000,

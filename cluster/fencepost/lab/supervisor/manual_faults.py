@@ -6,10 +6,11 @@ Targets are remembered by name, so healing affects the same nodes even if their 
 from __future__ import annotations
 
 import asyncio
+import logging
 import os
 import random
 import time
-from collections.abc import Awaitable, Iterator, Mapping
+from collections.abc import Awaitable, Collection, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -17,16 +18,15 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.fault_hits import ANY_CLIENT
-from fencepost.base.trace.events import StepFired
+from fencepost.base.trace.events import StepEnded, StepFired
 from fencepost.lab.client.security import ClientSecurity
 from fencepost.lab.errors import USAGE, LabError, sentence
-from fencepost.lab.faults.actions import check_action, parse_action, resolve_action
-from fencepost.lab.faults.injector import Fault, FaultInjector
+from fencepost.lab.faults.actions import FaultAction, bindings_of, check_action, parse_action, resolve_action
+from fencepost.lab.faults.injector import HEALED, Fault, FaultInjector
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.security.credentials import ADMIN
-from fencepost.lab.selectors import NothingSelected
+from fencepost.lab.selectors import NothingSelected, did_you_mean
 from fencepost.lab.targets.interface import LAB
-from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.local.target import LocalTarget
 
 if TYPE_CHECKING:
@@ -34,6 +34,9 @@ if TYPE_CHECKING:
 
 _POLL_S = 0.05
 _PRODUCE_S = 60.0
+_HEAL_RETRY_S = 1.0
+
+log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +44,8 @@ class BreakRequest:
     """A requested step. `selectors` are its targets, the sides of a partition, or the two ends of a link.
 
     `settings` are its parsed options, and `clients` the Kafka client IDs that selectors may name. `written` has the
-    verb's argument and the options as the user gave them.
+    verb's argument and the options as the user gave them. `sides` names the sides of a partition, and `variable` is
+    bound to the targets.
     """
 
     verb: str
@@ -50,6 +54,8 @@ class BreakRequest:
     clients: tuple[str, ...] = ()
     for_ms: float = 0.0
     written: Mapping[str, Any] = field(default_factory=dict)
+    sides: tuple[str, ...] = ()
+    variable: str = ""
 
 
 @dataclass(slots=True)
@@ -106,13 +112,15 @@ class ManualFaults:
     """Injects and heals the faults of one running cluster."""
 
     def __init__(self, target: LocalTarget) -> None:
+        self.bindings: dict[str, tuple[str, ...]] = {}
+        """The cluster's `$variables`, for the selectors and conditions of every client."""
         self._target = target
         self._rng = random.Random(os.urandom(8))
-        self._table = FaultInjector(target, (), self._rng, strict=True)
+        self._table = FaultInjector(target, (), self._rng, restarts_crashed=True)
         self._table.on_end = self._ended
         self._performed: dict[str, ManualFault] = {}
         self._timers: dict[str, asyncio.TimerHandle] = {}
-        self._healing: dict[asyncio.Task[list[ManualFault]], None] = {}
+        self._healing: dict[asyncio.Task[None], None] = {}
         self._count = 0
 
     @property
@@ -135,15 +143,17 @@ class ManualFaults:
             return await self._operate(request)
         if request.verb == "add-broker":
             await self._table.provision_brokers(request.selectors[0])
-        order = self._resolve(request, await self._target.observe(request.clients))
+        action, order = await self._resolve(request)
         self._table.check(order)
+        self._table.require_effect(order)
         with self._recorded(request, order) as manual:
             await self._table.inject(manual.fault)
+        if request.variable:
+            self.bindings.update(bindings_of(request.variable, action, order))
         if request.verb == "add-broker":
             await self._until_registered(order.names)
         if request.for_ms and manual.fault in self._table.active:
-            timer = asyncio.get_running_loop().call_later(request.for_ms / 1000, self._heal_in_time, manual.fault_id)
-            self._timers[manual.fault_id] = timer
+            self._heal_after(manual.fault_id, request.for_ms / 1000)
         return manual
 
     async def _until_registered(self, brokers: tuple[str, ...]) -> None:
@@ -168,6 +178,8 @@ class ManualFaults:
         except LabError:
             if manual.fault not in self._table.active:
                 del self._performed[manual.fault_id]
+                if BY_VERB[request.verb].is_lasting:
+                    self._target.emit(LAB, StepEnded(manual.fault_id, HEALED))
             raise
 
     @cached_property
@@ -203,7 +215,7 @@ class ManualFaults:
     async def heal(self, what: str) -> list[ManualFault]:
         """Undo one fault by id, or `all`. Raises LabError when there is no such fault, or one cannot be healed now.
 
-        The others are healed all the same.
+        The others are still healed.
         """
         healed = [fault for fault in self.active if what in ("all", fault.fault_id)]
         if what in self._performed and self._performed[what].fault.spent.is_set():
@@ -223,9 +235,9 @@ class ManualFaults:
             raise problems[0]
         return healed
 
-    async def let_go(self) -> None:
+    async def close(self) -> None:
         """Undo what would outlast the cluster, which is about to stop."""
-        await self._table.let_go()
+        await self._table.close()
 
     def node_state(self, name: str) -> str:
         """Return `running`, `paused`, `killed`, `stopped` or `crashed`."""
@@ -235,16 +247,20 @@ class ManualFaults:
             return "running"
         if name in self._target.crashes:
             return "crashed"
-        asked = [fault.request.verb for fault in self.active if name in fault.targets]
-        return "stopped" if "stop" in asked or "remove-broker" in asked or not asked else "killed"
+        verbs = [fault.request.verb for fault in self.active if name in fault.targets]
+        return "stopped" if "stop" in verbs or "remove-broker" in verbs or not verbs else "killed"
 
-    def _resolve(self, request: BreakRequest, cluster: Observation) -> ResolvedFault:
+    async def _resolve(self, request: BreakRequest) -> tuple[FaultAction, ResolvedFault]:
         nodes = self._target.node_names
-        groups = {str(number): text for number, text in enumerate(request.selectors)}
+        groups = dict(zip(request.sides or map(str, range(len(request.selectors))), request.selectors, strict=True))
         try:
             action = parse_action(request.verb, groups, request.settings)
-            check_action(action, nodes, request.clients, cluster.topics(), list(cluster.racks.values()))
-            return resolve_action(action, cluster, (*nodes, *request.clients), self._rng)
+            require_bound(action.variables, self.bindings)
+            bound_clients = (one for name in action.variables for one in self.bindings[name] if one not in nodes)
+            clients = tuple(dict.fromkeys((*request.clients, *bound_clients)))
+            cluster = await self._target.observe(clients)
+            check_action(action, nodes, clients, cluster.topics(), list(cluster.racks.values()))
+            return action, resolve_action(action, cluster, (*nodes, *clients), self._rng, self.bindings)
         except ValueError as error:
             remedy = f"See `fencepost break {request.verb} --help`."
             if BY_VERB[request.verb].group == "network":
@@ -261,10 +277,29 @@ class ManualFaults:
         if timer is not None:
             timer.cancel()
 
-    def _heal_in_time(self, fault_id: str) -> None:
-        task = asyncio.get_running_loop().create_task(self.heal(fault_id))
-        self._healing[task] = None  # the loop itself holds tasks weakly
-        task.add_done_callback(self._healing.pop)
+    def _heal_after(self, fault_id: str, delay_s: float) -> None:
+        def start() -> None:
+            task = asyncio.create_task(self._heal_or_retry(fault_id))
+            self._healing[task] = None  # the loop itself holds tasks weakly
+            task.add_done_callback(self._healing.pop)
+
+        self._timers[fault_id] = asyncio.get_running_loop().call_later(delay_s, start)
+
+    async def _heal_or_retry(self, fault_id: str) -> None:
+        try:
+            await self._table.heal(fault_id)
+        except (LabError, OSError) as error:
+            log.error("Healing %s failed: %s", fault_id, error)
+            if self._performed[fault_id].fault in self._table.active:
+                self._heal_after(fault_id, _HEAL_RETRY_S)
+
+
+def require_bound(variables: Iterable[str], bound: Collection[str]) -> None:
+    """Raise LabError (usage) for a variable that no fault has bound."""
+    for name in variables:
+        if name not in bound:
+            remedy = "Name a fault's targets with `as` (`as_=` in Python, `--as` in a command). A kill binds $victim."
+            raise LabError(sentence(f"${name} is not defined{did_you_mean(name, bound)}"), remedy, USAGE)
 
 
 def _now_ms() -> int:

@@ -170,7 +170,7 @@ class Supervisor:
             if not self.target.is_ours:
                 await self.faults.heal("all")
             elif not self._lifetime.is_temporary:  # data that is discarded needs no controlled shutdown
-                await self.faults.let_go()
+                await self.faults.close()
                 await self.target.stop_all()
             return True
         finally:
@@ -289,7 +289,7 @@ class Supervisor:
         return {"name": self.name, "data_directory": directory, "is_kept": is_kept, "supervisor_pid": os.getpid()}
 
     async def _break(self, request: dict[str, Any]) -> dict[str, Any]:
-        """Break as a command has read it (`fault`), or as it was written (`written`: arguments of fault_request)."""
+        """Inject a fault. The request has the result of `fault_request` as `fault`, or its arguments as `written`."""
         given = request["fault"] if "fault" in request else fault_request(**request["written"])
         fields: dict[str, Any] = {
             key: tuple(value) if isinstance(value, list) else value for key, value in given.items()

@@ -98,14 +98,19 @@ def spoil(files: NodeFiles, patterns: Sequence[str], way: str | None, rng: Rando
     return path
 
 
-def rot(files: NodeFiles, patterns: Sequence[str], count: int, rng: Random) -> tuple[Flip, ...]:
-    """Flip one bit in so many places; fewer when there is nothing to flip."""
+def rot_candidates(files: NodeFiles, patterns: Sequence[str]) -> list[tuple[str, int]]:
+    """Return the path and size of each file that `rot` can change."""
     wanted = patterns or LOGS
-    candidates = [
+    return [
         (path, size_bytes)
         for path, (size_bytes, _) in sorted(files.sizes().items())
         if size_bytes and any(fnmatchcase(path, pattern) for pattern in wanted)
     ]
+
+
+def rot(files: NodeFiles, patterns: Sequence[str], count: int, rng: Random) -> tuple[Flip, ...]:
+    """Flip `count` bits; none if no file matches."""
+    candidates = rot_candidates(files, patterns)
     flips: list[Flip] = []
     for _ in range(count if candidates else 0):
         path, size_bytes = rng.choice(candidates)

@@ -12,9 +12,7 @@ from fencepost.lab.operations.validation import check_known, check_operation, to
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import (
     SelectorError,
-    Variable,
     did_you_mean,
-    parts_of,
 )
 from fencepost.scenario.language.expressions import Expression, Vocabulary, parse_expression
 from fencepost.scenario.language.plan import (
@@ -77,9 +75,8 @@ class StepPlanner:
             check_known(client, words.clients, "client")
         action = parse_action(verb, split_targets(kind, argument), step.settings)
         check_action(action, words.nodes, words.clients, words.topics, words.racks)
-        for part in (part for selector in action.selectors() for part in parts_of(selector)):
-            if isinstance(part, Variable):
-                self._check_bound(part.name)
+        for name in action.variables:
+            self._check_bound(name)
         return action
 
     def expression(self, text: str, *, at_end: bool = False) -> Expression:

@@ -39,7 +39,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import LAB, LabError, Target
-from fencepost.lab.faults.actions import FaultAction, join_selectors, resolve_action
+from fencepost.lab.faults.actions import FaultAction, bindings_of, join_selectors, resolve_action
 from fencepost.lab.faults.clients import ClientControl, CoroutineClient
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.faults.parsing import check_client_ids
@@ -392,8 +392,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         targets = order.targets if sides else named(order.names)
         if step.remember is not None:
             self._observer.catch_up()  # earlier events must not see the new name
-            self.bindings[step.remember] = targets
-            self.bindings.update({f"{step.remember}.{side}": members for side, members in sides.items()})
+            self.bindings.update(bindings_of(step.remember, action, order))
         labelled = tuple(f"{side}:{name}" for side, members in sides.items() for name in members)
         self._fire(step, fault_id, labelled or (*targets, *named(order.towards)), order.traced_sides)
         fault = await self.faults.break_(fault_id, order)

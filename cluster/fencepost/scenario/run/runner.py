@@ -102,7 +102,7 @@ class _Runner:
         try:
             await self._run_faults()
         except BaseException:
-            await self._faults.let_go()
+            await self._faults.close()
             raise
         self._phase("heal")
         self._workloads.stop_sending()
