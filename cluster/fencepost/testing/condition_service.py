@@ -124,7 +124,9 @@ class ConditionService:
     async def _mark(self, _request: dict[str, Any]) -> dict[str, Any]:
         """Limit later checks and reports to what happens from now on."""
         deadline_s = time.monotonic() + _DELAYED_TRACE_S
-        while self._target.is_trace_delayed and time.monotonic() < deadline_s:  # a full disk may have room again
+        while (
+            self._target.tracing.merge.is_delayed and time.monotonic() < deadline_s
+        ):  # a full disk may have room again
             await self._target.settle()
         self._target.emit(LAB, MARK)
         self._since_us = self._target.now_us()

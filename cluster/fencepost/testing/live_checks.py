@@ -94,7 +94,7 @@ class LiveChecks:
         await self._supervisor.faults.refresh()
         await self._target.settle()
         try:
-            if (gap := self._target.trace_gap) is not None and gap.until_us >= start.time_us:
+            if (gap := self._target.tracing.merge.gap) is not None and gap.until_us >= start.time_us:
                 raise HistoryGone(gap.cause)
             return await self._replay(checks, bindings, start, await self._log.events_since(start))
         except HistoryGone as gone:

@@ -57,7 +57,7 @@ class TraceSubscriptions:
             if log is None:
                 log = self._begin()
                 self._trace_nodes()
-            await self._target.watch()
+            await self._target.tracing.watch()
         if not self._is_permanent:
             if self._expiry is not None:
                 self._expiry.cancel()
@@ -71,7 +71,7 @@ class TraceSubscriptions:
                 self._target.unsubscribe(self.log.on_event)
                 self.log.remove()
                 self.log = None
-            await self._target.unwatch()
+            await self._target.tracing.unwatch()
 
     def _begin(self) -> TraceLog:
         from fencepost.lab.supervisor.trace_log import TraceLog  # the model would slow down every start

@@ -13,13 +13,11 @@ import tempfile
 from collections.abc import Callable, Coroutine, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import compress
 from pathlib import Path
 from typing import Any
 
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ids import NodeId, TopicPartition
-from fencepost.base.request_faults import RequestRule
 from fencepost.base.security.listeners import Listener
 from fencepost.base.trace.events import NodeFaulted, Traced, TraceEvent
 from fencepost.lab.errors import USAGE, LabError
@@ -37,19 +35,19 @@ from fencepost.lab.targets.local.node_status import (
     unready_brokers,
     unready_partitions,
 )
+from fencepost.lab.targets.local.node_tracing import NodeTracing
 from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
 from fencepost.lab.targets.local.rpc import ClusterStateError, NodeCalls
+from fencepost.lab.targets.local.rule_table import RuleTable
+from fencepost.lab.targets.local.start_errors import StartLogs, crash_error
 from fencepost.lab.targets.node_directory import LiveFiles, NodeDirectory
 from fencepost.lab.targets.node_layout import NodeAddress, layout, new_broker_config
 from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
-from fencepost.lab.targets.trace_merge import TraceGap, TraceMerge
-from fencepost.runtime.faulty_disk import DiskRule
 from fencepost.runtime.links import LinkRule
-from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
+from fencepost.runtime.live.launch_spec import LaunchSpec
 from fencepost.runtime.live.launcher import Launcher, NodeExit, NodeLauncher, ZygoteGone
-from fencepost.runtime.live.trace_file import TRACE_FILE, remove_trace
 from fencepost.runtime.live.zygote_start import NODE, StartedZygote, start_zygote
 from fencepost.runtime.node_rules import NodeRule
 
@@ -61,21 +59,18 @@ _DESCRIBE_S = 5.0  # on a busy machine a late response must not pass for a node 
 _POLL_S = 0.015
 _STOP_S = 20.0  # a controlled shutdown that takes longer is ended by force
 _STOP_ALL_S = 5.0
-_HAND_OVER_S = 2.0  # when all of them stop, what is handed over is of use for the next start only
-_FORGET_RULES_S = 1.0
+_HAND_OVER_S = 2.0  # when all brokers stop, a handoff only helps the next start
+_CLEAR_RULES_S = 1.0
 _CRASH_S = 10.0
-_LOG_LINES_SHOWN = 15
-_ERRORS_SHOWN = 5
 
 
 class LocalTarget:
-    """A cluster of processes.
+    """A cluster of processes: starts and stops them, and applies process faults.
 
-    Without a directory the data lies in a temporary one, which goes with `close`. `kafka_port` is the first broker's
-    port, 0 for free ones, of which `ports_before` are preferred. A zygote that was started early may be handed in.
-    `name` says whose the data is: a cluster leaves that of others alone. With a `launcher` nodes are what it starts.
-    `listeners` are those of the first broker, in place of one on `kafka_port`; each further broker's ports are one up.
-    `users_file` has names and passwords. `addresses` are those of nodes that listen already.
+    Without a `directory`, the data is temporary and `close` deletes it. `name` identifies the data's owner.
+    `kafka_port` is the first broker's port, or 0 for free ports, preferring `ports_before`. `listeners` replace it, and
+    each further broker's ports are one higher. `addresses` are those of nodes that already listen. `zygote` is one
+    that was started early, and `launcher` starts nodes in another way. `users_file` has names and passwords.
     """
 
     kind = "local"
@@ -146,20 +141,23 @@ class LocalTarget:
         self._launcher: NodeLauncher = launcher or Launcher(zygote or start_zygote(node))
         self._launcher.on_exit = self._exited
         self._launcher.on_gone = self._gone
-        self._tracing = trace
-        self._watched: dict[str, None] | None = None  # the nodes that trace what the UI shows, while there is one
-        for node_name in self.node_names:  # of an earlier start, whose clock may have been ahead of this one's
-            remove_trace(self.directory(node_name) / TRACE_FILE)
-        self._trace = TraceMerge([self.directory(name) / TRACE_FILE for name in self.node_names] if trace else [])
         self._calls = NodeCalls(addresses, self.node_ids, self.access.identity)
+        self.tracing = NodeTracing(
+            self._calls, self.node_names, awake=self._awake_nodes, directory=self.directory, is_complete=trace
+        )
+        self._trace = self.tracing.merge
         self.hits = HitCounter()
-        self._collector = HitCollector(self.hits, self._calls, lambda: [*filter(self._is_awake, self.node_names)])
-        self._ledgers: Path | None = None
-        self._rules: dict[str, tuple[LinkRule, ...]] = {}
-        self._node_rules: dict[str, tuple[NodeRule, ...]] = {}
-        self._outdated: dict[str, None] = {}  # nodes that did not answer when they were told of other rules
+        self._collector = HitCollector(self.hits, self._calls, self._awake_nodes)
+        self._rules = RuleTable(
+            self._calls,
+            self._collector,
+            awake=self._awake_nodes,
+            is_stopping=lambda name: name in self._expected,
+            directory=self.directory,
+            shares_files=self.kind == "local",
+        )
         self._clients: list[ClientTask] = []
-        self._expected: dict[str, None] = {}  # nodes whose end the lab has asked for
+        self._expected: dict[str, None] = {}  # nodes that the lab is stopping or has stopped
         self._closed = False
         self.paused: dict[str, None] = {}
         self.crashes: dict[str, NodeExit] = {}
@@ -167,17 +165,16 @@ class LocalTarget:
         self.on_crash: Callable[[NodeExit], None] = lambda _end: None
 
     def _security_folder(self) -> Path:
-        """Return where the keys and passwords of this cluster lie."""
+        """Return the folder with this cluster's keys and passwords."""
         return self._data.path.absolute() / "security"
 
-    # --- the cluster's life ------------------------------------------------------------------------
+    # --- lifecycle --------------------------------------------------------------------------------
 
     async def start(self) -> None:
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that fails."""
         await self._launcher.connect()
         self._trace.start()
-        logs = {self.directory(name) / LOG_FILE: 0 for name in self.node_names}
-        logs = {path: path.stat().st_size if path.exists() else 0 for path in logs}
+        logs = StartLogs(map(self.directory, self.node_names))
         try:
             async with asyncio.timeout(self.start_s):
                 await asyncio.gather(*(self._spawn(name, with_cluster=True) for name in self.spec.first_names))
@@ -188,23 +185,19 @@ class LocalTarget:
                 await self._prepare_topics()
                 await apply_topology(self)
         except TimeoutError:
-            waiting = unready_brokers(await self.observe())
-            what = f"{', '.join(waiting)} did not become ready" if waiting else "the topics' replicas are not in sync"
-            remedy = f"See the nodes' logs: {self._data.path}/*/{LOG_FILE}."
-            if self._scratch is not None:  # it is about to be deleted
-                remedy = "\n".join(f"The log of {path.parent.name} ends with:\n{_tail(path, 3)}" for path in logs)
-            if self.spec.profile == "fast":
-                remedy += "\nOn a busy machine, use the kafka profile: its timeouts are longer."
-            raise LabError("\n".join([f"After {self.start_s:g} s {what}.", *_errors(logs)]), remedy) from None
+            unready, is_kept = unready_brokers(await self.observe()), self._scratch is None
+            raise logs.timeout_error(self.start_s, unready, is_kept=is_kept, profile=self.spec.profile) from None
         except ZygoteGone:
             cause = f"The node launcher exited during startup.\n{self._launcher.last_words()}"
             raise LabError(cause.rstrip(), "Check Fencepost's dependencies with `pip check`.") from None
 
     async def stop_all(self) -> None:
-        """Stop every node gracefully: brokers hand over their partitions while controllers still answer."""
+        """Stop every node gracefully: brokers hand over their partitions while the controllers still run."""
         for name in list(self.paused):
             await self.resume(name)
-        await self._forget_rules()
+        with suppress(LabError, TimeoutError):
+            async with asyncio.timeout(_CLEAR_RULES_S):
+                await self._rules.clear()  # a node that is cut off could not shut down gracefully
         brokers = [broker.name for broker in self.spec.brokers if self.is_running(broker.name)]
         self._expected.update(dict.fromkeys(brokers))
         for name in brokers if self.kind == "local" else ():  # an image may be older, and die of the signal
@@ -218,7 +211,7 @@ class LocalTarget:
         await asyncio.gather(*(self._terminate(name, _STOP_ALL_S) for name in voters))
 
     async def _stop_together(self, names: Sequence[str]) -> None:
-        """Stop nodes at the same time. Those that are left without a quorum have nobody to say goodbye to."""
+        """Stop nodes concurrently. Once the quorum is gone, the rest skip their controlled shutdown."""
         ending = {
             name: asyncio.create_task(self._terminate(name, _STOP_ALL_S)) for name in names if self.is_running(name)
         }
@@ -234,20 +227,8 @@ class LocalTarget:
             await asyncio.wait(waiting, timeout=left_s, return_when=asyncio.FIRST_COMPLETED)
         await asyncio.gather(*ending.values())
 
-    async def _forget_rules(self) -> None:
-        """Let nodes that were cut off say goodbye, unless that takes too long."""
-        if self._rules or self._node_rules:
-            self._rules.clear()
-            self._node_rules.clear()
-            with suppress(LabError, TimeoutError):
-                async with asyncio.timeout(_FORGET_RULES_S):
-                    await self._push_rules(self.node_names)
-
     async def close(self) -> None:
-        """Stop everything at once; nothing is left behind but the data, unless that was temporary.
-
-        Raises what kept the trace from being read.
-        """
+        """Kill all processes, and delete temporary data. Raises the error if the trace could not be read."""
         if self._closed:
             return
         self._closed = True
@@ -261,8 +242,9 @@ class LocalTarget:
         finally:
             self._data.close()
             self._ports.close()
-            for temporary in filter(None, (self._scratch, self._ledgers)):
-                shutil.rmtree(temporary, ignore_errors=True)
+            self._rules.close()
+            if self._scratch is not None:
+                shutil.rmtree(self._scratch, ignore_errors=True)
 
     def provision_broker(self, name: str) -> None:
         """Give a new broker its ID, ports and configuration, without starting it. Raises LabError."""
@@ -279,8 +261,7 @@ class LocalTarget:
         self._ports.hold(added)
         self._configs[name] = new_broker_config(self._configs[first], spec, added[name])
         self._calls.add(name, spec.node_ids[name], added[name])
-        if self._tracing or self._watched is not None:
-            self._trace.follow_also(self.directory(name) / TRACE_FILE)
+        self.tracing.add_node(name)
 
     def is_running(self, name: str) -> bool:
         """Whether a node has a process, paused or not."""
@@ -298,12 +279,11 @@ class LocalTarget:
         """Return where a node keeps its data, its log and its trace."""
         return self._data.node(name)
 
-    # --- looking and asking ------------------------------------------------------------------------
+    # --- state and topics --------------------------------------------------------------------------
 
     async def observe(self, clients: Sequence[str] = (), timeout_s: float = 1.0) -> Observation:
-        """Ask all nodes that can answer what they know."""
-        awake = [name for name in self.node_names if self._is_awake(name)]
-        return Observation(self.spec, await self._calls.describe_all(awake, timeout_s), clients)
+        """Return the state that the responsive nodes report."""
+        return Observation(self.spec, await self._calls.describe_all(self._awake_nodes(), timeout_s), clients)
 
     async def create_topics(self, topics: Sequence[TopicSpec]) -> None:
         """Create topics; return when every broker knows them and every ISR is full. Raises LabError."""
@@ -312,7 +292,7 @@ class LocalTarget:
         await self._until(lambda observation: unready_partitions(observation, names))
 
     async def _prepare_topics(self) -> None:
-        """Create what is missing of the wanted topics; those of an earlier start are wanted as they are."""
+        """Create the missing topics. Those of an earlier start must have the same number of partitions."""
         there = (await self.observe()).topics()
         for topic in self.spec.topics:
             if there.get(topic.name, topic.partitions) != topic.partitions:
@@ -379,7 +359,7 @@ class LocalTarget:
         self.files(name).forget_note()
         await self._spawn(name)
         self._trace.emit(LAB, NodeFaulted(name, "started"))
-        if self._rules_about(name):
+        if self._rules.rules_of(name):
             await self._push_rules([name])
 
     async def pause(self, name: str) -> None:
@@ -393,16 +373,16 @@ class LocalTarget:
         self._trace.emit(LAB, NodeFaulted(name, "paused"))
 
     async def resume(self, name: str) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node."""
         if name not in self.paused:
             raise LabError(f"{name} is not paused.", "`fencepost ps` shows the state of every node.")
         del self.paused[name]
         await self._launcher.signal(name, signal.SIGCONT)
         self._trace.emit(LAB, NodeFaulted(name, "resumed"))
-        await self._push_rules([name])  # what changed meanwhile could not reach it
+        await self._push_rules([name])  # it has missed the updates while it was paused
 
     async def power_off(self, name: str) -> None:
-        """End the process and cut off what it had not synced. Of one that is down already nothing is known, or cut."""
+        """End the process and truncate what it had not synced. A node that is already down loses nothing."""
         if self.is_running(name):
             await self._crash(name, "powered-off")
             damage.cut_unsynced(self.files(name))
@@ -410,7 +390,7 @@ class LocalTarget:
             self._trace.emit(LAB, NodeFaulted(name, "powered-off"))
 
     async def crash(self, name: str) -> None:
-        """End the process at once, so that `files` can tell what it had synced. Raises LabError when it hangs."""
+        """End the process at once, so that `files` knows what it had synced. Raises LabError when it hangs."""
         await self._crash(name, "killed")
 
     async def _crash(self, name: str, state: str) -> None:
@@ -432,7 +412,7 @@ class LocalTarget:
         return name in self.paused
 
     def files(self, name: str) -> LiveFiles:
-        """Return a node's files, for damage to be done to them."""
+        """Return a node's files, for disk faults."""
         return NodeDirectory(self.directory(name))
 
     def expired_keystores(self, names: Sequence[str]) -> Mapping[str, str]:
@@ -444,58 +424,32 @@ class LocalTarget:
 
     async def set_node_rules(self, rule_id: str, rules: Sequence[NodeRule]) -> None:
         """Apply disk, clock and request rules under an ID, replacing those that had it."""
-        before = self._node_rules.pop(rule_id, ())
-        self._node_rules[rule_id] = tuple(map(self._with_ledger, rules))
-        await self._push_rules([*self._outdated, *_nodes_of((*before, *rules))])
+        await self._rules.set_node_rules(rule_id, rules)
 
-    def _with_ledger(self, rule: NodeRule) -> NodeRule:
-        """Let brokers share a fault's count through a file. Containers have no common file system."""
-        if not isinstance(rule, RequestRule) or not rule.count or self.kind != "local":
-            return rule
-        self._ledgers = self._ledgers or Path(tempfile.mkdtemp(prefix="fencepost-hits-"))
-        return replace(rule, ledger=str(self._ledgers / rule.fault.replace("/", ".")))
+    async def clear_node_rules(self, rule_id: str) -> None:
+        """Remove the node rules with this ID."""
+        await self._rules.set_node_rules(rule_id, ())
+
+    async def set_link_rule(self, rule_id: str, rules: Sequence[LinkRule]) -> None:
+        """Apply link rules under an ID, replacing those that had it."""
+        await self._rules.set_link_rules(rule_id, rules)
+
+    async def clear_link_rule(self, rule_id: str) -> None:
+        """Remove the link rules with this ID; messages that were held are delivered."""
+        await self._rules.set_link_rules(rule_id, ())
 
     async def refresh_hits(self) -> None:
         """Read the nodes' hit counts."""
         await self._collector.collect()
 
-    async def clear_node_rules(self, rule_id: str) -> None:
-        """Remove the node rules with this ID."""
-        await self._push_rules([*self._outdated, *_nodes_of(self._node_rules.pop(rule_id, ()))])
-        if self._ledgers is not None:  # a story may use the ID again
-            (self._ledgers / rule_id.replace("/", ".")).unlink(missing_ok=True)
-
-    async def set_link_rule(self, rule_id: str, rules: Sequence[LinkRule]) -> None:
-        """Apply link rules under an ID, replacing those that had it."""
-        self._rules[rule_id] = tuple(rules)
-        await self._push_rules(self.node_names)
-
-    async def clear_link_rule(self, rule_id: str) -> None:
-        """Remove the link rules with this ID; messages that were held are delivered."""
-        self._rules.pop(rule_id, None)
-        await self._push_rules(self.node_names)
-
     async def _push_rules(self, names: Sequence[str]) -> None:
-        """Tell nodes of all rules. Raises LabError when one does not answer, which is outdated then."""
-        awake = [name for name in dict.fromkeys(names) if self._is_awake(name)]
-        rules = self._all_rules()
-        self._collector.start_polling()
-        self._outdated |= dict.fromkeys(awake)  # if this call is cancelled, the next one must reach them
-        answers = await asyncio.gather(*(self._calls.set_rules(name, rules, self._rules_about(name)) for name in awake))
-        silent = [name for name, answered in zip(awake, answers, strict=True) if not answered and self._is_awake(name)]
-        silent = [name for name in silent if name not in self._expected]  # a stopping node closes its port first
-        self._outdated = dict.fromkeys((*(name for name in self._outdated if name not in awake), *silent))
-        if silent:
-            raise LabError(f"{silent[0]} does not respond.", f"See its log in {self.directory(silent[0])}.")
+        await self._rules.push(names)
 
     def _is_awake(self, name: str) -> bool:
         return self.is_running(name) and name not in self.paused
 
-    def _rules_about(self, name: str) -> tuple[NodeRule, ...]:
-        return tuple(rule for rules in self._node_rules.values() for rule in rules if rule.node == name)
-
-    def _all_rules(self) -> tuple[LinkRule, ...]:
-        return tuple(rule for rules in self._rules.values() for rule in rules)
+    def _awake_nodes(self) -> list[str]:
+        return [name for name in self.node_names if self._is_awake(name)]
 
     # --- clients and the trace ---------------------------------------------------------------------
 
@@ -514,7 +468,7 @@ class LocalTarget:
         self._trace.subscribe(on_event)
 
     def unsubscribe(self, on_event: Callable[[Traced], None]) -> None:
-        """Call back no more."""
+        """Remove a callback."""
         self._trace.unsubscribe(on_event)
 
     def emit(self, node: str, event: TraceEvent) -> None:
@@ -522,49 +476,12 @@ class LocalTarget:
         self._trace.emit(node, event)
 
     def follow_nodes(self) -> None:
-        """Let the nodes that start from now on trace what the UI shows, and tell it to subscribers.
-
-        Raises LabError where their traces cannot be read.
-        """
-        self._trace.batches_under_load = self._trace.tolerates_gaps = True
-        if self._watched is None and not self._tracing:
-            self._watched = {}
-            paths = [self.directory(name) / TRACE_FILE for name in self.node_names]
-            for path in paths:
-                remove_trace(path)
-            self._trace.follow(paths)
-
-    async def watch(self) -> None:
-        """Let the nodes that run already begin, too, with how things stand.
-
-        Call it from time to time: it retries the nodes that were paused or did not respond.
-        """
-        if self._watched is not None:
-            late = [name for name in self.node_names if self._is_awake(name) and name not in self._watched]
-            watched = self._watched
-            responded = await asyncio.gather(*(self._calls.watch(name, is_watched=True) for name in late))
-            watched.update(dict.fromkeys(compress(late, responded)))
-
-    async def unwatch(self) -> None:
-        """Let the nodes trace nothing any more."""
-        watched, self._watched = self._watched or {}, None
-        await asyncio.gather(*(self._calls.watch(name, is_watched=False) for name in watched if self._is_awake(name)))
-        if not self._tracing:
-            self._trace.follow(())
+        """Deliver the nodes' events to subscribers, also without a full trace. Raises LabError if a backend cannot."""
+        self.tracing.follow()
 
     async def read_replica(self, name: str, topic_partition: TopicPartition, from_offset: int = 0) -> StoredReplica:
         """Read a replica straight from the node's disk. Batches before `from_offset` may be left out."""
         return read_stored_batches(self.directory(name), topic_partition, from_offset)
-
-    @property
-    def trace_gap(self) -> TraceGap | None:
-        """The latest period in which the nodes' trace is incomplete."""
-        return self._trace.gap
-
-    @property
-    def is_trace_delayed(self) -> bool:
-        """Whether a node has events that it could not write."""
-        return self._trace.is_delayed
 
     async def settle(self) -> None:
         """Wait until subscribers have received every earlier event."""
@@ -582,13 +499,12 @@ class LocalTarget:
             replace(self._configs[name], starts_with_cluster=with_cluster),
             directory,
             names,
-            self._all_rules(),
-            trace=self._tracing,
-            is_watched=self._watched is not None,
+            self._rules.link_rules,
+            trace=self.tracing.is_complete,
+            is_watched=self.tracing.is_watched,
             identity=self.access.identity,
         )
-        if self._watched is not None:
-            self._watched[name] = None
+        self.tracing.node_starting(name)
         await self._launcher.spawn(order)
 
     async def _terminate(self, name: str, timeout_s: float = _STOP_S) -> None:
@@ -611,13 +527,11 @@ class LocalTarget:
             raise LabError(f"{name} is not running.", f"Start it first: fencepost break start {name}.")
 
     def _exited(self, end: NodeExit) -> None:
-        self._trace.writer_exited(self.directory(end.name) / TRACE_FILE)
+        self.tracing.node_exited(end.name)
         if end.name not in self._expected and not self._closed:
             self.crashes[end.name] = end
-            for fault, rules in self._node_rules.items():  # a disk error ends a node before its hits can be read
-                kinds = {rule.kind for rule in rules if isinstance(rule, DiskRule) and rule.node == end.name}
-                if end.cause and kinds - {"slow", "lie"}:
-                    self.hits.add(fault, ())
+            for fault in self._rules.disk_errors_of(end.name) if end.cause else ():
+                self.hits.add(fault, ())  # a disk error ends a node before its hits can be read
             self._ended(end.name, "killed")
             self.on_crash(end)
 
@@ -626,33 +540,8 @@ class LocalTarget:
             self.lost.set()
 
     def _raise_crash(self) -> None:
-        """Raise LabError when a node has ended that should run."""
+        """Raise LabError if a node has exited unexpectedly."""
         for name, end in self.crashes.items():
-            log = self.directory(name) / LOG_FILE
-            if end.cause:
-                raise LabError(f"{name} could not start: {end.cause}.", f"Its log: {log}")
-            raise LabError(f"{name} ended with {end.description}:\n{_tail(log)}", f"Full log: {log}")
+            raise crash_error(end, self.directory(name))
         if self.lost.is_set():
             raise ZygoteGone
-
-
-def _nodes_of(rules: Sequence[NodeRule]) -> list[str]:
-    return list(dict.fromkeys(rule.node for rule in rules))
-
-
-def _tail(path: Path, lines: int = _LOG_LINES_SHOWN) -> str:
-    if not path.exists():
-        return ""
-    return "\n".join(path.read_text(errors="replace").splitlines()[-lines:])
-
-
-def _errors(logs: Mapping[Path, int]) -> list[str]:
-    """Return the last errors that nodes logged, each once. Of each log, only what lies behind a position is new."""
-    found: dict[str, None] = {}
-    for path, start in logs.items():
-        if path.exists():
-            with path.open("rb") as log:
-                log.seek(start)
-                lines = log.read().decode(errors="replace").splitlines()
-            found |= {f"{path.parent.name}: {line}": None for line in lines if " ERROR " in line}
-    return list(found)[-_ERRORS_SHOWN:]
