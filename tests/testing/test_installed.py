@@ -49,6 +49,8 @@ def test_a_new_user_s_first_ten_minutes(tmp_path: Path, kind: str) -> None:
         run(tmp_path, *pip[:3], "wheel", "--quiet", "--no-deps", "--wheel-dir", "dist", str(ROOT))
         (wheel,) = (tmp_path / "dist").glob("fencepost-*.whl")
         run(tmp_path, *pip, wheel, *oldest_allowed())
+    (site,) = (tmp_path / "venv").glob("lib/python*/site-packages")
+    (site / "dataclasses.py").write_text("raise ImportError('an old backport replaced the standard module')")
     application = Path(shutil.copytree(ROOT / "tests" / "application", tmp_path / "application"))
     run(application, *pip, "-r", "requirements.txt")
     told = run(application, bin_ / "python", "-m", "pytest", "-q", "-W", "error::pytest.PytestWarning")

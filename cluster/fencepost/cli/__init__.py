@@ -64,8 +64,8 @@ def _begin(arguments: list[str]) -> int:
     # kio registers strategies with Hypothesis wherever that is installed, which takes long and leaves a folder behind.
     sys.modules.setdefault("hypothesis", cast(ModuleType, None))
     if sys.dont_write_bytecode:  # as some shells have it: compiling again takes longer than all the rest
-        start = importlib.import_module("fencepost.runtime.live.zygote_start")
-        sys.pycache_prefix = sys.pycache_prefix or str(start.compiled_code_directory())
+        launcher = importlib.import_module("fencepost.runtime.python_process")
+        sys.pycache_prefix = sys.pycache_prefix or str(launcher.compiled_code_directory())
         sys.dont_write_bytecode = False
     if arguments[:1] == ["up"] and "--help" not in arguments:
         prestart = importlib.import_module("fencepost.cli.clusters.prestart")

@@ -15,7 +15,6 @@ import itertools
 import json
 import os
 import subprocess
-import sys
 import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -27,6 +26,7 @@ from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, topic_keys
 from fencepost.lab.supervisor.client import ask
 from fencepost.lab.supervisor.lifetime import await_process_end
+from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.testing.expectations import CheckKeys, FaultMissed, expectations, verdict_error
 from fencepost.testing.pending_fault import PendingFault
 from fencepost.testing.processing import processed_event
@@ -112,10 +112,9 @@ class Cluster(FaultVerbs[Fault]):
 
     def open(self) -> Self:
         """Start it; it accepts acks=all when this returns. Raises LabError."""
-        # -P: a module in the current directory, such as the user's types.py, must not shadow ours.
-        command = [sys.executable, "-P", "-m", "fencepost", "up", "--detach", "--json", "--trace", "--rm"]
+        command = python_command("fencepost", "up", "--detach", "--json", "--trace", "--rm")
         command += ["--until-exit-of", str(os.getpid()), *self._words]
-        started = subprocess.run(command, env=_environment(), capture_output=True, text=True, check=False)
+        started = subprocess.run(command, env=python_environment(), capture_output=True, text=True, check=False)
         if started.returncode != 0:
             cause, _, remedy = started.stderr.strip().removeprefix("fencepost: ").rpartition("\n")
             raise LabError(cause, remedy, started.returncode)
@@ -380,10 +379,3 @@ def config_text(value: object) -> str:
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     return str(value).lower() if isinstance(value, bool) else str(value)
-
-
-def _environment() -> dict[str, str]:
-    """Return this environment, where a new interpreter finds the same Fencepost."""
-    root = str(Path(__file__).resolve().parents[2])
-    paths = [root, *filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))]
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(dict.fromkeys(paths))}

@@ -3,16 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-import json
-import sys
-from asyncio.subprocess import PIPE
 from collections.abc import Callable, Mapping
 from typing import Any
 
 from fencepost.lab.errors import LabError
+from fencepost.runtime.worker import Worker, WorkerExited
 from fencepost.scenario import ScenarioError
-
-_LINE_BYTES_MAX = 256 << 20
 
 
 def problem_of(error: ScenarioError | LabError) -> dict[str, str]:
@@ -24,31 +20,31 @@ def problem_of(error: ScenarioError | LabError) -> dict[str, str]:
 
 async def run_job(job: Mapping[str, Any], on_message: Callable[[str], None]) -> None:
     """Pass each encoded message of `fencepost.ui.worker` to a callback. Raises LabError if the job fails."""
-    command = sys.executable, "-P", "-m", "fencepost.ui.worker"
-    process = await asyncio.create_subprocess_exec(
-        *command, stdin=PIPE, stdout=PIPE, stderr=PIPE, limit=_LINE_BYTES_MAX
-    )
-    assert process.stdin and process.stdout and process.stderr, "all three are pipes"
-    errors = asyncio.create_task(process.stderr.read())
+    loop = asyncio.get_running_loop()
+    messages: asyncio.Queue[str | None] = asyncio.Queue()
+
+    def put(message: str | None) -> None:
+        loop.call_soon_threadsafe(messages.put_nowait, message)
+
+    worker = Worker()
     try:
-        process.stdin.write(json.dumps(job).encode())
-        process.stdin.close()
-        problem = None
-        async for line in process.stdout:
-            if line.startswith(b'{"error":'):
-                problem = json.loads(line)["error"]
-            elif line.endswith(b"\n"):
-                on_message(line.decode().rstrip())
-        if await process.wait() != 0:
-            reason = (await errors).decode(errors="replace").strip().rpartition("\n")[2]
-            raise LabError(
-                f"The run ended early: {reason or 'its process was killed'}.", "Try it with `fencepost run`."
-            )
-        if problem is not None:
-            raise LabError(problem["cause"], problem["remedy"])
+        future = worker.submit(_run_in_worker, dict(job), on_progress=put)
+        future.add_done_callback(lambda _: put(None))
+        while (message := await messages.get()) is not None:
+            on_message(message)
     finally:
-        if process.returncode is None:
-            process.terminate()  # not kill: grading has workers of its own to stop
-            await process.stdout.read()
-            await process.wait()
-        errors.cancel()
+        worker.interrupt()
+        await asyncio.to_thread(worker.close)
+    error = future.exception()
+    if isinstance(error, ScenarioError | LabError):
+        problem = problem_of(error)
+        raise LabError(problem["cause"], problem["remedy"]) from error
+    if error is not None:
+        reason = str(error) if isinstance(error, WorkerExited) else f"{type(error).__name__}: {error}"
+        raise LabError(f"The run ended early: {reason}.", "Try it with `fencepost run`.") from error
+
+
+def _run_in_worker(job: Mapping[str, Any]) -> None:
+    from fencepost.ui.worker import run  # noqa: PLC0415 - the server does not need the simulator
+
+    run(job)

@@ -1,15 +1,13 @@
 """The subprocess that does the UI's CPU-bound work, so that the server stays responsive.
 
-It reads one job as JSON from standard input: `{"source": ...}` to replay, simulate or grade, or `{"save": document}`.
-It writes one message per line (see `analysis.report.player`). The last is `{"end": ...}` or `{"error": ...}`.
+A job is `{"source": ...}` to replay, simulate or grade, or `{"save": document}`. It reports encoded messages (see
+`analysis.report.player`), of which the last is `{"end": ...}`.
 """
 
 from __future__ import annotations
 
 import json
-import logging
 import os
-import sys
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 from pathlib import Path
@@ -21,16 +19,15 @@ from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import file_lines, plain_or_gzipped
-from fencepost.scenario import Plan, ScenarioError, make_plan, patch_in_words, read_document, run_in_simulation
+from fencepost.runtime.worker import report_progress
+from fencepost.scenario import Plan, make_plan, patch_in_words, read_document, run_in_simulation
 from fencepost.scenario.course.exercises import commands, conditions, graded, is_decisive
 from fencepost.scenario.course.moments import locate_moments
 from fencepost.scenario.course.progress import note_learned
-from fencepost.scenario.explore.process_pool import end_in_order_on_sigterm
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.library import known_scenarios, scenario_file
 from fencepost.scenario.run.run_folder import MESSAGES_FILE
-from fencepost.ui.jobs import problem_of
 from fencepost.ui.plans import editable_parts, planned, reject_programs
 from fencepost.ui.scenario_export import scenario_text
 from fencepost.ui.sources import Source
@@ -38,26 +35,19 @@ from fencepost.ui.sources import Source
 _EVENTS_PER_MESSAGE = 1000
 
 
-def main() -> None:
-    """Run the job on standard input."""
-    job = json.load(sys.stdin)
-    for name in ("aiokafka", "asyncio", "fencepost"):
-        logging.getLogger(name).setLevel(logging.CRITICAL + 1)  # lost connections are expected
-    try:
-        if "save" in job:
-            plan = make_plan(job["save"])
-            reject_programs(plan)
-            _emit({"end": scenario_text(plan, run_in_simulation(plan, plan.scenario.seed, "").result)})
-            return
-        source = Source(**job["source"])
-        (_grade if source.grade else _replay if source.is_saved_run else _simulate)(source)
-    except (ScenarioError, LabError) as error:
-        _emit({"error": problem_of(error)})
+def run(job: Mapping[str, Any]) -> None:
+    """Run a job in a `Worker`. Raises ScenarioError or LabError."""
+    if "save" in job:
+        plan = make_plan(job["save"])
+        reject_programs(plan)
+        _emit({"end": scenario_text(plan, run_in_simulation(plan, plan.scenario.seed, "").result)})
+        return
+    source = Source(**job["source"])
+    (_grade if source.grade else _replay if source.is_saved_run else _simulate)(source)
 
 
 def _emit(message: Mapping[str, Any]) -> None:
-    sys.stdout.buffer.write(f"{encode_message(message)}\n".encode())
-    sys.stdout.flush()
+    report_progress(encode_message(message))
 
 
 def _replay(source: Source) -> None:
@@ -141,7 +131,6 @@ def _grade(source: Source) -> None:
     lesson = plan.scenario.lesson
     assert lesson is not None and lesson.exercise is not None, "applying the answer has checked this"
     exercise, decisive, done = lesson.exercise, None, 0
-    end_in_order_on_sigterm()
     for done, figures in enumerate(graded(plan.document, exercise, os.cpu_count() or 1), 1):
         _emit({"progress": {"done": done, "runs": exercise.runs}})
         if is_decisive(exercise, figures):
@@ -154,7 +143,3 @@ def _grade(source: Source) -> None:
         except OSError as error:
             explains += f" Your progress was not saved: {error}."
     _emit({"end": {"solved": solved, "seed": decisive or 1, "runs": done, "explains": explains}})
-
-
-if __name__ == "__main__":
-    main()

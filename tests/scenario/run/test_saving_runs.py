@@ -128,6 +128,7 @@ def test_a_compressed_run_opens_like_a_plain_one(finished, record, tmp_path, mon
     for name in ("events.jsonl", "messages.jsonl", "operations.jsonl"):
         assert gzip.decompress((packed / f"{name}.gz").read_bytes()) == (plain / name).read_bytes()
         assert (tmp_path / "recorded" / name).read_bytes() == (plain / name).read_bytes()
+    monkeypatch.setattr(worker, "report_progress", print)
     outputs = []
     for folder in (plain, packed):
         (folder / run_folder.PLAYED_FILE).unlink()  # so that the events are read

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from fencepost.cli.scenarios.consent import AllowExec, Port, consent_options, with_consent
-from fencepost.cli.scenarios.process_setup import quiet_clients
 from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 from fencepost.lab.errors import COULD_NOT_START, LabError
+from fencepost.runtime.worker import silence_clients
 
 if TYPE_CHECKING:
     from fencepost.scenario import Document, Exploration, Failure, Trial
@@ -80,7 +80,7 @@ def explore(
         exit_with_problems(file, error.problems, override or ())
     if plan.execution is not None and (scheduler or (jobs or 1) > 1):
         raise typer.BadParameter("Programs run on this machine, one seed at a time: leave out --jobs and --scheduler.")
-    quiet_clients()
+    silence_clients()
     end_in_order_on_sigterm()
     command = ["fencepost", "explore", str(file), *consent_options(plan)]
     for assignment in override or ():

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from fencepost.cli.scenarios.process_setup import quiet_clients
 from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
+from fencepost.runtime.worker import silence_clients
 
 if TYPE_CHECKING:
     from fencepost.scenario import Document, Failure, Trial
@@ -46,7 +46,7 @@ def replay(
     """Repeat a saved simulated run, or a failure that `explore` found, with its recorded seed."""
     from fencepost.scenario import ScenarioError, try_document
 
-    quiet_clients()
+    silence_clients()
     try:
         recorded = _of_folder(path) if path.is_dir() else _of_file(path)
         trial = try_document(recorded.document, recorded.seed, f"fencepost replay {path}")

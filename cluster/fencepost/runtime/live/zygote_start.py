@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import os
 import socket
-import sys
 from dataclasses import dataclass
-from pathlib import Path
+
+from fencepost.runtime.python_process import python_command, python_environment
 
 NODE = "fencepost.server.node.node:Node"
 """What runs as a node, as module:attribute; tests have another."""
@@ -40,13 +40,12 @@ def start_zygote(factory: str = NODE) -> StartedZygote:
     """Start one. It dies with the calling thread, so call from a thread that lives as long as the cluster."""
     ours, theirs = socket.socketpair()
     os.set_inheritable(theirs.fileno(), True)
-    # -P: not what lies in the current directory. -S: where modules are is known, and finding out again takes its time.
-    command = [sys.executable, "-P", "-S", "-m", "fencepost.runtime.live.zygote"]
-    arguments = [str(theirs.fileno()), str(os.getpid()), factory]
+    arguments = str(theirs.fileno()), str(os.getpid()), factory
+    command = python_command("fencepost.runtime.live.zygote", *arguments, skips_site=True)
     words = _nameless_file()
     with theirs, open(os.devnull, "rb") as nothing:
         actions = [(os.POSIX_SPAWN_DUP2, nothing.fileno(), 0), *((os.POSIX_SPAWN_DUP2, words, fd) for fd in (1, 2))]
-        pid = os.posix_spawn(sys.executable, [*command, *arguments], _environment(), file_actions=actions)
+        pid = os.posix_spawn(command[0], command, python_environment(), file_actions=actions)
     return StartedZygote(pid, ours, words)
 
 
@@ -58,23 +57,3 @@ def _nameless_file() -> int:
 
     with TemporaryFile() as file:
         return os.dup(file.fileno())
-
-
-def compiled_code_directory() -> Path:
-    """Return where compiled modules are kept for a user who wants none beside the source."""
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    return cache / "fencepost" / "pycache"
-
-
-def _environment() -> dict[str, str]:
-    """Return this environment, made fit for a fast start: compiled modules are kept from one start to the next."""
-    environment = dict(os.environ)
-    if environment.pop("PYTHONDONTWRITEBYTECODE", "") or sys.pycache_prefix:
-        environment["PYTHONPYCACHEPREFIX"] = sys.pycache_prefix or str(compiled_code_directory())
-    environment.setdefault("GRPC_VERBOSITY", "ERROR")  # or it chats about peers that went away
-    # The node's code must be the launcher's, and its libraries too.
-    root = str(Path(__file__).resolve().parents[3])
-    given = environment.get("PYTHONPATH", "").split(os.pathsep)
-    parts = [root, *given, *(path for path in sys.path if os.path.isabs(path))]
-    environment["PYTHONPATH"] = os.pathsep.join(dict.fromkeys(part for part in parts if part))
-    return environment

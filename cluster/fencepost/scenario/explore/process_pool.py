@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import gc
-import logging
 import os
 import signal
+import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
-from multiprocessing import active_children, parent_process
-from multiprocessing.context import ForkServerContext, ForkServerProcess
+from multiprocessing import active_children, forkserver, get_context, parent_process, resource_tracker
+from multiprocessing.context import BaseContext
 from threading import Thread
 from types import FrameType, TracebackType
 from typing import Any, TypeVar
 
+from fencepost.runtime.python_process import inherited_by_children
+from fencepost.runtime.worker import silence_clients
 from fencepost.scenario.explore.trial import Failure, Trial, fails_alike, try_document
 from fencepost.scenario.language.document import Document
 
@@ -76,28 +78,24 @@ class ProcessPool:
         return self._executor.submit(function, *arguments)
 
     def _new_executor(self) -> ProcessPoolExecutor:
-        return ProcessPoolExecutor(self.jobs, mp_context=_Forking(), initializer=_begin_worker)
+        return ProcessPoolExecutor(self.jobs, mp_context=_fork_server(), initializer=_begin_worker)
 
 
-class _Worker(ForkServerProcess):
-    """A process that Ctrl-C does not reach while it begins: each would print where it was."""
-
-    def start(self) -> None:
+def _fork_server() -> BaseContext:
+    """Start the process that workers are forked from, which has loaded only what a trial needs."""
+    if sys.platform == "win32":
+        return get_context("spawn")
+    context = get_context("forkserver")
+    context.set_forkserver_preload([try_document.__module__, "fencepost.server.node.node"])
+    with inherited_by_children():
+        resource_tracker.ensure_running()  # first, because it unblocks SIGINT
+        # Workers inherit the mask, or each that Ctrl-C reaches while it starts would print a traceback.
         before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
-            super().start()
+            forkserver.ensure_running()
         finally:
             signal.pthread_sigmask(signal.SIG_SETMASK, before)
-
-
-class _Forking(ForkServerContext):
-    """Workers are forks of a process that has loaded only what a trial needs."""
-
-    Process = _Worker  # the one that a pool starts its workers with
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.set_forkserver_preload([try_document.__module__, "fencepost.server.node.node"])
+    return context
 
 
 def end_in_order_on_sigterm() -> None:
@@ -120,11 +118,12 @@ def _end_workers() -> None:
 
 
 def _begin_worker() -> None:
-    """Silence the logs of clients and nodes: lost connections are the point of the exercise. Let Ctrl-C end it."""
-    logging.disable(logging.CRITICAL)
+    """Set a worker up as `Worker` does, except that it has nothing to clean up: Ctrl-C ends it at once."""
+    silence_clients()
     gc.freeze()  # or full collections would scan every loaded module, and copy the pages shared with the fork server
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # or it would end the try in hand and begin another
-    signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
+    if sys.platform != "win32":
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
     Thread(target=_end_with_parent, daemon=True).start()
 
 

@@ -5,18 +5,20 @@ from __future__ import annotations
 import json
 import os
 import time
+import traceback
 from collections.abc import Generator, Iterator, Sequence
-from multiprocessing.connection import wait
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from pathlib import Path
 from typing import Protocol
 
 import psutil
 
 from fencepost.lab.errors import LabError
+from fencepost.runtime.worker import Worker
 from fencepost.scenario.service.result import Profile, ServiceResult
 from fencepost.scenario.suite.report import Outcome
 from fencepost.scenario.suite.schedules import Schedule, Service
-from fencepost.scenario.suite.worker import Worker
+from fencepost.scenario.suite.worker import run_schedule
 
 _CLUSTERS_PER_CORE = 3
 _JOBS_MAX = 12
@@ -86,27 +88,41 @@ class SuiteRunner:
 
     def _run_all(self, schedules: Sequence[Schedule], profile: Profile | None, jobs: int) -> Iterator[Outcome]:
         waiting = list(schedules)
-        running: dict[Worker, Schedule] = {}
+        running: dict[Future[ServiceResult], tuple[Worker, Schedule]] = {}
         try:
             while waiting or running:
                 if waiting and len(running) < jobs:
                     schedule = waiting.pop(0)
                     self._seed += 1
-                    document = schedule.bind(self._service, profile)
-                    running[Worker(document, self._seed, self._directory / schedule.name, self._service.port)] = (
-                        schedule
-                    )
-                self._progress.running([schedule.name for schedule in running.values()])
-                ready = wait([worker.connection for worker in running], _STAGGER_S)
-                for worker in [worker for worker in running if worker.connection in ready]:
-                    result, schedule = worker.result(), running.pop(worker)
-                    if isinstance(result, LabError):
+                    document, directory = schedule.bind(self._service, profile), self._directory / schedule.name
+                    worker = Worker()
+                    future = worker.submit(run_schedule, document, self._seed, directory, self._service.port)
+                    running[future] = worker, schedule
+                self._progress.running([schedule.name for _, schedule in running.values()])
+                done, _ = wait(running, _STAGGER_S, FIRST_COMPLETED)
+                for future in [future for future in running if future in done]:
+                    worker, schedule = running.pop(future)
+                    worker.close()
+                    try:
+                        result = _result(future)
+                    except LabError as error:
                         if profile is None:
-                            raise result
-                        result = ServiceResult(inconclusive=f"could not run: {result.cause}")
+                            raise
+                        result = ServiceResult(inconclusive=f"could not run: {error.cause}")
                     yield Outcome(schedule.name, schedule.description, result)
         finally:
-            for worker in running:
-                worker.connection.close()
-            for worker in running:
-                worker.join()
+            for worker, _ in running.values():
+                worker.interrupt()
+            for worker, _ in running.values():
+                worker.close()
+
+
+def _result(future: Future[ServiceResult]) -> ServiceResult:
+    """Return a schedule's result. A crash becomes a LabError, so that it does not end the other schedules."""
+    try:
+        return future.result()
+    except LabError:
+        raise
+    except Exception as error:
+        traceback.print_exception(error)
+        raise LabError("The process that ran the schedule crashed.", "This is a bug in Fencepost.") from error

@@ -11,7 +11,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import uuid
 from abc import ABC, abstractmethod
@@ -27,6 +26,7 @@ from fencepost.lab.errors import LabError
 from fencepost.lab.targets.docker.engine import CLUSTER_LABEL, IMAGE, engine_errors, open_engine
 from fencepost.runtime.live.launch_spec import LOG_FILE, ORDER, LaunchSpec
 from fencepost.runtime.live.launcher import NodeExit, ZygoteGone
+from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.shared_future import result_of
 
@@ -156,9 +156,14 @@ class ContainerLauncher(Containers):
         await asyncio.to_thread(self._connect)
 
     def _connect(self) -> None:
-        command = [sys.executable, "-m", "fencepost.lab.targets.docker.reaper", self._labels[CLUSTER_LABEL]]
+        command = python_command("fencepost.lab.targets.docker.reaper", self._labels[CLUSTER_LABEL])
         self._janitor = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True
+            command,
+            env=python_environment(),
+            stdin=subprocess.PIPE,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
         )
         with engine_errors(f"The network {self.cluster} cannot be created"):
             self.engine.networks.create(self.cluster, driver="bridge", check_duplicate=True, labels=self._labels)

@@ -23,6 +23,7 @@ from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.admin_client import ExternalCluster, client_security
 from fencepost.lab.targets.interface import HasCertificates
+from fencepost.runtime.python_process import python_environment
 from fencepost.scenario.language.client_configs import (
     ASSIGNORS,
     LIBRDKAFKA_CONSUMER,
@@ -126,8 +127,10 @@ class RemoteClient:
         self._writer: asyncio.StreamWriter | None = None
         self._socket, theirs = socket.socketpair()
         with theirs:
-            command = [sys.executable, "-P", str(_SCRIPT)]
-            self.process = subprocess.Popen(command, stdin=theirs.fileno(), start_new_session=True)
+            command = [sys.executable, str(_SCRIPT)]
+            self.process = subprocess.Popen(
+                command, env=python_environment(), stdin=theirs.fileno(), start_new_session=True
+            )
 
     async def start(self) -> None:
         """Create the client. It connects in the background."""
