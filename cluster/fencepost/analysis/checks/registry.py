@@ -11,12 +11,14 @@ from fencepost.analysis.checks.invariants.acks_all_means_committed import AcksAl
 from fencepost.analysis.checks.invariants.clients_recover import ClientsRecover
 from fencepost.analysis.checks.invariants.commit_needs_min_isr import CommitNeedsMinIsr
 from fencepost.analysis.checks.invariants.commits_fenced_by_generation import CommitsFencedByGeneration
+from fencepost.analysis.checks.invariants.commits_fenced_by_member_epoch import CommitsFencedByMemberEpoch
 from fencepost.analysis.checks.invariants.committed_offsets_kept import CommittedOffsetsKept
 from fencepost.analysis.checks.invariants.compaction_keeps_the_latest import CompactionKeepsTheLatest
 from fencepost.analysis.checks.invariants.consistent_read import ConsistentRead
 from fencepost.analysis.checks.invariants.consumers_below_high_watermark import ConsumersBelowHighWatermark
 from fencepost.analysis.checks.invariants.copied_exactly_once import CopiedExactlyOnce
 from fencepost.analysis.checks.invariants.epochs_never_go_back import EpochsNeverGoBack
+from fencepost.analysis.checks.invariants.every_partition_assigned import EveryPartitionAssigned
 from fencepost.analysis.checks.invariants.every_send_answered import EverySendAnswered
 from fencepost.analysis.checks.invariants.high_watermark_monotonic_per_epoch import HighWatermarkMonotonic
 from fencepost.analysis.checks.invariants.isr_has_all_committed import IsrHasAllCommitted
@@ -24,6 +26,7 @@ from fencepost.analysis.checks.invariants.leader_candidate_completeness import L
 from fencepost.analysis.checks.invariants.leader_completeness import LeaderCompleteness
 from fencepost.analysis.checks.invariants.leader_in_isr import LeaderInIsr
 from fencepost.analysis.checks.invariants.log_matching import LogMatching
+from fencepost.analysis.checks.invariants.member_epochs_never_go_back import MemberEpochsNeverGoBack
 from fencepost.analysis.checks.invariants.metadata_converges import MetadataConverges
 from fencepost.analysis.checks.invariants.metadata_log_matching import MetadataLogMatching
 from fencepost.analysis.checks.invariants.min_isr_recovery_quorum import MinIsrRecoveryQuorum
@@ -45,6 +48,10 @@ from fencepost.analysis.checks.invariants.raft_terms_monotonic import RaftTermsM
 from fencepost.analysis.checks.invariants.read_committed_below_lso import ReadCommittedBelowLso
 from fencepost.analysis.checks.invariants.replicas_identical_below_high_watermark import ReplicasIdentical
 from fencepost.analysis.checks.invariants.replication_quorum_superset import MaximalIsrCovers
+from fencepost.analysis.checks.invariants.share_acknowledgements_kept import ShareAcknowledgementsKept
+from fencepost.analysis.checks.invariants.share_delivery_limit import ShareDeliveryLimit
+from fencepost.analysis.checks.invariants.share_locks_exclusive import ShareLocksExclusive
+from fencepost.analysis.checks.invariants.share_no_record_skipped import ShareNoRecordSkipped
 from fencepost.analysis.checks.invariants.single_value_per_offset import SingleValuePerOffset
 from fencepost.analysis.checks.invariants.transactions_atomic import TransactionsAtomic
 from fencepost.analysis.checks.invariants.valid_fetcher import OneWriterPerLog
@@ -95,10 +102,17 @@ _NAMED: tuple[type[Invariant], ...] = (
     IsrHasAllCommitted,
     OneOwnerPerGeneration,
     OneOwnerAtATime,
+    EveryPartitionAssigned,
+    MemberEpochsNeverGoBack,
     CommittedOffsetsKept,
     CommitsFencedByGeneration,
+    CommitsFencedByMemberEpoch,
     WorkedAtLeastOnce,
     WorkedAtMostOnce,
+    ShareNoRecordSkipped,
+    ShareAcknowledgementsKept,
+    ShareLocksExclusive,
+    ShareDeliveryLimit,
     TransactionsAtomic,
     AbortedNeverRead,
     ReadCommittedBelowLso,

@@ -39,6 +39,16 @@ class ConsumerAssigned(TraceEvent, frozen=True):
     partitions: tuple[str, ...]
     client: str = ""
     connection: int = 0
+    coordinator_epoch: int = -1
+
+
+class ConsumerGroupStable(TraceEvent, frozen=True):
+    """Every member of a KIP-848 group has its target. `assigned` lists the partitions of one member after another."""
+
+    group: str
+    epoch: int
+    subscribed: tuple[str, ...]
+    assigned: tuple[str, ...]
 
 
 class ConsumerReported(TraceEvent, frozen=True):
@@ -65,6 +75,8 @@ class OffsetCommitAsked(TraceEvent, frozen=True):
     partition: int
     offset: int
     client: str = ""
+    member: str = ""
+    generation: int = -1
 
 
 class OffsetCommitted(TraceEvent, frozen=True):

@@ -1,6 +1,6 @@
 """Trace events of share groups (KIP-932).
 
-A partition's leader emits all but the last. `clock_ms` is its monotonic clock, by which it times acquisition locks.
+Leaders time acquisition locks by their monotonic clocks, which `clock_ms` reports.
 """
 
 from __future__ import annotations
@@ -9,27 +9,30 @@ from fencepost.base.trace.event import TraceEvent
 
 
 class ShareEvent(TraceEvent, frozen=True):
-    """The fields that identify a share partition, and the leader epoch in which a broker serves it."""
+    """The fields that identify a share partition: one partition as one group consumes it."""
 
     group: str
     topic: str
+    topic_id: str
     partition: int
-    leader_epoch: int
+
+
+class ShareStateReset(ShareEvent, frozen=True):
+    """An administrator moves a share partition's start offset, or deletes its state."""
 
 
 class SharePartitionLoaded(ShareEvent, frozen=True):
-    """The leader read the group's state from the share coordinator. No record is locked.
+    """The leader read the group's state from the share coordinator. No record is locked."""
 
-    `state_epoch` increases when an administrator moves the start offset.
-    """
-
+    leader_epoch: int
     start_offset: int
-    state_epoch: int
+    log_end_offset: int
 
 
 class ShareRecordsAcquired(ShareEvent, frozen=True):
     """The leader locked offsets for a member. `lock_ms` and `delivery_limit` are the configs in effect."""
 
+    leader_epoch: int
     member: str
     first_offset: int
     last_offset: int
@@ -45,6 +48,7 @@ class ShareRecordsAcknowledged(ShareEvent, frozen=True):
     The event repeats with `is_confirmed` when the leader responds to the member without an error.
     """
 
+    leader_epoch: int
     member: str
     first_offset: int
     last_offset: int
@@ -57,12 +61,14 @@ class ShareRecordsAcknowledged(ShareEvent, frozen=True):
 class ShareSessionClosed(ShareEvent, frozen=True):
     """A member ended its session, which releases its locks."""
 
+    leader_epoch: int
     member: str
 
 
 class ShareStartOffsetStored(ShareEvent, frozen=True):
     """The share coordinator stored a new start offset. The group never receives an earlier record."""
 
+    leader_epoch: int
     start_offset: int
 
 

@@ -115,16 +115,19 @@ class ShareConsumer:
         await self._background.changed.wait_for(lambda: not any(one.is_committing for one in sessions))
         return self._errors
 
-    async def lag(self, partitions: Sequence[TopicPartition], timeout_ms: int | None = None) -> int | None:
-        """Return how many records the group has yet to finish, or None if that is unknown (Java: in `Admin`)."""
+    async def start_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
+        """Return the offsets below which the group has finished, if it has any (Java: `listShareGroupOffsets`)."""
         request = {"groups": [{"group_id": self._config.group_id, "topics": by_topic(partitions, "topic_name")}]}
-        async with self._background.time_limit("lag", timeout_ms):
-            await self._coordinator.wait()
-            (group,) = (await self._coordinator.request(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, request)).groups
+        await self._coordinator.wait()
+        (group,) = (await self._coordinator.request(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, request)).groups
         if group.error_code:
             raise BrokerError(group.error_code, group.error_message)
-        lags = [-1 if one.error_code else getattr(one, "lag", -1) for topic in group.topics for one in topic.partitions]
-        return sum(lags) if len(lags) == len(partitions) and min(lags, default=0) >= 0 else None
+        return {
+            TopicPartition(topic.topic_name, one.partition_index): one.start_offset
+            for topic in group.topics
+            for one in topic.partitions
+            if not one.error_code and one.start_offset >= 0
+        }
 
     async def close(self, timeout_ms: int = CLOSE_TIMEOUT_MS) -> None:
         """Send the acknowledgements, release all other records, and leave the group."""

@@ -33,6 +33,7 @@ NOT_EXPLORED = ("steps", "expect", "variants", "only", "lesson", "incident", "fo
 """What a scenario says about its own schedule."""
 
 COORDINATED_COUNTS = ("offsets.topic.num.partitions", "transaction.state.log.num.partitions")
+SHARE_STATE_COUNT = "share.coordinator.state.topic.num.partitions"
 
 ALWAYS_PROMISED = (
     "one-leader-per-epoch",
@@ -41,6 +42,10 @@ ALWAYS_PROMISED = (
     "consumers-below-high-watermark",
 )
 GROUPS_PROMISED = ("one-owner-per-generation", "commits-fenced-by-generation")
+KIP_848_PROMISED = ("every-partition-assigned", "commits-fenced-by-member-epoch")
+KIP_848_KEPT = ("one-owner-at-a-time", "member-epochs-never-go-back")
+SHARES_PROMISED = ("share-locks-exclusive", "share-delivery-limit")
+SHARES_KEPT = ["share-acknowledgements-kept", "share-no-record-skipped"]
 TRANSACTIONS_PROMISED = ("read-committed-below-lso",)
 TRANSACTIONS_SETTLED = ["transactions-atomic", "aborted-never-read", "no-stuck-lso"]
 
@@ -62,6 +67,9 @@ class Guarantees:
     keeps_transactions: bool = False
     keeps_latest_values: bool = False
     survives_blackout: bool = False
+    has_kip_848: bool = False
+    has_shares: bool = False
+    keeps_shares: bool = False
 
 
 def explored(document: Document, seed: int) -> Document:
@@ -83,11 +91,12 @@ def explored(document: Document, seed: int) -> Document:
     swarm = ScheduleGenerator(plan, Random(f"{seed}/explore"), duration_s, promises.losses_max)
     changed["steps"] = swarm.steps(survives_blackout=promises.survives_blackout)
     cluster: Document = changed.get("cluster", {})
+    counts = (*COORDINATED_COUNTS, SHARE_STATE_COUNT) if promises.has_shares else COORDINATED_COUNTS
     changed["cluster"] = {
         **cluster,
         **({} if scenario.programs else {"network": {**cluster.get("network", {}), **swarm.network()}}),
         # One partition each, so that faults can be aimed at its leader.
-        "config": {**dict.fromkeys(COORDINATED_COUNTS, 1), **cluster.get("config", {})},
+        "config": {**dict.fromkeys(counts, 1), **cluster.get("config", {})},
     }
     changed["clients"] = {
         name: client
@@ -104,6 +113,7 @@ def guarantees_of(plan: Plan) -> Guarantees:
     setting = replace(setting_of(plan), legacy=())
     clients = plan.clients.values()
     has_groups = any(client.group is not None for client in clients)
+    has_shares = any(client.share_group is not None for client in clients)
     has_transactions = any(client.is_transactional for client in clients)
     topics = {name: _within_a_run(topic) for name, topic in setting.topics.items()}
     internal = _internal_topics(plan, setting.default_topic)
@@ -143,6 +153,9 @@ def guarantees_of(plan: Plan) -> Guarantees:
         keeps_transactions=has_transactions and keeps_all,
         keeps_latest_values=is_compacted and no_lost_acks and not plan.programs,
         survives_blackout=survives_blackout,
+        has_kip_848=any(client.has_member_epochs and client.group is not None for client in clients),
+        has_shares=has_shares,
+        keeps_shares=has_shares and keeps_all,
     )
 
 
@@ -154,11 +167,14 @@ def _internal_topics(plan: Plan, default: TopicSetting) -> list[TopicSetting]:
     """Return the settings of the coordinators' topics that the plan's clients depend on."""
     broker, clients = Configs.of(plan.cluster.properties, plan.cluster.profile), plan.clients.values()
     topics = []
-    if plan.programs or any(client.commits_offsets for client in clients):
+    if plan.programs or any(client.commits_offsets or client.share_group for client in clients):
         topics.append(replace(default, replication_factor=broker.integer("offsets.topic.replication.factor")))
     if plan.programs or any(client.is_transactional for client in clients):
         factor = broker.integer("transaction.state.log.replication.factor")
         topics.append(TopicSetting(factor, broker.integer("transaction.state.log.min.isr")))
+    if any(client.share_group for client in clients):
+        factor = broker.integer("share.coordinator.state.topic.replication.factor")
+        topics.append(TopicSetting(factor, broker.integer("share.coordinator.state.topic.min.isr")))
     return topics
 
 
@@ -170,9 +186,13 @@ def expectations(promises: Guarantees) -> list[Document]:
     checks += [{"id": name, "always": name} for name in GROUPS_PROMISED if promises.has_groups]
     checks += [{"id": name, "always": name} for name in TRANSACTIONS_PROMISED if promises.has_transactions]
     checks += [{"id": name, "always": name} for name in ["committed-offsets-kept"] if promises.keeps_offsets]
+    checks += [{"id": name, "always": name} for name in KIP_848_PROMISED if promises.has_kip_848]
+    checks += [{"id": name, "always": name} for name in KIP_848_KEPT if promises.has_kip_848 and promises.keeps_offsets]
+    checks += [{"id": name, "always": name} for name in SHARES_PROMISED if promises.has_shares]
     finals = ["no-lost-acks"] if promises.no_lost_acks else []
     finals += ["no-duplicates", "per-partition-order"] if promises.exactly_once_in_order else []
     finals += TRANSACTIONS_SETTLED if promises.keeps_transactions else []
+    finals += SHARES_KEPT if promises.keeps_shares else []
     finals += ["copied-exactly-once"] if promises.copies else []
     finals += ["compaction-keeps-the-latest"] if promises.keeps_latest_values else []
     # A stalled client library is reported, but is not what exploring the brokers looks for.

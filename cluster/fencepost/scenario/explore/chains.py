@@ -15,7 +15,7 @@ from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 
-OFFSETS, TRANSACTIONS = "__consumer_offsets-0", "__transaction_state-0"
+OFFSETS, TRANSACTIONS, SHARE_STATE = "__consumer_offsets-0", "__transaction_state-0", "__share_group_state-0"
 
 CHAIN_SESSIONS = 7
 """The approximate length of a chain, in broker session timeouts."""
@@ -34,11 +34,14 @@ class ChainGenerator:
             name: one
             for name, one in plan.clients.items()
             # A condition cannot name an ID that contains a closing parenthesis.
-            if (one.is_transactional or one.group) and ")" not in (one.group or one.transactional_id or "")
+            if (one.is_transactional or one.group or one.share_group)
+            and ")" not in (one.group or one.transactional_id or "")
         }
         configs = Configs.of(plan.cluster.properties, plan.cluster.profile)
         self._session_ms = min(configs.integer("broker.session.timeout.ms"), steps.duration_ms // 4)
         self._lag_ms = configs.integer("replica.lag.time.max.ms")
+        self._member_session_ms = configs.integer("group.consumer.session.timeout.ms")
+        self._lock_ms = configs.integer("group.share.record.lock.duration.ms")
         self._election_ms = configs.integer("controller.quorum.election.timeout.ms")
         self.count = max(1, steps.duration_ms // (CHAIN_SESSIONS * self._session_ms))
         """How many chains fit into the run."""
@@ -126,16 +129,17 @@ class ChainGenerator:
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         is_transactions = client.is_transactional and (not client.commits_offsets or self._rng.random() < 0.7)
-        partition = TRANSACTIONS if is_transactions else OFFSETS
+        partition = TRANSACTIONS if is_transactions else SHARE_STATE if client.share_group else OFFSETS
         last = self._delay_replication(at_ms, partition)
         if client.is_transactional:
             if self._rng.random() < 0.7:
                 markers = {"hold": f"leader({TRANSACTIONS}) -> brokers", "apis": ["WriteMarkers"]}
                 self._steps.at(at_ms, markers, self._sessions(2, 5))
             last = self._steps.when(last, self._transaction_event(name))
-        elif self._rng.random() < 0.5:
+        elif client.group and self._rng.random() < 0.5:
             left = self._steps.at(at_ms, {"restart": name})
-            state = self._rng.choice(("PreparingRebalance", "CompletingRebalance"))
+            states = ("Reconciling",) if client.has_member_epochs else ("PreparingRebalance", "CompletingRebalance")
+            state = self._rng.choice(states)
             last = self._steps.when(left, f"group-state({client.group}) == {state}")
         delay_ms = self._sessions(0.02, 2)
         self._steps.after(last, delay_ms, self._strike_leader(partition), self._sessions(1, 4))
@@ -147,13 +151,19 @@ class ChainGenerator:
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         config = "transaction.timeout.ms" if client.is_transactional else "session.timeout.ms"
-        lasts_ms = int(client.config.get(config, CLIENT_TIMEOUT_MS)) * self._rng.uniform(1, 1.5)
+        timeout_ms = int(client.config.get(config, CLIENT_TIMEOUT_MS))
+        if client.has_member_epochs:
+            timeout_ms = self._lock_ms if client.share_group else self._member_session_ms
+        lasts_ms = timeout_ms * self._rng.uniform(1, 1.5)
         if self._rng.random() < 0.6:  # holding one API stops it at an exact point of the protocol
-            apis = ["OffsetCommit", "Heartbeat"] if client.group else ["Produce", "EndTxn"]
+            heartbeat = "ConsumerGroupHeartbeat" if client.has_member_epochs else "Heartbeat"
+            apis = ["OffsetCommit", heartbeat] if client.group else ["Produce", "EndTxn"]
+            apis = ["ShareFetch", "ShareAcknowledge", "ShareGroupHeartbeat"] if client.share_group else apis
             apis += ["AddOffsetsToTxn", "TxnOffsetCommit"] if client.transact else []
             self._steps.at(at_ms, {"hold": f"{name} -> brokers", "apis": [self._rng.choice(apis)]}, lasts_ms)
             return
         is_busy = self._transaction_event(name) if client.is_transactional else f"lag(group:{client.group}) > 0"
+        is_busy = f"lag({name}) > 0" if client.share_group else is_busy
         busy = self._steps.when(self._steps.note(at_ms, f"Wait until {name} is busy"), is_busy)
         fault = {self._rng.choice(("pause", "isolate")): name}
         self._steps.after(busy, log_uniform(self._rng, 1, 200), fault, lasts_ms)

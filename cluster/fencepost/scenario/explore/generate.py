@@ -11,7 +11,7 @@ from collections.abc import Callable
 from random import Random
 
 from fencepost.base.fault_catalogue import BY_VERB
-from fencepost.scenario.explore.chains import OFFSETS, TRANSACTIONS, ChainGenerator
+from fencepost.scenario.explore.chains import OFFSETS, SHARE_STATE, TRANSACTIONS, ChainGenerator
 from fencepost.scenario.explore.steps import STRIKES, LossBudget, StepList, log_uniform
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
@@ -207,5 +207,6 @@ def coordinated_partitions(scenario: Scenario) -> list[str]:
     clients = scenario.clients.values()
     has_transactions = any(client.is_transactional for client in clients)
     has_groups = any(client.commits_offsets for client in clients)
+    has_shares = any(client.share_group for client in clients)
     found = [TRANSACTIONS] if has_transactions else []
-    return found + ([OFFSETS] if has_groups else [])
+    return found + ([OFFSETS] if has_groups or has_shares else []) + ([SHARE_STATE] if has_shares else [])

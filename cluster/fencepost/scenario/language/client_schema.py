@@ -212,6 +212,11 @@ class Client(Strict):
         return self.config.get("auto.offset.reset", "latest" if is_java_default else "earliest")
 
     @property
+    def has_member_epochs(self) -> bool:
+        """Whether it is a member of a KIP-848 group or a share group."""
+        return self.share_group is not None or self.config.get("group.protocol", "").lower() == "consumer"
+
+    @property
     def commits_offsets(self) -> bool:
         """Whether it uses a group coordinator."""
         return self.transact is not None or self.group is not None

@@ -84,6 +84,7 @@ def internal_topics(scenario: Scenario) -> dict[str, int]:
     counts = {
         "__consumer_offsets": "offsets.topic.num.partitions",
         "__transaction_state": "transaction.state.log.num.partitions",
+        "__share_group_state": "share.coordinator.state.topic.num.partitions",
     }
     configs = scenario.cluster.config
     return {name: int(configs.get(config, DEFINITIONS[config].default)) for name, config in counts.items()}

@@ -11,10 +11,12 @@ import math
 from random import Random
 
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import PROBE
 from fencepost.base.trace.events import ConsumerPlaced
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.units import US_PER_SECOND
-from fencepost.client.consumer.config import ShareConsumerConfig
+from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig
+from fencepost.client.consumer.consumer import Consumer
 from fencepost.client.consumer.records import ConsumerRecord
 from fencepost.client.consumer.share_consumer import ShareConsumer
 from fencepost.client.consumer.share_session import AcknowledgeType
@@ -25,7 +27,7 @@ from fencepost.scenario.language.keyed_records import name_of
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import OFFSET_TIMEOUT_S, POLL_MS
 from fencepost.scenario.workloads.group_consumers import RESTART_DELAY_S
-from fencepost.scenario.workloads.libraries import RETRY_S
+from fencepost.scenario.workloads.libraries import RETRY_S, error_name
 from fencepost.scenario.workloads.libraries.java_consumer import connection_of
 from fencepost.scenario.workloads.records import POISON
 
@@ -122,8 +124,30 @@ class ShareGroupConsumer(Workload):
     async def _check_recovery(self, consumer: ShareConsumer) -> None:
         waiting = [one for one in consumer.assignment() if one.partition not in self._advanced]
         try:
-            lag = await consumer.lag(waiting, int(OFFSET_TIMEOUT_S * 1000)) if waiting else 0
-        except ClientError as error:
-            self.problem = f"cannot find its group's lag in {self.client.topic}: {error.name}"
+            async with asyncio.timeout(OFFSET_TIMEOUT_S):
+                starts = await consumer.start_offsets(waiting) if waiting else {}
+                behind = [one for one in waiting if one not in starts] or await self._with_records(starts)
+        except (ClientError, TimeoutError) as error:
+            self.problem = f"cannot find its group's position in {self.client.topic}: {error_name(error)}"
         else:
-            self.problem = "" if lag == 0 else f"receives nothing from {', '.join(map(str, waiting))}"
+            self.problem = f"makes no progress on {behind[0]}" if behind else ""
+
+    async def _with_records(self, starts: dict[TopicPartition, int]) -> list[TopicPartition]:
+        """Return a partition with records from its start offset on. Transaction markers alone are not lag."""
+        if not starts:
+            return []
+        properties = {"isolation.level": "read_committed", "auto.offset.reset": "earliest"}
+        probe = Consumer(*connection_of(ConsumerConfig, self.target, PROBE, properties))
+        try:
+            ends = await probe.end_offsets(starts)
+            unread = [partition for partition, start in starts.items() if start < ends[partition]]
+            probe.assign(unread)
+            for partition in unread:
+                probe.seek(partition, starts[partition])
+            for partition in unread:
+                while await probe.position(partition) < ends[partition]:
+                    if records := await probe.poll(POLL_MS):
+                        return [TopicPartition(records[0].topic, records[0].partition)]
+            return []
+        finally:
+            await probe.close(0)

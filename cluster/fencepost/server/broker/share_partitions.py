@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -20,6 +21,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.protocol.records import iterate_headers
 from fencepost.server.broker.deadlines import Deadline
 from fencepost.server.broker.share_states import ShareHost, read_state, write_state
+from fencepost.server.broker.share_trace import ShareTrace
 from fencepost.server.replication import READ_COMMITTED, Partition, ReadOutcome
 from fencepost.server.share import (
     Acknowledgement,
@@ -67,6 +69,7 @@ class HostedSharePartition:
 
         self._is_refreshing = False
         self._context = context
+        self._trace = ShareTrace(context, key, partition)
         self._share: SharePartition | None = None
         self._state_epoch = 0
         self._saving = asyncio.Lock()
@@ -100,6 +103,8 @@ class HostedSharePartition:
             self._share = SharePartition(
                 replace(state, leader_epoch=self.leader_epoch), share_limits(self._context, self.key.group_id)
             )
+            if self.is_current:
+                self._trace.loaded(state.start_offset, self.partition.log_end_offset)
 
     @property
     def is_ready(self) -> bool:
@@ -195,14 +200,11 @@ class HostedSharePartition:
             end = header.next_offset
             ends.append((end - 1, position + header.size_bytes))
         share.archive_gaps(read_at, ranges, end)
+        now_ms = self._context.clock.monotonic_ms()
         acquired = share.acquire(
-            member,
-            ranges,
-            limits.max_records,
-            self._context.clock.monotonic_ms(),
-            batch_size=limits.batch_size,
-            is_strict=limits.is_strict,
+            member, ranges, limits.max_records, now_ms, batch_size=limits.batch_size, is_strict=limits.is_strict
         )
+        self._trace.acquired(member, acquired, share.limits, now_ms)
         if not acquired:
             return NO_BATCHES
         self._arm()
@@ -214,14 +216,20 @@ class HostedSharePartition:
         """Apply a member's acknowledgements, and return once they are persisted."""
         share = self._share
         assert share is not None, "the share partition must be loaded"
-        error = share.acknowledge(member, acknowledgements, self._context.clock.monotonic_ms())
-        if error is not ErrorCode.NONE:
-            return error
-        return await self._changed()
+        now_ms = self._context.clock.monotonic_ms()
+        trace = partial(self._trace.acknowledged, member, acknowledgements, share.start_offset, share.limits, now_ms)
+        error = share.acknowledge(member, acknowledgements, now_ms)
+        if error is ErrorCode.NONE:
+            trace(is_confirmed=False)
+            error = await self._changed()
+        if error is ErrorCode.NONE:
+            trace(is_confirmed=True)
+        return error
 
     async def release_acquired_records(self, member: str) -> None:
         """Release the records of a member that has closed its session."""
         if self._share is not None and self._share.release_acquired_records(member):
+            self._trace.session_closed(member)
             await self._changed()
 
     def when_released(self, wake: Callable[[], None]) -> Callable[[], None]:
@@ -244,11 +252,12 @@ class HostedSharePartition:
             if not self.is_current or self._share is None:
                 return ErrorCode.NOT_LEADER_OR_FOLLOWER
             try:
-                await write_state(self._context, self.key, self._share.state)
+                stored = await write_state(self._context, self.key, self._share.state)
             except KafkaError as error:
                 log.warning("%s: could not persist acknowledgements: %s", self.key.text, error)
                 self.drop()
                 return _client_error(error.code)
+            self._trace.stored(stored.start_offset)
         return ErrorCode.NONE
 
     def _wake(self) -> None:

@@ -9,8 +9,9 @@ from uuid import UUID
 
 from fencepost.base.decisions import Decision
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_OFFSET, NodeId
+from fencepost.base.ids import NO_OFFSET, NodeId, id_text
 from fencepost.base.moments import Moment
+from fencepost.base.trace.shares import ShareStateReset
 from fencepost.rpc import sharing_pb2 as rpc
 from fencepost.server.broker.coordinator import SHARE_GROUP_STATE, CoordinatorHost, CoordinatorRuntime
 from fencepost.server.broker.topic_creation import TopicHost, ensure_topic
@@ -80,6 +81,7 @@ async def write_state(context: ShareHost, key: SharePartitionKey, state: ShareSt
 
 async def initialize_state(context: ShareHost, key: SharePartitionKey, start_offset: int) -> None:
     """Reset a share partition to a start offset. Raises KafkaError."""
+    _trace_reset(context, key)
     await _call_with_retries(
         context, key, "BeginState", rpc.BeginStateRequest(partition=_name(key), start_offset=start_offset)
     )
@@ -87,7 +89,13 @@ async def initialize_state(context: ShareHost, key: SharePartitionKey, start_off
 
 async def delete_state(context: ShareHost, key: SharePartitionKey) -> None:
     """Delete a share partition's state. Raises KafkaError."""
+    _trace_reset(context, key)
     await _call_with_retries(context, key, "DeleteState", rpc.DeleteStateRequest(partition=_name(key)))
+
+
+def _trace_reset(context: ShareHost, key: SharePartitionKey) -> None:
+    if context.tracer.enabled and (topic := context.image().topic_by_id(key.topic_id)):
+        context.tracer.emit(ShareStateReset(key.group_id, topic.name, id_text(key.topic_id), key.partition))
 
 
 async def _call_with_retries(context: ShareHost, key: SharePartitionKey, method: str, request: Any) -> ShareState:

@@ -132,6 +132,9 @@ class GroupShard(Shard):
             if self._tracer.enabled:
                 for event in _change_events(self._groups.get(group_id), group):
                     self._tracer.emit(event)
+                if isinstance(group, ConsumerGroup):
+                    for event in group.stable_events(self._groups.get(group_id), self._topics()):
+                        self._tracer.emit(event)
             self._put(group_id, group)
 
     def traced(self) -> Iterator[TraceEvent]:

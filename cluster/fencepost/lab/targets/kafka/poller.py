@@ -40,7 +40,7 @@ _CLIENT, _DEBUGGER = -1, -2
 QUORUM_REQUEST = {"topics": [{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}]}
 
 
-_INTERNAL_TOPICS = ("__consumer_offsets", "__transaction_state")
+_INTERNAL_TOPICS = ("__consumer_offsets", "__transaction_state", "__share_group_state")
 _VERSIONS = {
     ApiKey.DESCRIBE_GROUPS: 5,
     ApiKey.DESCRIBE_QUORUM: 1,

@@ -51,6 +51,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
             HeartbeatResponse(ErrorCode.INVALID_REQUEST, "GroupId can't be empty.", message.member_id)
         )
     heartbeat = _heartbeat_of(context, request, message)
+    coordinator_epoch = context.groups.epoch_of(group_id)
     try:
         result: HeartbeatResponse = await context.groups.submit(
             group_id, lambda shard, token, now: shard.consumer_heartbeat(token, group_id, heartbeat, now)
@@ -59,7 +60,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         return heartbeat_fields(HeartbeatResponse(error.code, error.message or None, message.member_id))
     if context.tracer.enabled and result.assignment is not None:
         partitions = tuple(map(str, named(result.assignment, context.image())))
-        client = request.client_id or "", request.connection
+        client = request.client_id or "", request.connection, coordinator_epoch
         context.tracer.emit(ConsumerAssigned(group_id, result.member_id, result.member_epoch, partitions, *client))
     return heartbeat_fields(result)
 

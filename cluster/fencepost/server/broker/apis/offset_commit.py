@@ -97,7 +97,9 @@ async def _commit(
     version, client = request.version, request.client_id or ""
     if context.tracer.enabled:
         for key, commit in commits.items():
-            context.tracer.emit(OffsetCommitAsked(group_id, *key, commit.offset, client))
+            context.tracer.emit(
+                OffsetCommitAsked(group_id, *key, commit.offset, client, identity.member_id, identity.generation)
+            )
     epoch = context.groups.epoch_of(group_id)
     try:
         errors: dict[TopicPartition, ErrorCode] = await context.groups.submit(

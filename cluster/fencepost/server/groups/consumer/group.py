@@ -10,12 +10,14 @@ from msgspec.structs import replace
 from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
 from fencepost.base.regexes import matching
+from fencepost.base.trace.events import TraceEvent
+from fencepost.base.trace.groups import ConsumerGroupStable
 from fencepost.server.groups.assignors import ASSIGNORS, PartitionCounts, Subscriber
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState
 from fencepost.server.groups.modern import JOIN_EPOCH, GroupRecordTypes, ModernGroup
 from fencepost.server.groups.operation import Topics
-from fencepost.server.groups.partitions import Partitions, TopicIdPartition
+from fencepost.server.groups.partitions import Partitions, TopicIdPartition, named
 from fencepost.server.groups.record_codec import RecordType, write_key
 from fencepost.server.groups.requests import MemberIdentity
 from fencepost.server.groups.settings import GroupSettings
@@ -56,6 +58,20 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
     def has_only_classic_members(self) -> bool:
         """Whether no member uses the consumer protocol."""
         return all(member.is_classic for member in self.members.values())
+
+    def stable_events(self, before: object, topics: Topics) -> Iterator[TraceEvent]:
+        """Yield an event if the group has become stable, or has stayed so with other members or topics."""
+        if self.state is not ConsumerGroupState.STABLE or self.topics_seen != topics.version:
+            return
+        if not isinstance(before, ConsumerGroup) or before._stable_basis() != self._stable_basis():
+            found = topics.image.topics
+            names = [name for name in self.subscribed_topics() if name in found]
+            subscribed = [f"{name}-{number}" for name in names for number in range(len(found[name].partitions))]
+            assigned = [str(one) for member in self.members.values() for one in named(member.assigned, topics.image)]
+            yield ConsumerGroupStable(self.group_id, self.epoch, tuple(subscribed), tuple(assigned))
+
+    def _stable_basis(self) -> object:
+        return self.state, self.epoch, self.topics_seen, self.members.keys()
 
     def owned_by_others(self, member_id: str) -> Partitions:
         """Return the partitions that other members own or have yet to revoke."""

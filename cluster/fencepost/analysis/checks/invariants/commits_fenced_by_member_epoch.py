@@ -1,0 +1,90 @@
+"""commits-fenced-by-member-epoch: a KIP-848 member cannot commit offsets in an earlier epoch, or after its removal.
+
+A commit is evaluated as of its arrival. The response waits for replication, and the group can change meanwhile.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from fencepost.analysis.checks.evidence import Evidence
+from fencepost.analysis.checks.invariant import Invariant, Violation
+from fencepost.analysis.checks.subjects import Subject
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
+from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, OffsetCommitAsked, OffsetCommitted
+from fencepost.base.trace.selection import select
+
+_Commit = tuple[str, str, int, str, int, int]
+
+
+def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
+    return event.group, event.client, event.generation, event.topic, event.partition, event.offset
+
+
+def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    members = set()
+    for traced in select(evidence.trace, ConsumerAssigned, OffsetCommitAsked):
+        if isinstance(event := traced.event, ConsumerAssigned):
+            members.add((event.group, event.member))
+        elif isinstance(event, OffsetCommitAsked) and (event.group, event.member) in members:
+            yield traced.time_us, 1
+
+
+@dataclass(slots=True)
+class _Coordinator:
+    """What one broker knows. `oldest_epochs` has the oldest epoch in which each member may commit."""
+
+    oldest_epochs: dict[tuple[str, str], int] = field(default_factory=dict)
+    valid: Counter[_Commit] = field(default_factory=Counter)
+    fenced: dict[_Commit, None] = field(default_factory=dict)
+
+
+class CommitsFencedByMemberEpoch(Invariant):
+    """Classifies each commit request, and reports a fenced one that succeeds."""
+
+    name = "commits-fenced-by-member-epoch"
+    subject = Subject("KIP-848 offset commit", _commits_of_members)
+    kinds = (
+        ConsumerAssigned.kind,
+        ConsumerGone.kind,
+        CoordinatorUnloaded.kind,
+        NodeStarted.kind,
+        OffsetCommitAsked.kind,
+        OffsetCommitted.kind,
+    )
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._coordinators: dict[str, _Coordinator] = {}
+
+    def on_event(self, traced: Traced) -> None:
+        """Follow the members' epochs, and match responses with requests."""
+        event, known = traced.event, self._coordinators.setdefault(traced.node, _Coordinator())
+        if isinstance(event, ConsumerAssigned):
+            key = event.group, event.member
+            known.oldest_epochs[key] = max(event.epoch, known.oldest_epochs.get(key, 0))
+        elif isinstance(event, ConsumerGone):
+            if (event.group, event.member) in known.oldest_epochs:  # it rejoins in a later epoch, if at all
+                known.oldest_epochs[event.group, event.member] += 1
+        elif isinstance(event, OffsetCommitAsked):
+            if 0 <= event.generation < known.oldest_epochs.get((event.group, event.member), 0):
+                known.fenced[_commit_of(event)] = None
+            else:
+                known.valid[_commit_of(event)] += 1
+        elif isinstance(event, OffsetCommitted):
+            self._on_committed(traced, event, known)
+        else:  # its log may lack some of what it knew
+            del self._coordinators[traced.node]
+
+    def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _Coordinator) -> None:
+        commit = _commit_of(event)
+        pending = known.valid.pop(commit, 0)
+        if pending > 1:
+            known.valid[commit] = pending - 1
+        elif not pending and commit in known.fenced:
+            message = f"{event.group} accepts offset {event.offset} from {event.client} in old epoch {event.generation}"
+            partition = TopicPartition(event.topic, event.partition)
+            self.violated(Violation(traced.time_us, message, partition, event.offset))

@@ -1,0 +1,30 @@
+"""every-partition-assigned: in a stable KIP-848 group, each subscribed partition is assigned to exactly one member."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from fencepost.analysis.checks.invariant import Invariant, Violation
+from fencepost.analysis.checks.subjects import each
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.events import Traced
+from fencepost.base.trace.groups import ConsumerGroupStable
+
+
+class EveryPartitionAssigned(Invariant):
+    """Checks each completed rebalance."""
+
+    name = "every-partition-assigned"
+    subject = each("stable KIP-848 assignment", ConsumerGroupStable, persists=True)
+    kinds = (ConsumerGroupStable.kind,)
+
+    def on_event(self, traced: Traced) -> None:
+        """Compare the members' partitions with the subscribed ones."""
+        event = traced.event
+        assert isinstance(event, ConsumerGroupStable)
+        owners, subscribed = Counter(event.assigned), set(event.subscribed)
+        for name in dict.fromkeys((*event.subscribed, *event.assigned)):
+            if name not in subscribed or owners[name] != 1:
+                problem = f"has {owners[name]} owners" if name in subscribed else "is assigned without a subscription"
+                message = f"{event.group} is stable in epoch {event.epoch}, but {name} {problem}"
+                self.violated(Violation(traced.time_us, message, TopicPartition.parse(name)))
