@@ -22,7 +22,7 @@ from fencepost.server.transactions import rules
 from fencepost.server.transactions.transaction import Transaction
 
 
-def _respond_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
+def respond_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
     original = HostedShard._respond_when_committed
 
     def respond(hosted: HostedShard[Any], answers: Sequence[Any]) -> None:
@@ -36,12 +36,12 @@ def _respond_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
 
 def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:
     """A group coordinator responds before its record is committed."""
-    _respond_at_once(patch, CONSUMER_OFFSETS.name)
+    respond_at_once(patch, CONSUMER_OFFSETS.name)
 
 
 def write_markers_before_the_decision_is_durable(patch: pytest.MonkeyPatch) -> None:
     """A transaction coordinator writes markers before PrepareCommit is committed."""
-    _respond_at_once(patch, TRANSACTION_STATE.name)
+    respond_at_once(patch, TRANSACTION_STATE.name)
 
 
 def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:

@@ -30,6 +30,8 @@ SCENARIOS = {
     "compaction": ("compaction-under-kills",),
     "groups": ("group-survives-its-coordinator",),
     "transactions": ("exactly-once-under-kills",),
+    "kip-848": ("kip-848-under-kills",),
+    "shares": ("share-group-under-kills",),
 }
 """The scenario for each feature, followed by its `--set` options."""
 

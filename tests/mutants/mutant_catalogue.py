@@ -27,6 +27,16 @@ from coordinator_mutants import (
     take_commits_of_a_lost_member,
     write_markers_before_the_decision_is_durable,
 )
+from modern_group_mutants import (
+    accept_a_stale_member_epoch,
+    archive_at_a_lock_timeout,
+    assign_before_the_revocation,
+    assign_unreplicated,
+    confirm_before_the_state_is_stored,
+    ignore_the_delivery_limit,
+    keep_the_target_when_a_member_leaves,
+    release_the_locks_of_all_members,
+)
 from mutant_hunt import Mutant
 from raft_mutants import (
     acknowledge_before_the_disk_has_it,
@@ -106,5 +116,15 @@ MUTANTS = (
     Mutant(forget_producer_epochs, "zombie-producer", "transactions-atomic", "transactions"),
     Mutant(serve_aborted_records, "transaction-coordinator-crash", "aborted-never-read", "transactions"),
     Mutant(read_to_the_high_watermark, "transaction-coordinator-crash", "read-committed-below-lso", "transactions"),
+    # KIP-848 groups
+    Mutant(assign_before_the_revocation, "members-come-and-go", "one-owner-at-a-time", "kip-848"),
+    Mutant(keep_the_target_when_a_member_leaves, "members-come-and-go", "every-partition-assigned", "kip-848"),
+    Mutant(accept_a_stale_member_epoch, "members-come-and-go", "commits-fenced-by-member-epoch", "kip-848"),
+    Mutant(assign_unreplicated, "rebalance-lost", "member-epochs-never-go-back", "kip-848"),
+    # share groups
+    Mutant(release_the_locks_of_all_members, "shared-partition", "share-locks-exclusive", "shares"),
+    Mutant(ignore_the_delivery_limit, "shared-partition", "share-delivery-limit", "shares"),
+    Mutant(archive_at_a_lock_timeout, "shared-partition", "share-no-record-skipped", "shares"),
+    Mutant(confirm_before_the_state_is_stored, "share-state-lost", "share-acknowledgements-kept", "shares"),
 )
 """Every mutant, grouped by the component that it breaks."""

@@ -57,8 +57,18 @@ class ShareTrace:
             for kind, run in groupby(types):
                 begin, end = max(end, start_offset), last + 1 if len(types) == 1 else end + len(list(run))
                 if begin < end:
-                    what = self._epoch, member, begin, end - 1, _TYPES[kind], now_ms, limits.lock_duration_ms
-                    self._tracer.emit(ShareRecordsAcknowledged(*self._identity, *what, is_confirmed=is_confirmed))
+                    event = ShareRecordsAcknowledged(
+                        *self._identity,
+                        leader_epoch=self._epoch,
+                        member=member,
+                        first_offset=begin,
+                        last_offset=end - 1,
+                        acknowledgement=_TYPES[kind],
+                        clock_ms=now_ms,
+                        lock_ms=limits.lock_duration_ms,
+                        is_confirmed=is_confirmed,
+                    )
+                    self._tracer.emit(event)
 
     def session_closed(self, member: str) -> None:
         """Report that a member's locks are released."""
