@@ -187,8 +187,13 @@ def test_new_leader_resumes_from_persisted_state() -> None:
     assert state.start_offset == 0 and StateBatch(1, 1, RecordState.ACKNOWLEDGED, 1) in state.batches
     after = SharePartition(state, LIMITS)
     acquired = after.acquire("m2", [(0, 5)], 10, 0)
-    assert [each.first_offset for each in acquired] == [0, 2] and acquired[-1].last_offset == 5
-    assert after.state.batches != state.batches
+    assert acquired == [Acquired(0, 0, 1), Acquired(2, 2, 1), Acquired(3, 3, 2), Acquired(4, 5, 1)]
+
+
+def test_leader_change_during_last_attempt_does_not_exceed_delivery_limit() -> None:
+    records = share(0, StateBatch(0, 0, RecordState.AVAILABLE, 1))
+    assert records.acquire("m1", [(0, 0)], 10, 0) == [Acquired(0, 0, 2)]
+    assert SharePartition(records.state, LIMITS).acquire("m2", [(0, 0)], 10, 0) == [Acquired(0, 0, 2)]
 
 
 @pytest.mark.parametrize("seed", range(60))

@@ -42,6 +42,14 @@ class ConsumerAssigned(TraceEvent, frozen=True):
     coordinator_epoch: int = -1
 
 
+class MemberEpochChanged(TraceEvent, frozen=True):
+    """A coordinator moved a KIP-848 member to another epoch. The change may not be committed yet."""
+
+    group: str
+    member: str
+    epoch: int
+
+
 class ConsumerGroupStable(TraceEvent, frozen=True):
     """Every member of a KIP-848 group has its target. `assigned` lists the partitions of one member after another."""
 

@@ -133,7 +133,7 @@ class GroupShard(Shard):
                 for event in _change_events(self._groups.get(group_id), group):
                     self._tracer.emit(event)
                 if isinstance(group, ConsumerGroup):
-                    for event in group.stable_events(self._groups.get(group_id), self._topics()):
+                    for event in group.progress_events(self._groups.get(group_id), self._topics()):
                         self._tracer.emit(event)
             self._put(group_id, group)
 

@@ -117,12 +117,14 @@ class SharePartition:
             delivery = self._deliveries[offset]
             is_acquired = delivery.state is RecordState.ACQUIRED
             state = RecordState.AVAILABLE if is_acquired else delivery.state
-            if batch is not None and (batch.state, batch.delivery_count) == (state, delivery.count):
+            # As in Kafka, an attempt is stored when it ends. Otherwise the next leader could exceed the delivery limit.
+            count = delivery.count - is_acquired
+            if batch is not None and (batch.state, batch.delivery_count) == (state, count):
                 batch = batch._replace(last_offset=offset)
                 continue
             if batch is not None:
                 yield batch
-            batch = StateBatch(offset, offset, state, delivery.count)
+            batch = StateBatch(offset, offset, state, count)
         if batch is not None:
             yield batch
 

@@ -14,7 +14,13 @@ from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import Subject
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
-from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, OffsetCommitAsked, OffsetCommitted
+from fencepost.base.trace.groups import (
+    ConsumerGone,
+    GroupStateChanged,
+    MemberEpochChanged,
+    OffsetCommitAsked,
+    OffsetCommitted,
+)
 from fencepost.base.trace.selection import select
 
 _Commit = tuple[str, str, int, str, int, int]
@@ -26,8 +32,8 @@ def _commit_of(event: OffsetCommitAsked | OffsetCommitted) -> _Commit:
 
 def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
     members = set()
-    for traced in select(evidence.trace, ConsumerAssigned, OffsetCommitAsked):
-        if isinstance(event := traced.event, ConsumerAssigned):
+    for traced in select(evidence.trace, MemberEpochChanged, OffsetCommitAsked):
+        if isinstance(event := traced.event, MemberEpochChanged):
             members.add((event.group, event.member))
         elif isinstance(event, OffsetCommitAsked) and (event.group, event.member) in members:
             yield traced.time_us, 1
@@ -35,9 +41,9 @@ def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 @dataclass(slots=True)
 class _Coordinator:
-    """What one broker knows. `oldest_epochs` has the oldest epoch in which each member may commit."""
+    """What one broker knows. `epochs` has the members of each group; one that was removed has None."""
 
-    oldest_epochs: dict[tuple[str, str], int] = field(default_factory=dict)
+    epochs: dict[str, dict[str, int | None]] = field(default_factory=dict)
     valid: Counter[_Commit] = field(default_factory=Counter)
     fenced: dict[_Commit, None] = field(default_factory=dict)
 
@@ -48,9 +54,10 @@ class CommitsFencedByMemberEpoch(Invariant):
     name = "commits-fenced-by-member-epoch"
     subject = Subject("KIP-848 offset commit", _commits_of_members)
     kinds = (
-        ConsumerAssigned.kind,
         ConsumerGone.kind,
         CoordinatorUnloaded.kind,
+        GroupStateChanged.kind,
+        MemberEpochChanged.kind,
         NodeStarted.kind,
         OffsetCommitAsked.kind,
         OffsetCommitted.kind,
@@ -63,14 +70,16 @@ class CommitsFencedByMemberEpoch(Invariant):
     def on_event(self, traced: Traced) -> None:
         """Follow the members' epochs, and match responses with requests."""
         event, known = traced.event, self._coordinators.setdefault(traced.node, _Coordinator())
-        if isinstance(event, ConsumerAssigned):
-            key = event.group, event.member
-            known.oldest_epochs[key] = max(event.epoch, known.oldest_epochs.get(key, 0))
+        if isinstance(event, MemberEpochChanged):
+            known.epochs.setdefault(event.group, {})[event.member] = event.epoch
         elif isinstance(event, ConsumerGone):
-            if (event.group, event.member) in known.oldest_epochs:  # it rejoins in a later epoch, if at all
-                known.oldest_epochs[event.group, event.member] += 1
+            known.epochs.setdefault(event.group, {})[event.member] = None
+        elif isinstance(event, GroupStateChanged):
+            if event.leader:  # its members continue in a classic group
+                known.epochs.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
-            if 0 <= event.generation < known.oldest_epochs.get((event.group, event.member), 0):
+            epoch = known.epochs.get(event.group, {}).get(event.member, event.generation)
+            if event.generation >= 0 and event.generation != epoch:
                 known.fenced[_commit_of(event)] = None
             else:
                 known.valid[_commit_of(event)] += 1

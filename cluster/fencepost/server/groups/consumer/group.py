@@ -11,7 +11,7 @@ from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
 from fencepost.base.regexes import matching
 from fencepost.base.trace.events import TraceEvent
-from fencepost.base.trace.groups import ConsumerGroupStable
+from fencepost.base.trace.groups import ConsumerGroupStable, MemberEpochChanged
 from fencepost.server.groups.assignors import ASSIGNORS, PartitionCounts, Subscriber
 from fencepost.server.groups.consumer.member import ConsumerMember
 from fencepost.server.groups.consumer.states import ConsumerGroupState
@@ -59,8 +59,12 @@ class ConsumerGroup(ModernGroup[ConsumerMember], frozen=True):
         """Whether no member uses the consumer protocol."""
         return all(member.is_classic for member in self.members.values())
 
-    def stable_events(self, before: object, topics: Topics) -> Iterator[TraceEvent]:
-        """Yield an event if the group has become stable, or has stayed so with other members or topics."""
+    def progress_events(self, before: object, topics: Topics) -> Iterator[TraceEvent]:
+        """Yield the members' new epochs, and the assignment if it is stable and the members or topics have changed."""
+        previous = before.members if isinstance(before, ConsumerGroup) else {}
+        for member_id, member in self.members.items():
+            if member_id not in previous or previous[member_id].epoch != member.epoch:
+                yield MemberEpochChanged(self.group_id, member_id, member.epoch)
         if self.state is not ConsumerGroupState.STABLE or self.topics_seen != topics.version:
             return
         if not isinstance(before, ConsumerGroup) or before._stable_basis() != self._stable_basis():
