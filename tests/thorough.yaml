@@ -15,6 +15,7 @@
 - {tests: tests/scenario/run/test_legacy_switches.py::test_the_mistake_does_harm, instead: tests/server/replication has the rules that these switches break}
 - {tests: tests/scenario/course/test_exercises.py, keeps: 3-each, instead: one exercise}
 - {tests: tests/mutants/test_mutants.py, keeps: vote-twice, instead: one mutant}
+- {tests: tests/scenario/workloads/test_share_workloads.py::test_bundled_scenario_replays, instead: shorter share group scenarios}
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}

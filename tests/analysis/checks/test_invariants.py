@@ -261,6 +261,11 @@ def test_every_invariant_is_held_against_a_broken_history() -> None:
         "read-committed-below-lso",
         "no-stuck-lso",
         "copied-exactly-once",
+        # tests/mutants/modern_group_mutants.py
+        "commits-fenced-by-member-epoch",
+        "every-partition-assigned",
+        "member-epochs-never-go-back",
+        *(name for name in INVARIANTS if name.startswith("share-")),
         # tests/scenario/run/test_evidence.py
         "clients-recover",
         "per-key-order",

@@ -102,7 +102,7 @@ def test_only_unacknowledged_records_are_redelivered_after_leader_change() -> No
         assert response.responses[0].partitions[0].current_leader.leader_id == 2
         broker.change_partition("orders", 0, leader=NodeId(1), leader_epoch=2)
         member.epoch = 0
-        assert await member.acquire() == [(2, 3, 2)], "the delivery count survives a leader change"
+        assert await member.acquire() == [(2, 3, 1)], "as in Kafka, an attempt in flight is not stored"
 
     on_share_broker(run)
 

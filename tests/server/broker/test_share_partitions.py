@@ -18,9 +18,9 @@ TOPIC = UUID(int=1)
 
 
 def test_failed_load_does_not_unload_newer_instance(monkeypatch: pytest.MonkeyPatch) -> None:
-    partition = SimpleNamespace(is_leader=True, leader_epoch=0)
+    partition = SimpleNamespace(is_leader=True, leader_epoch=0, topic_partition=SimpleNamespace(topic="orders"))
     image = SimpleNamespace(topic_by_id=lambda _: SimpleNamespace(name="orders", partitions=(None,)))
-    context: Any = SimpleNamespace(image=lambda: image, replicas=SimpleNamespace(get=lambda _: partition))
+    context: Any = SimpleNamespace(image=lambda: image, replicas=SimpleNamespace(get=lambda _: partition), tracer=None)
     key = SharePartitionKey("g", TOPIC, 0)
     may_fail = asyncio.Event()
 
