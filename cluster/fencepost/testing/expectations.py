@@ -62,8 +62,10 @@ def expectations(statements: Sequence[str], keywords: Mapping[str, Any]) -> list
     """Return the entries of a scenario's `expect:` that a call of `check` stands for. Raises TypeError."""
     if not all(isinstance(statement, str) for statement in statements):
         raise TypeError('check() takes invariants or conditions as strings, such as check("no-lost-acks")')
-    if not keywords:
-        return [{"id": _id(text), "finally": text} for text in dict.fromkeys(statements or (DEFAULT_CHECK,))]
+    if keywords.keys() <= {"topic", "client", "group"}:
+        scope = "".join(f" {key} {value}" for key, value in keywords.items())
+        texts = dict.fromkeys(statements or (DEFAULT_CHECK,))
+        return [{"id": _id(text + scope), "finally": text, **keywords} for text in texts]
     if len(statements) > 1:
         raise TypeError('with keywords, check() takes one name, such as check("durable", finally_="no-lost-acks")')
     name = statements[0] if statements else _id(" ".join(f"{key} {value}" for key, value in keywords.items()))

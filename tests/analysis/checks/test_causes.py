@@ -45,7 +45,7 @@ def deleted(below: int, reason: str = "retention") -> Step:
     return "b1", LogStartMoved("orders", 0, "leader", below, reason)
 
 
-def losses(steps: Sequence[Step]) -> list[tuple[int, str]]:
+def losses(steps: Sequence[Step], anomaly: str = "unseen") -> list[tuple[int, str]]:
     """Return the number of lost records by the reason that permits it. Steps are one second apart."""
     checker = InvariantSet([], SETTING)
     started = [(node, NodeConfigured(("min.insync.replicas=2",))) for node in BROKERS]
@@ -53,7 +53,7 @@ def losses(steps: Sequence[Step]) -> list[tuple[int, str]]:
         checker.on_event(Traced(second * 1_000_000, node, event))
     checker.at_end(Evidence(checker.model.now_us, is_running=True))
     assert all(one.event for one in checker.judgements if one.permitted), "each permission names its event"
-    return [(one.count, one.reason if one.permitted else BUG) for one in checker.judgements if one.anomaly == "unseen"]
+    return [(one.count, one.reason if one.permitted else BUG) for one in checker.judgements if one.anomaly == anomaly]
 
 
 BUG = "not permitted"
@@ -92,12 +92,20 @@ CASES: dict[str, tuple[list[Step], str]] = {
         [*configured(2, "min.insync.replicas=1"), *configured(3), *written(), *POWER_LOSS, *CLEAN],
         BUG,
     ),
-    "retention due": ([*configured(2, "retention.ms=2000"), *written(), deleted(5)], "cleanup.policy=delete"),
     "retention not due": ([*written(), deleted(5)], BUG),
-    "old timestamps": ([*written(batch=replace(BATCH, age_ms=10**10)), deleted(5)], "cleanup.policy=delete"),
     "retention that deleted nothing": ([*configured(2, "retention.ms=1"), *written(), *CLEAN], BUG),
+}
+
+REMOVALS: dict[str, tuple[list[Step], str]] = {
+    "retention due": ([*configured(2, "retention.ms=2000"), *written(), deleted(5)], contract.RETENTION.reason),
+    "old timestamps": ([*written(batch=replace(BATCH, age_ms=10**10)), deleted(5)], contract.RETENTION.reason),
     "topic deleted": ([*written(), ("b1", TopicDeleted("orders", 5))], "the topic was deleted"),
 }
+
+
+@pytest.mark.parametrize(("steps", "reason"), REMOVALS.values(), ids=REMOVALS)
+def test_removed_records_are_not_lost(steps: list[Step], reason: str) -> None:
+    assert (losses(steps), losses(steps, "removed")) == ([], [(5, reason)])
 
 
 @pytest.mark.parametrize(("steps", "reason"), CASES.values(), ids=CASES)
@@ -108,7 +116,7 @@ def test_a_loss_is_permitted_only_by_its_own_cause(steps: list[Step], reason: st
 
 
 def test_a_deletion_covers_only_the_records_below_it() -> None:
-    assert losses([*written(), deleted(2, "delete-records")]) == [(2, contract.DELETE_RECORDS.reason)]
+    assert losses([*written(), deleted(2, "delete-records")], "removed") == [(2, contract.DELETE_RECORDS.reason)]
 
 
 def test_a_record_that_a_later_election_restores_is_not_lost() -> None:

@@ -212,6 +212,7 @@ class Stored:
     last_offset = property(lambda batch: batch.base_offset)
     leader_epoch = crc = 0
     values = ()
+    is_intact = True
 
     @property
     def records(self) -> list[Record]:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from unittest.mock import Mock
-
 import pytest
 
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog
+from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.base.ids import TopicPartition
 
 
-def log_of_epoch_0(end: int) -> Mock:
-    return Mock(start=0, end=end, epoch_at=lambda offset: 0 if offset < end else None)
+def log_of_epoch_0(end: int) -> EpochRuns:
+    log = EpochRuns()
+    log.append(0, end - 1, 0)
+    return log
 
 
 @pytest.mark.parametrize(("first_high_watermark", "dropped"), [(2, []), (4, [3])])

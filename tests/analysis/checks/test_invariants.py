@@ -48,6 +48,7 @@ class Batch:
     leader_epoch: int
     crc: int
     values: tuple[str, ...] = ("v",)
+    is_intact: bool = True
 
 
 def judge(name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None) -> Invariant:

@@ -84,8 +84,9 @@ def test_an_offset_that_was_reused_after_the_consumer_had_passed_it(passed):
 def test_looking_up_the_committed_offset_is_no_rebalance(fetched):
     steps = [("r1", ConsumerPlaced(("orders-0",), True)), *record(0), *record(1), *record(2), *reads("other", 1)]
     steps += [("b1", RecordsFetched("r1", "orders", 0, 0, fetched, fetched + 1, 0, 3, 3)), *reads("r1", 0)]
-    steps += [("b1", OffsetFetched("g", "orders", 0, 2, 0, "r1")), *reads("r1", 2)]
-    assert is_skip_permitted(steps) == (fetched == 0)
+    steps += [("b1", OffsetFetched("g", "orders", 0, 2, 0, "r1"))]
+    steps += [("b1", RecordsFetched("r1", "orders", 0, 2, 2, 1, 0, 3, 3))] if fetched < 2 else []
+    assert is_permitted([*steps, *reads("r1", 2)], ("poll-skip",), "g") == (fetched == 0)
 
 
 def test_a_leader_that_learns_of_its_election_after_its_successor():

@@ -232,7 +232,7 @@ def test_a_key_that_changed_partition_is_judged_by_its_consumer(
         ("r1", RecordConsumed("orders", *records[value][:2], value, is_final, key=records[value][2])) for value in order
     ]
     invariant = judge("per-key-order", [*sent, *read])
-    assert (invariant.count, invariant.doubt is not None) == (violations, is_doubted)
+    assert (invariant.count, bool(invariant.doubts)) == (violations, is_doubted)
 
 
 def test_each_topic_has_its_own_availability() -> None:
@@ -304,8 +304,8 @@ steps: [{id: outage, at: 1s, kill: replicas(orders-0), for: 6s}]
     assert result.verdict == "different"
 
 
-def fetched(first: int, last: int) -> Step:
-    return "b1", RecordsFetched("app", "orders", 0, first, last, last - first + 1, 0, 3, 3)
+def fetched(first: int, last: int, connection: int = 0) -> Step:
+    return "b1", RecordsFetched("app", "orders", 0, first, last, last - first + 1, 0, 3, 3, connection=connection)
 
 
 def committed_at(offset: int) -> Step:
@@ -318,7 +318,7 @@ def committed_at(offset: int) -> Step:
         ([fetched(0, 2), committed_at(3)], 0, "holds"),
         ([fetched(2, 2), committed_at(3)], 0, "unknown"),
         ([fetched(0, 2), committed_at(3), ("lab", ClientFaulted("app", "killed"))], 0, "unknown"),
-        ([fetched(0, 0), committed_at(3), fetched(0, 2)], 0, "unknown"),
+        ([fetched(0, 0), committed_at(3), fetched(0, 2, connection=1)], 0, "unknown"),
         ([fetched(0, 0), committed_at(1), fetched(2, 2)], 17, "violated"),
         ([fetched(0, 1), committed_at(1), fetched(2, 2)], 17, "holds"),
     ],

@@ -139,7 +139,10 @@ class Availability:
         self._update([key for key in self._timeline.logs if key.topic == event.topic], traced.time_us)
 
     def _on_partition(self, traced: Traced, event: PartitionMetadataApplied | PartitionRoleChanged) -> None:
-        self._update([TopicPartition(event.topic, event.partition)], traced.time_us)
+        key = TopicPartition(event.topic, event.partition)
+        is_recreated = len(self._timeline.logs.get(key, ())) > 1
+        keys = [one for one in self._timeline.logs if one.topic == event.topic] if is_recreated else [key]
+        self._update(keys, traced.time_us)
 
     def _on_write(self, traced: Traced, event: RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown) -> None:
         client = self._timeline.model.setting.client(traced.node)
@@ -159,6 +162,11 @@ class Availability:
         away = self._faults.nodes
         for key in partitions:
             if key.topic.startswith("__"):
+                continue
+            if model.metadata(key) is None and model.partition_count(key.topic):  # the recreated topic is smaller
+                self._waiting.pop(key, None)
+                for outages in (self._unreadable, self._unwritable, self._stalled):
+                    outages.update(key, time_us, self._faults, is_down=False)
                 continue
             leader, isr = model.acting_leader(key), model.isr(key)
             is_readable = is_writable = leader is not None and leader.node not in away

@@ -20,9 +20,13 @@ class ClientInvariant(Invariant):
         return True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Report the findings in order of time, and the first doubt."""
+        """Report the findings in order of time, and the doubts."""
         findings = evidence.findings
         kept = [finding for anomaly in self.anomalies for finding in findings.kept.get(anomaly, ())]
         for one in sorted(filter(self.concerns, kept), key=lambda finding: finding.time_us):
-            self.violated(Violation(one.time_us, one.message, one.partition, one.offset, str(one.value), one.count))
-        self.doubt = next((findings.doubts[name] for name in self.anomalies if name in findings.doubts), None)
+            record = one.partition, one.offset, str(one.value)
+            clients = tuple(filter(None, (one.process, *one.owners)))
+            self.violated(
+                Violation(one.time_us, one.message, *record, one.count, clients, one.consumer_group, one.is_pending)
+            )
+        self.doubts = [doubt for anomaly in self.anomalies for doubt in findings.doubts.get(anomaly, ())]

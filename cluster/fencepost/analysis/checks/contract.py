@@ -36,8 +36,12 @@ class DiskFault:
 
 @dataclass(frozen=True, slots=True)
 class Permission:
-    """Why an anomaly is not a bug, where that is documented, and the event that caused it, if it is known."""
+    """Why an anomaly is not a bug, where that is documented, and the event that caused it, if it is known.
 
+    `code` names the kind of cause for programs.
+    """
+
+    code: str
     reason: str
     source: str
     event: str = ""
@@ -97,55 +101,88 @@ _SEMANTICS = "Kafka documentation, message delivery semantics"
 _ACKS = "Kafka documentation, producer config acks"
 
 REBALANCE = Permission(
+    "committed-offset",
     "a group moved the partition, and its new owner resumes at the committed offset",
     "Kafka documentation, consumer groups; Jepsen's Kafka tests: tolerated under subscribe",
 )
+RESUMED = Permission(
+    "committed-offset", "the consumer returned to its group's committed offset", "Kafka documentation, consumer groups"
+)
+UNPROCESSED_COMMIT = Permission(
+    "committed-offset", "the group committed an offset past records that it had not processed", _SEMANTICS
+)
+SEEK = Permission("seek", "the consumer moved its own position", "Kafka documentation, KafkaConsumer.seek")
+PROCESSED_TWICE = Permission(
+    "unknown", "the application reported a record twice that it had fetched once; the cause is unknown", _SEMANTICS
+)
+UNPROCESSED = Permission("unknown", "the brokers saw nothing that explains it; the cause is unknown", _SEMANTICS)
+OPEN_TRANSACTION = Permission(
+    "open-transaction", "read_committed consumers wait for the end of an earlier transaction", "KIP-98"
+)
 REDELIVERY = Permission(
+    "committed-offset",
     "a group resumes at its committed offset, so records processed after the last commit are processed again",
     f"{_SEMANTICS}: at least once",
 )
 EARLY_COMMIT = Permission(
+    "committed-offset",
     "a member commits before processing, so the records that it had not finished are skipped",
     f"{_SEMANTICS}: at most once",
 )
 RESET_TO_LATEST = Permission(
+    "no-offset",
     "auto.offset.reset=latest: a consumer without a valid offset starts at the end of the log",
     "Kafka documentation, consumer config auto.offset.reset",
 )
-CONSUMER_MOVED = Permission(
-    "a client or an operator moved the group's position", "Kafka documentation, managing consumer groups"
+OPERATOR_RESET = Permission(
+    "operator-reset", "an operator reset the group's offsets", "Kafka documentation, managing consumer groups"
 )
-INJECTED_ERROR = Permission("the client acted on an error that a fault injected", "Kafka protocol guide, error codes")
+INJECTED_ERROR = Permission(
+    "injected-error", "the client acted on an error that a fault injected", "Kafka protocol guide, error codes"
+)
 PRODUCER_EXPIRED = Permission(
+    "producer-expired",
     "a broker forgets a producer whose latest record is older than producer.id.expiration.ms, and accepts its retry",
     "KIP-854",
 )
-ACKS_0 = Permission("acks=0: the producer does not wait for a broker to store the record", _ACKS)
-ACKS_1 = Permission("acks=1: the leader acknowledges a record before it is replicated", _ACKS)
+ACKS_0 = Permission("acks-0", "acks=0: the producer does not wait for a broker to store the record", _ACKS)
+ACKS_1 = Permission("acks-1", "acks=1: the leader acknowledges a record before it is replicated", _ACKS)
 UNCLEAN_ELECTION = Permission(
+    "unclean-election",
     "unclean.leader.election.enable=true: a replica that lacks records may become leader",
     "Kafka documentation, topic config unclean.leader.election.enable; KIP-106",
 )
 FORCED_ELECTION = Permission(
-    "an operator requested an unclean election: a replica that lacks records may become leader", "KIP-460"
+    "unclean-election",
+    "an operator requested an unclean election: a replica that lacks records may become leader",
+    "KIP-460",
 )
 LAST_LEADER = Permission(
+    "disk-loss",
     "every eligible replica shut down uncleanly, so the last leader returned although it had lost data",
     "KIP-966, last known leader",
 )
 RETENTION = Permission(
+    "retention",
     "cleanup.policy=delete: records beyond retention.ms or retention.bytes are deleted, even if unread",
     "Kafka documentation, topic configs cleanup.policy and retention.ms",
 )
-DELETE_RECORDS = Permission("a DeleteRecords request removed them", "KIP-107")
-TOPIC_DELETED = Permission("the topic was deleted", "Kafka documentation, modifying topics")
-RETRIES = Permission("enable.idempotence=false: a retried batch may be stored twice or out of order", "KIP-98")
-SENT_TWICE = Permission("the application sent the same record twice, which idempotence does not prevent", "KIP-98")
+DELETE_RECORDS = Permission("delete-records", "a DeleteRecords request removed them", "KIP-107")
+TOPIC_DELETED = Permission("topic-deleted", "the topic was deleted", "Kafka documentation, modifying topics")
+REMOVALS = (RETENTION.code, DELETE_RECORDS.code, TOPIC_DELETED.code)
+"""The causes by which a record is removed on purpose, and is not lost."""
+RETRIES = Permission("retry", "enable.idempotence=false: a retried batch may be stored twice or out of order", "KIP-98")
+SENT_TWICE = Permission(
+    "sent-twice", "the application sent the same record twice, which idempotence does not prevent", "KIP-98"
+)
+SENT_LATE = Permission("sent-late", "the application sent a rejected record again after later ones", "KIP-98")
 LATE_END_TXN = Permission(
+    "late-end-txn",
     "transaction protocol version 1: a delayed EndTxn request ends the producer's next transaction",
     "KAFKA-17754; KIP-890",
 )
 UNVERIFIED_TRANSACTION = Permission(
+    "legacy",
     "legacy transaction-verification: a late record opens a transaction that never ends, or joins the next one",
     "KIP-890",
 )
@@ -161,13 +198,16 @@ RULES: tuple[Rule, ...] = (
         ANY_LOST,
         lambda case: _copies_lost(case) > 0 and case.topic.replication_factor == 1,
         Permission(
-            "replication factor 1: the only replica lost unsynced data or its disk", "Kafka documentation, replication"
+            "disk-loss",
+            "replication factor 1: the only replica lost unsynced data or its disk",
+            "Kafka documentation, replication",
         ),
     ),
     Rule(
         ANY_LOST,
         lambda case: _copies_lost(case) > 0 and case.topic.effective_min_isr == 1,
         Permission(
+            "disk-loss",
             "min.insync.replicas=1: acks=all may mean one copy, and a replica lost unsynced data or its disk",
             "KIP-966, motivation",
         ),
@@ -176,6 +216,7 @@ RULES: tuple[Rule, ...] = (
         ANY_LOST,
         lambda case: _copies_lost(case) > 0 and not case.setting.eligible_leader_replicas,
         Permission(
+            "disk-loss",
             "eligible.leader.replicas.version=0: the last in-sync replica may lead again after losing data",
             "KIP-966, the last replica standing",
         ),
@@ -184,6 +225,7 @@ RULES: tuple[Rule, ...] = (
         ANY_LOST,
         lambda case: _copies_lost(case) >= case.topic.effective_min_isr,
         Permission(
+            "disk-loss",
             "at least min.insync.replicas replicas lost unsynced data or their disks",
             "KIP-966, guarantees below min.insync.replicas unclean shutdowns",
         ),
@@ -194,6 +236,7 @@ RULES: tuple[Rule, ...] = (
         (QUORUM_DAMAGED, *ANY_LOST),
         lambda case: case.disk_faults.damaged_voters > 0,
         Permission(
+            "disk-loss",
             "a controller's disk was damaged, and Raft relies on it for the ISR of every partition",
             "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm, section 5.2",
         ),
@@ -207,12 +250,17 @@ RULES: tuple[Rule, ...] = (
     Rule(
         ("int-send-skip",),
         lambda case: True,
-        Permission("records of several producers interleave in a partition", "Jepsen's Kafka tests: always tolerated"),
+        Permission(
+            "interleaving",
+            "records of several producers interleave in a partition",
+            "Jepsen's Kafka tests: always tolerated",
+        ),
     ),
     Rule(
         ("aborted-read", "precommitted-read"),
         lambda case: case.client.isolation == "read_uncommitted",
         Permission(
+            "read-uncommitted",
             "isolation.level=read_uncommitted: the consumer sees open and aborted transactions",
             "KIP-98, consumer config isolation.level",
         ),
@@ -221,6 +269,7 @@ RULES: tuple[Rule, ...] = (
         ("g0", "g1c-with-ww"),
         lambda case: True,
         Permission(
+            "interleaving",
             "Kafka's transactions are atomic, but do not isolate writes from each other",
             "KIP-98; Jepsen's Kafka tests: always tolerated",
         ),
@@ -229,13 +278,16 @@ RULES: tuple[Rule, ...] = (
         ANY_LOST,
         lambda case: "truncation" in case.setting.legacy,
         Permission(
-            "legacy truncation: a follower truncates to its own high watermark, below what is committed", "KIP-101"
+            "legacy",
+            "legacy truncation: a follower truncates to its own high watermark, below what is committed",
+            "KIP-101",
         ),
     ),
     Rule(
         ANY_LOST,
         lambda case: "epoch-lookup" in case.setting.legacy,
         Permission(
+            "legacy",
             "legacy epoch-lookup: a follower compares one epoch only, and keeps records that its leader never had",
             "KIP-279",
         ),
@@ -244,13 +296,17 @@ RULES: tuple[Rule, ...] = (
         (*ANY_LOST, ISR_UNCOVERED),
         lambda case: "high-watermark" in case.setting.legacy,
         Permission(
-            "legacy high-watermark: a leader does not wait for replicas that may have joined the ISR", "KIP-497"
+            "legacy",
+            "legacy high-watermark: a leader does not wait for replicas that may have joined the ISR",
+            "KIP-497",
         ),
     ),
     Rule(
         ("poll-skip", "nonmonotonic-poll"),
         lambda case: "consumer-fencing" in case.setting.legacy,
-        Permission("legacy consumer-fencing: a consumer keeps its offset in a log that was truncated", "KIP-320"),
+        Permission(
+            "legacy", "legacy consumer-fencing: a consumer keeps its offset in a log that was truncated", "KIP-320"
+        ),
     ),
     Rule(
         ("aborted-read", "unseen", "vanished"),

@@ -8,8 +8,10 @@ from typing import Protocol
 
 from fencepost.analysis.checks.history import Findings
 from fencepost.analysis.checks.ledger import Batch, Ledger
+from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.checks.timeline import Timeline
 from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.outcomes import GroupRecords, TopicRecords
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import Traced
@@ -27,6 +29,8 @@ class ReplicaBatch(Protocol):
     def leader_epoch(self) -> int: ...
     @property
     def crc(self) -> int: ...
+    @property
+    def is_intact(self) -> bool: ...
     @property
     def values(self) -> tuple[str, ...]: ...
     @property
@@ -48,6 +52,17 @@ class ReplicaLog(Protocol):
     def has_gaps(self) -> bool: ...
     @property
     def batches(self) -> Sequence[ReplicaBatch]: ...
+
+
+@dataclass(frozen=True, slots=True)
+class Consumption:
+    """A group's outcomes in one partition. `times_us` has the time and size of each range that it received."""
+
+    topic: str
+    clients: tuple[str, ...]
+    records: GroupRecords
+    times_us: Sequence[tuple[int, int]]
+    is_built_in: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,4 +92,10 @@ class Evidence:
     """The batches of clients that only the brokers report."""
 
     records: Mapping[Batch, Sequence[Record]] = field(default_factory=dict)
-    """The contents of those among them that were found in `replicas`."""
+    """The contents of those among them that were found intact in `replicas`."""
+
+    topics: Sequence[TopicRecords] = ()
+    groups: Sequence[GroupRecords] = ()
+    consumption: Sequence[Consumption] = ()
+    scope: CheckScope = field(default_factory=CheckScope)
+    """What the check that is being evaluated is limited to."""

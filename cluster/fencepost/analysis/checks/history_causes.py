@@ -82,5 +82,5 @@ class PolledCauses:
                 and event.group == finding.consumer_group
                 and finding.offset < event.offset <= finding.again_at
             ):
-                return contract.CONSUMER_MOVED.because(f"a step reset {finding.key} to offset {event.offset}")
+                return contract.OPERATOR_RESET.because(f"a step reset {finding.key} to offset {event.offset}")
         return None

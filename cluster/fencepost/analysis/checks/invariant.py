@@ -24,6 +24,9 @@ class Violation:
     offset: int = -1
     value: str = ""
     count: int = 1
+    clients: tuple[str, ...] = ()
+    group: str = ""
+    is_pending: bool = False
 
 
 class Invariant:
@@ -44,14 +47,16 @@ class Invariant:
     """Whether it compares replicas as they lie on disks."""
 
     permitted_as: ClassVar[str] = ""
+    scopes: ClassVar[tuple[str, ...]] = ()
+    """What a check can limit it to: topic, client or group."""
 
     def __init__(self) -> None:
         self.setting = Setting()
         self.model = ClusterState()
         self.violations: list[Violation] = []
         self.count = 0
-        self.doubt: Doubt | None = None
-        """Set if the evidence cannot rule out a violation."""
+        self.doubts: list[Doubt] = []
+        """Why the evidence cannot rule out a violation."""
 
     def begin(self, setting: Setting, model: ClusterState) -> None:
         """Learn what is configured, and the model that other invariants read too; called before the first event."""

@@ -2,24 +2,29 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
 from typing import Any
 
+from fencepost.analysis.checks.accounts.duplicates import find_duplicates
+from fencepost.analysis.checks.accounts.groups import account_for_groups, account_for_workloads, totals
+from fencepost.analysis.checks.accounts.logs import Counts, LogAccounts, stored_records
+from fencepost.analysis.checks.accounts.order import find_reordering
+from fencepost.analysis.checks.accounts.workloads import classify_missing, count_workloads
 from fencepost.analysis.checks.availability import Availability
 from fencepost.analysis.checks.causes import Causes
 from fencepost.analysis.checks.evidence import Evidence
-from fencepost.analysis.checks.history import Findings, HistoryReport, check_history, check_trace
+from fencepost.analysis.checks.history import Finding, Findings, HistoryReport, check_history, check_trace
 from fencepost.analysis.checks.history_causes import PolledCauses
 from fencepost.analysis.checks.invariant import Invariant
 from fencepost.analysis.checks.judgement import Judgement, summarize
 from fencepost.analysis.checks.ledger import Ledger
 from fencepost.analysis.checks.loss_causes import LossCauses
-from fencepost.analysis.checks.observed_consumers import check_consumers, check_group_ends
-from fencepost.analysis.checks.observed_producers import check_producers, stored_records
 from fencepost.analysis.checks.timeline import Timeline
 from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.outcomes import TopicRecords
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.selection import Trace
@@ -42,9 +47,12 @@ class InvariantSet:
         self.evidence = Evidence(0)
         self.judgements: tuple[Judgement, ...] = ()
         """What clients saw and why. `at_end` sets it, with `history` and `evidence`."""
-        for fold in (self.timeline, self.ledger, self.availability):
-            for kind, handler in fold.handlers.items():
-                self.listeners.setdefault(kind, []).append(partial(_dispatch, handler))
+        for kind, handler in (
+            *self.timeline.handlers.items(),
+            *self.ledger.handlers,
+            *self.availability.handlers.items(),
+        ):
+            self.listeners.setdefault(kind, []).append(partial(_dispatch, handler))
         for invariant in self.by_name.values():
             invariant.begin(setting, self.model)
             self._listen(invariant)
@@ -81,33 +89,48 @@ class InvariantSet:
             listener(traced)
 
     def at_end(self, evidence: Evidence, start_us: int = 0) -> None:
-        """Find and explain the clients' anomalies, and finish every invariant. Events are dated from `start_us`."""
-        is_traced = self.timeline.configs.is_traced or bool(self.ledger.batches)
+        """Account for every record, explain the anomalies, and finish every invariant. Times count from `start_us`."""
+        is_traced = self.timeline.configs.is_traced or bool(self.ledger.writes.batches)
         compacted = {str(key): max(log.compacted_below for log in logs) for key, logs in self.timeline.logs.items()}
         read_us = evidence.time_us if evidence.read_back else None
-        self.history = check_trace(self.trace, self.setting, read_us, compacted if is_traced else None)
-        # Values are unique only if a workload sent them. Those of other producers are compared by `check_producers`.
-        findings = Findings(
-            one
-            for one in self.history.findings.all()
-            if one.process or not is_traced or one.anomaly not in ("duplicate", "moved")
-        )
-        observed = self.ledger.observed(evidence.since_us)
+        history = self.history = check_trace(self.trace, self.setting, read_us, compacted if is_traced else None)
+        observed, findings = self.ledger.writes.observed(evidence.since_us), Findings()
         evidence = replace(
             evidence, trace=self.trace, setting=self.setting, findings=findings, ledger=self.ledger, observed=observed
         )
         evidence = replace(evidence, records=stored_records(evidence))
-        check_producers(evidence, self.history.versions)
-        check_consumers(evidence)
-        check_group_ends(evidence, self.history.history)
-
         losses = LossCauses(self.timeline, self.setting, start_us)
-        causes = Causes(evidence, self.history.versions, losses) if is_traced else PolledCauses(evidence, self.history)
-        self.judgements = summarize((finding, causes.explain(finding)) for finding in findings.all())
-        self.evidence = evidence
+        logs, traced = LogAccounts(evidence, history.versions, losses), Causes(evidence, history.versions, losses)
+        explain = traced.explain if is_traced else PolledCauses(evidence, history).explain
+
+        def is_blocked(finding: Finding) -> bool:
+            batches = traced.batches(finding, finding.offset) if is_traced and finding.offset >= 0 else []
+            return any(logs.is_blocked(one) and self.ledger.writes.is_visible(one) for one in batches)
+
+        reported = (one for one in history.findings.all() if not (is_traced and _is_left_to_ledger(one)))
+        for finding in classify_missing(reported, explain, is_blocked):
+            findings.add(finding)
+        counts: Counts = defaultdict(Counter)
+        count_workloads(evidence, history, counts)
+        logs.count(counts)
+        find_duplicates(evidence)
+        find_reordering(evidence)
+        for finding in findings.kept.get("duplicate", ()):
+            counts[finding.partition.topic]["duplicates"] += finding.count
+        consumption = account_for_groups(evidence) if is_traced else account_for_workloads(evidence, history)
+        topics = [TopicRecords(topic, **outcomes) for topic, outcomes in sorted(counts.items()) if outcomes.total()]
+
+        self.judgements = summarize((finding, explain(finding)) for finding in findings.all())
+        self.evidence = replace(evidence, topics=topics, groups=totals(consumption), consumption=consumption)
         for invariant in self.by_name.values():
             if invariant.can_finish(evidence):
                 invariant.at_end(self.evidence)
+
+
+def _is_left_to_ledger(finding: Finding) -> bool:
+    """Whether the brokers' trace decides better than the history: for groups, and for records of other clients."""
+    is_of_other_client = not finding.process and finding.anomaly in ("duplicate", "moved")
+    return is_of_other_client or finding.anomaly in ("group-skip", "group-repeat")
 
 
 def _dispatch(handler: Callable[[Traced, Any], None], traced: Traced) -> None:

@@ -16,6 +16,8 @@ NOT_PERMITTED = "nothing explains it, so it is a bug in the cluster or in the cl
 _NOUNS: Mapping[str, tuple[str, str]] = {
     "lost-write": ("acknowledged record skipped for good", "acknowledged records skipped for good"),
     "unseen": ("acknowledged record lost", "acknowledged records lost"),
+    "removed": ("acknowledged record removed", "acknowledged records removed"),
+    "blocked": ("stored record not readable", "stored records not readable"),
     "vanished": ("record lost that was read before", "records lost that were read before"),
     "inconsistent-offsets": ("offset given to two records", "offsets given to two records"),
     "duplicate": ("record stored again", "records stored again"),
@@ -41,6 +43,7 @@ class Judgement:
     first: str
     first_finding: Finding
     event: str = ""
+    cause: str = "unknown"
 
     @property
     def sentence(self) -> str:
@@ -65,10 +68,18 @@ def summarize(explained: Iterable[tuple[Finding, Permission | None]]) -> tuple[J
         groups[key] = (count + finding.count, first, first_cause)
     judgements = []
     for count, finding, cause in groups.values():
-        why = cause or Permission(NOT_PERMITTED, "")
+        why = cause or Permission("unknown", NOT_PERMITTED, "")
         judgements.append(
             Judgement(
-                finding.anomaly, count, cause is not None, why.reason, why.source, finding.message, finding, why.event
+                finding.anomaly,
+                count,
+                cause is not None,
+                why.reason,
+                why.source,
+                finding.message,
+                finding,
+                why.event,
+                why.code,
             )
         )
     return tuple(sorted(judgements, key=lambda one: one.permitted))

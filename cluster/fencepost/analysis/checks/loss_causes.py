@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from fencepost.analysis.checks.contract import (
@@ -78,8 +78,12 @@ class LossCauses:
                     return found
         return None
 
-    def committed_losses(self, log: PartitionLog, since_us: int) -> Iterator[Permission | None]:
-        """Explain each election since a time that dropped committed records, for logs that hold coordinator state."""
+    def state_lost(self, is_relevant: Callable[[TopicPartition], bool], since_us: int) -> Permission | None:
+        """Explain why some partitions, such as those of a coordinator, lost committed records since a time."""
+        logs = [log for key, logs in self._timeline.logs.items() if is_relevant(key) for log in logs]
+        return first_permission(found for log in logs for found in self._committed_losses(log, since_us))
+
+    def _committed_losses(self, log: PartitionLog, since_us: int) -> Iterator[Permission | None]:
         for origin, offset in log.dropped_commits():
             if max(origin.appended_us(offset), log.droppers(origin, offset)[-1].began_us) >= since_us:
                 yield self.dropped(log, origin, offset)

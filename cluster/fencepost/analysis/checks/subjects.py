@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from fencepost.analysis.checks import coverage
 from fencepost.analysis.checks.evidence import Evidence
-from fencepost.analysis.checks.observed_consumers import group_fetches
+from fencepost.analysis.checks.ledger import Batch
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.event import TraceEvent
 from fencepost.base.trace.events import (
@@ -18,6 +19,7 @@ from fencepost.base.trace.events import (
     RecordAcknowledged,
     RecordConsumed,
     RecordSent,
+    Traced,
 )
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionEnded, TransactionResolved
@@ -33,6 +35,9 @@ class Subject:
     noun: str
     observations: Callable[[Evidence], Observations]
     persists: bool = False
+    gaps: Callable[[Evidence], Iterable[str]] = lambda _: ()
+    """Says which clients in scope have no such item. One client's items are no evidence about another."""
+    caveat: Callable[[Evidence], str] = lambda _: ""
 
     def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
         """Return the number of items in a time window."""
@@ -56,34 +61,52 @@ def each(
     return Subject(noun, observations, persists)
 
 
+def _in_scope(evidence: Evidence) -> Iterable[Batch]:
+    names = evidence.ledger.connections.names
+    if not evidence.scope.fields:
+        return evidence.observed
+    return (one for one in evidence.observed if evidence.scope.includes(one.event.topic, names(one.connection)))
+
+
+def _reports(evidence: Evidence, *kinds: type[TraceEvent]) -> Iterable[Traced]:
+    """Return what the workloads in scope reported about their own records."""
+    reports, scope = select(evidence.trace, *kinds), evidence.scope
+    if not scope.fields:
+        return reports
+    return (one for one in reports if scope.includes(getattr(one.event, "topic", ""), (one.node,)))
+
+
 def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[tuple[int, int]]:
-    for traced in select(evidence.trace, RecordAcknowledged):
+    for traced in _reports(evidence, RecordAcknowledged):
         yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
-    for batch in evidence.observed:
-        if batch.acknowledged_us is not None and evidence.ledger.decision(batch) is not False:
+    for batch in _in_scope(evidence):
+        if batch.acknowledged_us is not None and evidence.ledger.writes.decision(batch) is not False:
             yield batch.acknowledged_us, 0 if only_acks_all and batch.event.acks != -1 else batch.event.count
 
 
 def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int, int]]:
-    sent_us: dict[str, int] = {}
-    for traced in select(evidence.trace, RecordSent, RecordConsumed):
-        event = traced.event
-        if type(event) is RecordSent and (event.key or not only_keyed):
-            sent_us[event.value] = traced.time_us
-        elif type(event) is RecordConsumed and event.value in sent_us:
-            yield sent_us.pop(event.value), 1
-    for batch in evidence.observed:
-        if evidence.ledger.is_visible(batch):
-            keyed = sum(record.key is not None for record in evidence.records.get(batch, ()))
+    sent_us = {
+        one.event.value: one.time_us
+        for one in _reports(evidence, RecordSent)
+        if type(one.event) is RecordSent and (one.event.key or not only_keyed)
+    }
+    for traced in select(evidence.trace, RecordConsumed) if sent_us else ():
+        if type(traced.event) is RecordConsumed and traced.event.value in sent_us:
+            yield sent_us.pop(traced.event.value), 1
+    for batch in _in_scope(evidence):
+        if evidence.ledger.writes.is_visible(batch):
+            keyed = sum(record.key is not None for record in evidence.records.get(batch, ())) if only_keyed else 0
             yield batch.appended_us, keyed if only_keyed else batch.event.count
 
 
-def _delivered(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    for traced in select(evidence.trace, RecordConsumed):
-        if evidence.setting.client(traced.node).group:
-            yield traced.time_us, 1
-    for _, _, fetches in group_fetches(evidence):
-        yield from ((at, fetch.count) for at, fetch in fetches)
+def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
+    """Each record counts once, at the time of its first fetch."""
+    for one in coverage.consumption_in_scope(evidence):
+        remaining = one.records.processed + one.records.repeated + one.records.delivered
+        for time_us, count in one.times_us[:-1]:
+            yield time_us, min(count, remaining)
+            remaining -= min(count, remaining)
+        yield one.times_us[-1][0], remaining
 
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
@@ -110,10 +133,10 @@ def _committed_reads(evidence: Evidence) -> Observations:
 
 
 def _transactional(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    for traced in select(evidence.trace, RecordSent):
+    for traced in _reports(evidence, RecordSent):
         if evidence.setting.client(traced.node).transactional:
             yield traced.time_us, 1
-    yield from ((one.appended_us, one.event.count) for one in evidence.observed if one.event.transactional_id)
+    yield from ((one.appended_us, one.event.count) for one in _in_scope(evidence) if one.event.transactional_id)
 
 
 def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
@@ -121,11 +144,13 @@ def _replicated(evidence: Evidence) -> Iterator[tuple[int, int]]:
         yield 0, sum(len(replica.batches) > 0 for replica in replicas.values())
 
 
-ACKNOWLEDGED = Subject("acknowledged record", _acknowledged)
+ACKNOWLEDGED = Subject("acknowledged record", _acknowledged, gaps=coverage.unacknowledged_producers)
 ACKNOWLEDGED_BY_ALL = Subject("acks=all record", lambda evidence: _acknowledged(evidence, only_acks_all=True))
-STORED = Subject("stored record", _stored)
-KEYED = Subject("keyed record", lambda evidence: _stored(evidence, only_keyed=True))
-DELIVERED = Subject("consumer group record", _delivered)
+STORED = Subject("stored record", _stored, gaps=coverage.producers_without_records)
+KEYED = Subject(
+    "keyed record", lambda evidence: _stored(evidence, only_keyed=True), gaps=coverage.producers_without_records
+)
+DELIVERED = Subject("consumer group record", _consumed, gaps=coverage.idle_groups, caveat=coverage.unreported)
 FETCHED = Subject("fetched record", _fetched_by_consumers)
 COMMITTED_READS = Subject("read_committed record", _committed_reads)
 TRANSACTIONAL = Subject("transactional record", _transactional)

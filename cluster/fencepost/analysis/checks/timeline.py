@@ -6,7 +6,7 @@ leader starts without it, the log start offset passes it, or its topic is delete
 
 from __future__ import annotations
 
-from bisect import bisect_right, insort
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from itertools import pairwise
@@ -17,6 +17,7 @@ from fencepost.analysis.checks.contract import DiskFault
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.faults import effect
+from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.ids import NO_NODE, TopicPartition
 from fencepost.base.trace.events import (
@@ -56,6 +57,11 @@ class Leadership:
     def appended_us(self, offset: int) -> int:
         """When it appended an offset, which must be one of its own."""
         return self.batch_times_us[bisect_right(self.batch_ends, offset)]
+
+    def end_before(self, time_us: int) -> int:
+        """Return its log end offset just before a time."""
+        count = bisect_left(self.batch_times_us, time_us)
+        return self.batch_ends[count - 1] if count else self.inherited.end
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,19 +108,52 @@ class PartitionLog:
     deletions: list[Deletion] = field(default_factory=list)
     removal: Deletion | None = None
     compacted_below: int = 0
+    _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
 
     def appenders(self, offset: int) -> list[Leadership]:
         """Return the leaders that appended a record at an offset."""
         return [one for one in self.leaders if one.inherited.end <= offset < one.end]
 
+    @property
+    def start_offset(self) -> int:
+        """The offset below which its latest deletion removed the records."""
+        return self.deletions[-1].below if self.deletions else 0
+
+    def origins(self, last_epoch: int, first: int, end: int) -> list[tuple[Leadership, range]]:
+        """Split the offsets of a fetch, whose last batch has an epoch, by the leaders that appended them."""
+        found = []
+        for leader in reversed(self.leaders):
+            start = max(first, leader.inherited.end)
+            if leader.epoch <= last_epoch and start < end:
+                found.append((leader, range(start, end)))
+                end = start
+                if end == first:
+                    break
+                inherited_epoch = leader.inherited.epoch_at(end - 1)
+                last_epoch = inherited_epoch if inherited_epoch >= 0 else last_epoch
+        if first < end and self.leaders:  # they were appended before the trace began
+            found.append((self.leaders[0], range(first, end)))
+        return found[::-1]
+
+    def holdings(self, origin: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
+        """Yield the leader that appended some records and every later one, each with those that it has."""
+        held = offsets
+        yield origin, held
+        for later in self.leaders[self.leaders.index(origin) + 1 :]:
+            log = later.inherited  # it says nothing new about the offsets below its start
+            held = held.below(log.start) | (offsets.within(log.start) - log.lacks(origin.epoch, offsets))
+            yield later, held
+
+    def surviving(self, origin: Leadership) -> Ranges:
+        """Return the offsets at which every election has kept a leader's record, or the last one brought it back."""
+        key = origin, len(self.leaders)
+        if key not in self._surviving:
+            self._surviving[key] = list(self.holdings(origin, Ranges(range(END_OF_LOG))))[-1][1]
+        return self._surviving[key]
+
     def possession(self, origin: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
         """Yield the leader that appended a record and every later one, each with whether it has the record."""
-        has_it = True
-        yield origin, has_it
-        for later in self.leaders[self.leaders.index(origin) + 1 :]:
-            if offset >= later.inherited.start:  # the trace says nothing new about what lies below
-                has_it = later.inherited.epoch_at(offset) == origin.epoch
-            yield later, has_it
+        return ((leader, bool(held)) for leader, held in self.holdings(origin, Ranges(range(offset, offset + 1))))
 
     def droppers(self, origin: Leadership, offset: int) -> list[Leadership]:
         """Return the leaders that started without a record that their predecessor had."""
@@ -122,10 +161,12 @@ class PartitionLog:
 
     def survives(self, origin: Leadership, offset: int) -> bool:
         """Whether every election has kept a record, or the last one brought it back."""
-        return list(self.possession(origin, offset))[-1][1]
+        return offset in self.surviving(origin)
 
     def was_committed(self, origin: Leadership, offset: int) -> bool:
         """Whether the high watermark of a leader that had a record passed it."""
+        if origin.high_watermark > offset:
+            return True
         return any(has and one.high_watermark > offset for one, has in self.possession(origin, offset))
 
     def dropped_commits(self) -> Iterator[tuple[Leadership, int]]:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ranges import Ranges
 
 
 class AckedRange(NamedTuple):
@@ -21,38 +21,41 @@ class AckedRanges:
     """Adjacent batches merge, so the size follows the number of faults and not the number of records."""
 
     def __init__(self) -> None:
-        self._bounds: dict[int, list[int]] = {}  # by epoch: first, end, first, end, ...
+        self._by_epoch: dict[int, Ranges] = {}
         self._lost_below_start: list[AckedRange] = []
         self._start = 0
 
     def __bool__(self) -> bool:
-        return bool(self._bounds)
+        return bool(self._by_epoch)
 
     def __iter__(self) -> Iterator[AckedRange]:
-        for epoch, bounds in self._bounds.items():
-            yield from (AckedRange(epoch, *pair) for pair in zip(bounds[::2], bounds[1::2], strict=True))
+        for epoch, offsets in self._by_epoch.items():
+            yield from (AckedRange(epoch, span.start, span.stop) for span in offsets)
 
     def add(self, leader_epoch: int, first: int, end: int) -> bool:
         """Add a batch. Returns False if it was acknowledged before."""
-        bounds = self._bounds.setdefault(leader_epoch, [])
-        index = bisect_right(bounds, first)
-        if index % 2:
-            return False
-        bounds[index:index] = first, end
-        for seam in (index + 1, index - 1):
-            if 0 <= seam < len(bounds) - 1 and bounds[seam] == bounds[seam + 1]:
-                del bounds[seam : seam + 2]
-        return True
+        offsets = self._by_epoch.get(leader_epoch)
+        if offsets is None:
+            offsets = self._by_epoch[leader_epoch] = Ranges()
+        is_new = first not in offsets
+        offsets.add(first, end)
+        return is_new
+
+    def remove(self, aborted: AckedRange) -> None:
+        """Remove records whose transaction was aborted, which cannot be lost."""
+        if aborted.leader_epoch in self._by_epoch:
+            self._by_epoch[aborted.leader_epoch].remove(aborted.first, aborted.end)
+
+    def held_by(self, log: EpochRuns, first: int) -> int:
+        """Return how many acknowledged records a log holds from an offset on."""
+        runs = (run for run in log.runs() if run[2] in self._by_epoch)
+        return sum(len(self._by_epoch[epoch].within(max(first, start), end)) for start, end, epoch in runs)
 
     def missing_from(self, log: EpochRuns) -> list[AckedRange]:
         """Return what a leader's log lacks. Records that were deleted from its start are not missing."""
         missing = list(self._lost_below_start)
-        held = {epoch: (first, end) for first, end, epoch in log.runs()}
-        for epoch, acked_first, end in self:
-            first = max(acked_first, log.start, self._start)
-            held_first, held_end = held.get(epoch, (end, end))
-            gaps = (first, min(end, held_first)), (max(first, held_end), end)
-            missing += [AckedRange(epoch, *gap) for gap in gaps if gap[0] < gap[1]]
+        for epoch, offsets in self._by_epoch.items():
+            missing += [AckedRange(epoch, gap.start, gap.stop) for gap in log.lacks(epoch, offsets.within(self._start))]
         return missing
 
     def deleting_below(self, offset: int, log: EpochRuns) -> None:

@@ -49,4 +49,10 @@ OFFSET_CHANGES = (
 )
 GROUP_LAG_CHANGES = (*WATERMARK_CHANGES, *MEMBER_CHANGES, *OFFSET_CHANGES, transactions.TransactionEnded.kind)
 CLIENT_CHANGES = (clients.ClientConnected.kind, clients.ClientIdentified.kind)
-PRODUCE_CHANGES = (*NODE_CHANGES, *CLIENT_CHANGES, clients.ProduceAppended.kind, clients.ProduceCompleted.kind)
+PRODUCE_CHANGES = (
+    *NODE_CHANGES,
+    *CLIENT_CHANGES,
+    clients.ProduceAppended.kind,
+    clients.ProduceCompleted.kind,
+    transactions.TransactionEnded.kind,
+)

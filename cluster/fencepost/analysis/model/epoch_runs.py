@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from bisect import bisect_right
 
+from fencepost.analysis.model.ranges import Ranges
+
 UNKNOWN_EPOCH = -2
 """The epoch of a record that no node told of: it agrees with every other."""
 
@@ -76,6 +78,14 @@ class EpochRuns:
         """All runs, each as its first offset, its end and its epoch."""
         ends = [*self.starts[1:], self.end]
         return list(zip(self.starts, ends, self.epochs, strict=False))  # nothing is known of an empty log but its end
+
+    def lacks(self, epoch: int, offsets: Ranges) -> Ranges:
+        """Return which of some records of an epoch this log lacks. Records that it has deleted do not count.
+
+        This is the definition of loss: an acknowledged record is lost if its partition's leader lacks it.
+        """
+        held = Ranges(*(range(first, end) for first, end, own in self.runs() if own == epoch))
+        return offsets.within(self.start) - held
 
     def first_difference(self, other: EpochRuns, end: int) -> int | None:
         """The lowest offset below `end` at which both are known and differ; None when there is none."""

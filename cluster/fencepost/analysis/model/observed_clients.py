@@ -22,7 +22,7 @@ class _Unacknowledged:
     is_partly_retried: bool = False
 
 
-def _same_start(one: ProduceAppended | ProduceCompleted, other: ProduceAppended | ProduceCompleted) -> bool:
+def is_same_attempt(one: ProduceAppended | ProduceCompleted, other: ProduceAppended | ProduceCompleted) -> bool:
     """Whether two attempts are of the same records. A retry may be batched differently, but it starts alike."""
     if 0 != one.checksum == other.checksum:
         return True
@@ -38,7 +38,8 @@ class ProduceOutcomes:
     """Counts records by the outcome of their latest attempt, so that a retry is not a new record."""
 
     def __init__(self) -> None:
-        self.failed = 0
+        self.rejected: Counter[str] = Counter()
+        """Records by topic that were rejected and have not been sent again."""
         self.unknown = 0
         self._pending: dict[tuple[str, int, int], tuple[str, ProduceAppended]] = {}
         self._unacknowledged: dict[tuple[str, int], deque[_Unacknowledged]] = {}
@@ -54,7 +55,7 @@ class ProduceOutcomes:
         leader, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
         if leader == broker or batch.leader_epoch >= first[0].leader_epoch:
             return False
-        return any(_same_start(retry, batch) for retry in first)
+        return any(is_same_attempt(retry, batch) for retry in first)
 
     def appended(self, broker: str, batch: ProduceAppended) -> None:
         """Note an append."""
@@ -106,7 +107,9 @@ class ProduceOutcomes:
         queue = self._unacknowledged.get((batch.topic, batch.partition))
         if not queue:
             return
-        matches = (index for index, one in enumerate(queue) if one.is_partly_retried or _same_start(one.batch, batch))
+        matches = (
+            index for index, one in enumerate(queue) if one.is_partly_retried or is_same_attempt(one.batch, batch)
+        )
         index = next(matches, len(queue))
         remaining = batch.count
         while remaining and index < len(queue):  # the retry may merge several batches, or split one
@@ -121,7 +124,7 @@ class ProduceOutcomes:
 
     def _count(self, batch: ProduceAppended | ProduceCompleted, records: int) -> None:
         if batch.base_offset < 0:
-            self.failed += records
+            self.rejected[batch.topic] += records
         else:
             self.unknown += records
 
@@ -145,6 +148,7 @@ class ObservedClient:
     errors: Counter[tuple[str, str]] = field(default_factory=Counter)
     """Responses by API and error."""
     batches: int = 0
+    aborted: int = 0
     size_bytes: int = 0
     outcomes: ProduceOutcomes = field(default_factory=ProduceOutcomes)
     acks: Meter = field(default_factory=Meter)
@@ -156,17 +160,18 @@ class ObservedClient:
     def reset_counts(self) -> None:
         """Start counting again, for the next test on a shared cluster."""
         self.errors, self.batches, self.size_bytes, self.is_current = Counter(), 0, 0, False
+        self.aborted = 0
         self.outcomes, self.acks, self.fetches, self.latency = ProduceOutcomes(), Meter(), Meter(), Timer()
 
     @property
     def acked(self) -> int:
-        """Records for which a broker sent an acknowledgement."""
-        return self.acks.count
+        """Records for which a broker sent an acknowledgement, unless their transaction was aborted."""
+        return self.acks.count - self.aborted
 
     @property
     def failed(self) -> int:
-        """Records that were rejected and have not been sent again."""
-        return self.outcomes.failed
+        """Records that were aborted, or were rejected and have not been sent again."""
+        return self.outcomes.rejected.total() + self.aborted
 
     @property
     def unknown(self) -> int:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+
+from fencepost.analysis.model.acked_ranges import AckedRanges
 
 
 @dataclass(slots=True)
@@ -13,6 +15,9 @@ class OpenTransaction:
     first_offset: int
     began_us: int
     marker_offset: int | None = None
+    client: str = ""
+    acked: AckedRanges = field(default_factory=AckedRanges)
+    """Its records that were acknowledged to `client` since the last mark."""
 
 
 class OpenTransactions:
@@ -24,13 +29,13 @@ class OpenTransactions:
 
     def appended(self, producer_id: int, offset: int, now_us: int) -> None:
         """Note a transactional batch."""
-        if self._open(producer_id) is None:
+        if self.of(producer_id) is None:
             self.unstable.append(OpenTransaction(producer_id, offset, now_us))
             self.unstable.sort(key=lambda one: one.first_offset)
 
     def ended(self, producer_id: int, marker_offset: int) -> None:
         """Note a marker."""
-        if (transaction := self._open(producer_id)) is not None:
+        if (transaction := self.of(producer_id)) is not None:
             transaction.marker_offset = marker_offset
 
     def committed(self, high_watermark: int) -> None:
@@ -46,7 +51,8 @@ class OpenTransactions:
             if transaction.marker_offset is not None and transaction.marker_offset >= log_end_offset:
                 transaction.marker_offset = None
 
-    def _open(self, producer_id: int) -> OpenTransaction | None:
+    def of(self, producer_id: int) -> OpenTransaction | None:
+        """Return a producer's transaction that has no marker yet."""
         return next(
             (one for one in self.unstable if one.producer_id == producer_id and one.marker_offset is None), None
         )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass
 from typing import Any, Literal
 
+from fencepost.analysis.model.outcomes import GroupRecords, TopicRecords
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords
 
 Outcome = Literal["holds", "violated", "unknown"]
@@ -42,7 +43,14 @@ class CheckResult:
 
     evidence_count: int | None = None
     pending: bool = False
-    """Unknown only because an election or replication is in progress, so a later evaluation may decide it."""
+    """An election, replication or processing is in progress, so a later evaluation may have another outcome."""
+
+    lacks_evidence: bool = False
+    """Unknown because a client in its scope, or every client, did nothing that it could check."""
+
+    scope: str = ""
+    caveat: str = ""
+    """What the evidence does not show, and how to provide it."""
 
     @property
     def is_as_expected(self) -> bool:
@@ -63,6 +71,9 @@ class Anomaly:
     first: str
     event: str = ""
     """The event that explains the first occurrence, if it is permitted."""
+
+    cause: str = "unknown"
+    """The kind of that event, such as `offset-expired`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -153,6 +164,10 @@ class RunResult:
 
     topics: tuple[TopicResult, ...] = ()
     warnings: tuple[str, ...] = ()
+    records: tuple[TopicRecords, ...] = ()
+    groups: tuple[GroupRecords, ...] = ()
+    obstacles: tuple[str, ...] = ()
+    """What kept clients or brokers from working, such as a failed login or a full disk."""
 
     @property
     def is_read_back(self) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 
 from fencepost.analysis.model.wording import count, listed
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult
+from fencepost.base.plain_text import shown
 
 WIDTH = 80
 REPLAY_PREFIX = "  replay: "
@@ -36,10 +37,14 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     if result.changes:
         lines += wrapped(f"with {' · '.join(result.changes)}")
     lines += wrapped(_counts(result))
+    for outcomes in (*result.records, *result.groups):
+        lines += wrapped(str(outcomes))
     if result.leaderless_s:
         lines.append(f"  no leader for {result.leaderless_s:.1f}s")
     for one in result.given_up:
         lines += wrapped(one.sentence)
+    for obstacle in result.obstacles:
+        lines += wrapped(obstacle)
     lines += _check_lines(result.checks, verbose)
     for note in (*result.unfired, *result.warnings):
         lines += wrapped(f"○ {note}")
@@ -63,10 +68,15 @@ def summary(result: RunResult) -> str:
         outcome = "failed" if failed else "held, but should have failed"
         duplicates = f"; the run has {count(result.duplicates, 'duplicate')}" if result.duplicates else ""
         loss = f": {records}" if result.lost else duplicates
+        loss += _skips(result)
         return f"{_named(failed or held)} {outcome}{loss}."
     failed = [check.id for check in result.checks if check.outcome == check.expected == "violated"]
     checks = f"; {listed(failed)} failed as expected" if failed else ""
-    return f"{records[0].upper()}{records[1:]}{checks}."
+    return f"{records[0].upper()}{records[1:]}{_skips(result)}{checks}."
+
+
+def _skips(result: RunResult) -> str:
+    return "".join(f"; group {shown(one.group)} skipped {count(one.skipped)}" for one in result.groups if one.skipped)
 
 
 def _named(checks: Sequence[str]) -> str:
@@ -128,7 +138,7 @@ def _counts(result: RunResult) -> str:
 
 
 def _check_lines(checks: Sequence[CheckResult], verbose: bool) -> Iterator[str]:
-    passed = [] if verbose else [check for check in checks if check.outcome == check.expected == "holds"]
+    passed = [] if verbose else [one for one in checks if one.outcome == one.expected == "holds" and not one.caveat]
     for check in checks:
         if check not in passed:
             yield from _one_check(check, verbose)
@@ -146,13 +156,15 @@ def _one_check(check: CheckResult, verbose: bool) -> Iterator[str]:
     elif check.outcome != "holds":
         outcome = "→ unknown" if check.unseen else f"→ {check.outcome}, as expected"
     line = f"{mark} {check.id}" if check.id == check.statement else f"{mark} {check.id}: {check.kind} {check.statement}"
+    line += f" for {check.scope}" if check.scope else ""
     together = wrapped(f"{line}  {outcome}")
     yield from together if len(together) == 1 else (*wrapped(line), *wrapped(outcome, 4))
-    shown = check.violations[: None if verbose else 1 if check.is_as_expected else _VIOLATIONS_SHOWN_MAX]
-    for detail in shown or [check.detail]:
+    first = check.violations[: None if verbose else 1 if check.is_as_expected else _VIOLATIONS_SHOWN_MAX]
+    for detail in first or [check.detail]:
         yield from wrapped(detail, 4, 6)
-    total = [f"{check.violation_count:,} in all"] if check.violation_count > len(shown) > 0 else []
+    total = [f"{check.violation_count:,} in all"] if check.violation_count > len(first) > 0 else []
     yield from wrapped("; ".join([*total, *([check.evidence] if check.evidence_count else [])]), 4, 6)
+    yield from wrapped(check.caveat if check.outcome == "holds" else "", 4, 6)
 
 
 def _history_lines(result: RunResult, verbose: bool) -> list[str]:

@@ -36,6 +36,14 @@ class NodeStopped(TraceEvent, frozen=True):
     """A node ended in good order."""
 
 
+class DiskFailed(TraceEvent, frozen=True):
+    """A broker took a replica offline because its disk is full or returned an error."""
+
+    topic: str
+    partition: int
+    is_full: bool
+
+
 # --- Raft and the controller -----------------------------------------------------------------------
 
 

@@ -13,7 +13,7 @@ import sys
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -101,7 +101,7 @@ def explore(
             pool = stack.enter_context(ProcessPool(jobs or os.cpu_count() or 1))
         exploration = Exploration(document, pool, lambda seed: _replay(command, seed), is_hashing=as_json)
         reporter.explore(exploration, range(begin, begin + seeds), keep_going=keep_going, shrinking=shrinking)
-    raise typer.Exit(_exit_code(reporter.verdicts))
+    raise typer.Exit(_conclude(reporter.trials))
 
 
 def _cluster(address: str) -> DaskPool:
@@ -125,7 +125,7 @@ def _show_one(
             typer.echo(f"  {step}", err=True)
     trial = try_document(schedule, seed, _replay(command, seed), execution=execution)
     print(json.dumps(_row(trial)) if as_json else trial.text)
-    return _exit_code([trial.verdict])
+    return _conclude([trial])
 
 
 @dataclass
@@ -135,6 +135,7 @@ class _Reporter:
     wanted: int
     as_json: bool
     verdicts: list[str] = field(default_factory=list)
+    trials: list[Trial] = field(default_factory=list)
     virtual_s: float = 0.0
     began_s: float = field(default_factory=time.perf_counter)
 
@@ -165,6 +166,7 @@ class _Reporter:
 
     def _tell(self, trial: Trial) -> None:
         self.verdicts.append(trial.verdict)
+        self.trials.append(replace(trial, text=""))
         self.virtual_s += trial.virtual_s
         if self.as_json:
             print(json.dumps(_row(trial)), flush=True)
@@ -188,9 +190,19 @@ def _replay(command: Sequence[str], seed: int) -> str:
     return shlex.join([*command, "--seed", str(seed)])
 
 
-def _exit_code(verdicts: list[str]) -> int:
-    if any(verdict in ("different", "crashed") for verdict in verdicts):
+def _conclude(trials: Sequence[Trial]) -> int:
+    """Report what the trials together had no evidence for, and return the exit code."""
+    from fencepost.scenario.explore.trial import missing_evidence
+
+    verdicts = {trial.verdict for trial in trials}
+    if not verdicts.isdisjoint(("different", "crashed")):
         return 1
+    if reason := missing_evidence(trials):
+        typer.echo(f"inconclusive: in all seeds together, {reason}. `fencepost run` on the file shows why.", err=True)
+        return 3
+    checks = dict.fromkeys(name for trial in trials for name in trial.evidence)
+    if unproven := [name for name in checks if not any(trial.evidence.get(name) for trial in trials)]:
+        typer.echo(f"warning: no seed had evidence for {', '.join(unproven)}", err=True)
     return 3 if "inconclusive" in verdicts else 0
 
 
@@ -202,6 +214,7 @@ def _row(trial: Trial) -> dict[str, Any]:
         "wall_s": round(trial.wall_s, 3),
         "trace_hash": trial.trace_hash,
         "stalled": trial.stalled,
+        "evidence": trial.evidence,
         "text": "" if trial.failure is None else trial.text,
     }
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from msgspec import Struct
 
 from fencepost.protocol.records import Record, read_records
+from fencepost.protocol.records.header import compute_crc
 
 
 class StoredBatch(Struct, frozen=True, gc=False):
@@ -18,6 +19,11 @@ class StoredBatch(Struct, frozen=True, gc=False):
     leader_epoch: int
     crc: int
     content: bytes
+
+    @property
+    def is_intact(self) -> bool:
+        """Whether its bytes match its checksum, without which they cannot be decoded."""
+        return compute_crc(memoryview(self.content), 0, len(self.content)) == self.crc
 
     @property
     def values(self) -> tuple[str, ...]:

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
+from fencepost.analysis.model.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
+from fencepost.base.trace.events import RecordAcknowledged, RecordConsumed
+from fencepost.base.trace.selection import select
 from fencepost.lab import LabError
 from fencepost.runtime.sim import SimulationError
 from fencepost.scenario.errors import ScenarioError
@@ -50,6 +54,27 @@ class Trial:
     stalled: tuple[str, ...] = ()
     """The workloads that did not recover, each with its symptom. They do not fail a trial."""
 
+    evidence: dict[str, int] = field(default_factory=dict)
+    """How many items each check was evaluated on."""
+
+    records: dict[str, int] = field(default_factory=dict)
+    """How many records each workload got acknowledged or received."""
+
+    traffic: int = 0
+    """The same for all clients together, including programs."""
+
+
+def missing_evidence(trials: Sequence[Trial]) -> str:
+    """Return why some trials together prove nothing, or an empty string. A single one may well lack evidence."""
+    ended = [trial for trial in trials if trial.verdict != "crashed"]
+    if ended and not any(trial.traffic for trial in ended):
+        return "no record was acknowledged or delivered"
+    records: Counter[str] = Counter()
+    for trial in ended:
+        records.update(trial.records)
+    idle = [name for name, count in records.items() if not count]
+    return f"{listed(idle)} got no record acknowledged or delivered" if idle else ""
+
 
 def try_document(
     document: Document, seed: int, replay: str, is_hashing: bool = True, execution: Execution | None = None
@@ -62,15 +87,17 @@ def try_document(
     began_s = time.perf_counter()
     try:
         if execution is None:
-            result = run_in_simulation(plan, seed, replay, is_hashing=is_hashing).result
+            run = run_in_simulation(plan, seed, replay, is_hashing=is_hashing)
         else:
-            result = run_in("local", replace(plan, execution=execution), seed, replay).result
+            run = run_in("local", replace(plan, execution=execution), seed, replay)
     except (SimulationError, AssertionError, LabError) as error:
         if execution is not None:
             raise
         wall_s = time.perf_counter() - began_s
         text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
         return Trial(seed, "crashed", Failure(error=type(error).__name__), text, 0.0, wall_s, None)
+    result = run.result
+    records = Counter(one.node for one in select(run.trace, RecordAcknowledged, RecordConsumed))
     return Trial(
         seed,
         result.verdict,
@@ -80,6 +107,9 @@ def try_document(
         result.wall_s,
         result.trace_hash,
         tuple(one for check in result.checks if check.statement == "clients-recover" for one in check.violations),
+        {check.id: check.evidence_count for check in result.checks if check.evidence_count is not None},
+        {name: records[name] for name in plan.clients},
+        result.acked + result.consumed,
     )
 
 

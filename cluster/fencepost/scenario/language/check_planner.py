@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fencepost.analysis.checks import INVARIANTS
+from fencepost.analysis.checks.scope import CheckScope
 from fencepost.lab.selectors import SelectorError, did_you_mean
 from fencepost.scenario.language.expressions import Expression
 from fencepost.scenario.language.field_types import VerdictWord
@@ -40,7 +41,17 @@ def plan_check(
         between=None if check.between is None else (steps.moment(check.between[0]), steps.moment(check.between[1])),
         expected=expected or check.verdict,
         is_optional=check.optional,
+        scope=_scope(check, statement),
     )
+
+
+def _scope(check: Check, statement: str) -> CheckScope:
+    scope = CheckScope(check.topic, check.client, check.group)
+    for key in scope.fields:
+        if statement not in INVARIANTS or key not in INVARIANTS[statement].scopes:
+            names = [name for name, invariant in INVARIANTS.items() if key in invariant.scopes]
+            raise ValueError(f"{statement} cannot be limited to a {key}; these can: {', '.join(names)}")
+    return scope
 
 
 def _condition(text: str, steps: StepPlanner) -> Expression:

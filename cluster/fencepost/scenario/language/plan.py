@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
+from fencepost.analysis.checks.scope import CheckScope
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import Operation
 from fencepost.lab.spec import ClusterSpec
@@ -83,6 +84,7 @@ class PlannedCheck:
     between: tuple[Moment, Moment] | None
     expected: VerdictWord
     is_optional: bool = False
+    scope: CheckScope = field(default_factory=CheckScope)
 
     @property
     def moments(self) -> tuple[Moment, ...]:

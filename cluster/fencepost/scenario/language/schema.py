@@ -47,6 +47,12 @@ class Check(Strict):
     within: DurationUs | None = None
     of: str | None = None
     between: tuple[str, str] | None = None
+    topic: str = ""
+    """Limits an invariant about records to one topic."""
+    client: str = ""
+    """Limits it to one client, by its name or client ID."""
+    group: str = ""
+    """Limits it to one consumer group."""
     verdict: VerdictWord = "holds"
     optional: Flag = False
     """If true, the run may pass although an invariant had no evidence, or the backend cannot observe this check."""

@@ -79,7 +79,9 @@ def check_recovery(failure: str, is_read: bool) -> CheckResult:
 def anomalies_of(judgements: Iterable[Judgement]) -> tuple[Anomaly, ...]:
     """Return judgements in the form that a result holds."""
     return tuple(
-        Anomaly(one.anomaly, one.count, one.permitted, one.sentence, one.reason, one.source, one.first, one.event)
+        Anomaly(
+            one.anomaly, one.count, one.permitted, one.sentence, one.reason, one.source, one.first, one.event, one.cause
+        )
         for one in judgements
     )
 
@@ -93,7 +95,7 @@ def story_of(invariants: InvariantSet, start_us: int) -> Story:
     offsets = [offset for offset in (finding.offset, finding.again_at) if offset >= 0]
     appends = (
         ObservedAppend(batch.event.client, batch.leader.appended_us(finding.offset))
-        for batch in invariants.ledger.at(finding.partition, finding.offset)
+        for batch in invariants.ledger.writes.at(finding.partition, finding.offset)
         if batch.appended_us == finding.appended_us
     )
     return tell_story(

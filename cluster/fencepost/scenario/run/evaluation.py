@@ -9,8 +9,10 @@ from dataclasses import replace
 from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
 from fencepost.analysis.checks.history import Operation
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.client_values import total
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.analysis.report import CheckResult, RunResult, TopicResult, given_up, verdict_of
+from fencepost.analysis.report.obstacles import obstacles
 from fencepost.base.ids import TopicPartition
 from fencepost.base.own_clients import READER
 from fencepost.base.trace.events import NodeFaulted, NodeReady, PhaseBegan, RecordAcknowledged, StepFired, Traced
@@ -186,7 +188,7 @@ class Evaluation:
         missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
         final = judged_without(missed, checks, idle)
         story = story_of(invariants, start_us)
-        counts = self._counts(evidence)
+        counts = {name: total(observer.view, name) for name in ("sent", "acked", "failed", "unknown", "consumed")}
         return RunResult(
             scenario="",
             variant=None,
@@ -210,6 +212,9 @@ class Evaluation:
             given_up=given_up(observer.trace, start_us),
             slowest_start_s=_slowest_start_s(observer.trace),
             topics=topics,
+            records=tuple(evidence.topics),
+            groups=tuple(evidence.groups),
+            obstacles=obstacles(observer.trace, evidence.since_us, start_us),
             warnings=(
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),
@@ -235,7 +240,11 @@ class Evaluation:
             return evaluator.unseen(check)
         if check.invariant is not None:
             result = evaluator.of_invariant(check, self._invariants.by_name[check.invariant])
-            is_moot = check.is_optional and result.outcome == "unknown" and result.evidence_count == 0
+            is_moot = (
+                check.is_optional
+                and result.outcome == "unknown"
+                and (result.lacks_evidence or result.evidence_count == 0)
+            )
             return replace(result, expected="any") if is_moot else result
         assert check.expression is not None
         totals = {word: self._invariants.by_name[name] for word, name in _TOTALS.items()}
@@ -251,23 +260,6 @@ class Evaluation:
             return replace(result, outcome="unknown", detail=NO_RECORDS)
         return result
 
-    def _counts(self, evidence: Evidence) -> Counter[str]:
-        """Count records by outcome. Brokers cannot tell a retry from a new record, so rejected batches are left out."""
-        counts: Counter[str] = Counter()
-        for name, one in self.observer.view.workloads.items():
-            if name in evidence.setting.clients:
-                counts.update(
-                    sent=one.sent, acked=one.acked, failed=one.failed, unknown=one.unknown, consumed=one.consumed
-                )
-        for batch in evidence.observed:
-            outcome = "unknown" if batch.acknowledged_us is None else "acked"
-            counts["failed" if evidence.ledger.decision(batch) is False else outcome] += batch.event.count
-            counts["sent"] += batch.event.count
-        for fetches in evidence.ledger.fetches.values():
-            own = (one for at, one in fetches if at >= evidence.since_us and one.client not in evidence.setting.clients)
-            counts["consumed"] += sum(fetch.count for fetch in own)
-        return counts
-
     def _topics(self, evidence: Evidence, start_us: int, end_us: int) -> tuple[TopicResult, ...]:
         availability, durability = self._invariants.availability, self._invariants.by_name[_TOTALS["lost"]]
         acked = Counter(
@@ -276,15 +268,16 @@ class Evaluation:
             if type(one.event) is RecordAcknowledged
         )
         for batch in evidence.observed:
-            acked[batch.event.topic] += 0 if batch.acknowledged_us is None else batch.event.count
-        lost: Counter[str] = Counter()
-        for violation in durability.violations:
-            lost[violation.partition.topic if violation.partition else ""] += violation.count
-        is_known = durability.can_finish(evidence) and durability.doubt is None
+            if batch.acknowledged_us is not None and evidence.ledger.writes.decision(batch) is not False:
+                acked[batch.event.topic] += batch.event.count
+        lost = Counter({one.topic: one.lost for one in evidence.topics})
         results = []
         for topic in availability.topics():
             writes = availability.unwritable(topic, start_us, end_us)
             reads = availability.unreadable(topic, start_us, end_us)
+            is_known = durability.can_finish(evidence) and all(
+                one.topic not in ("", topic) for one in durability.doubts
+            )
             result = TopicResult(
                 topic,
                 writable=not writes.total_us,

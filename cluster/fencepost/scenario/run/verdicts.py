@@ -46,7 +46,8 @@ class CheckEvaluator:
         """Evaluate an invariant within the check's time window."""
         if not invariant.can_finish(self.evidence):
             return _result(check, "unknown", NOT_READ_BACK)
-        checked = invariant.subject.count(self.evidence, *scope_of(check, self.moments))
+        evidence = replace(self.evidence, scope=check.scope)
+        checked = invariant.subject.count(evidence, *scope_of(check, self.moments))
         if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
             count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_TOLD_MAX]
             messages = tuple(f"{one.message} [{self._when(one.time_us)}]" for one in shown)
@@ -54,11 +55,15 @@ class CheckEvaluator:
             result = _result(
                 check, "violated", f"{count}: first {messages[0]}", messages, count=count, sightings=sightings
             )
+            result = replace(result, pending=all(one.is_pending for one in violations))
         elif missing := self._missing(check):
             result = _result(check, "unknown", f"{missing} never happened")
         else:
-            result = _unproven(check, invariant, checked) or _result(check, "holds")
-        return replace(result, evidence=invariant.subject.describe(checked), evidence_count=checked)
+            result = _unproven(check, invariant, evidence, checked) or _result(check, "holds")
+        subject = invariant.subject
+        return replace(
+            result, evidence=subject.describe(checked), evidence_count=checked, caveat=subject.caveat(evidence)
+        )
 
     def unseen(self, check: PlannedCheck) -> CheckResult:
         """Evaluate a check that the backend cannot observe.
@@ -96,7 +101,7 @@ class CheckEvaluator:
             if not invariant.can_finish(self.evidence):
                 return _result(check, "unknown", NOT_READ_BACK)
             if not invariant.count and (
-                unproven := _unproven(check, invariant, invariant.subject.count(self.evidence))
+                unproven := _unproven(check, invariant, self.evidence, invariant.subject.count(self.evidence))
             ):
                 return unproven
         return _result(check, "holds") if holds else _result(check, "violated", told_now(check.expression, scope))
@@ -128,7 +133,9 @@ class CheckEvaluator:
     def _in_scope(self, check: PlannedCheck, violation: Violation) -> bool:
         start_us, end_us = scope_of(check, self.moments)
         after = violation.time_us >= max(start_us or 0, self.evidence.since_us)
-        return after and (end_us is None or violation.time_us <= end_us)
+        topic = "" if violation.partition is None else violation.partition.topic
+        is_included = check.scope.includes(topic, violation.clients, violation.group)
+        return is_included and after and (end_us is None or violation.time_us <= end_us)
 
     def _missing(self, check: PlannedCheck) -> str:
         """The first moment of a check's scope that never came."""
@@ -166,13 +173,21 @@ class _Totals(Mapping[str, int]):
         return len(self._invariants)
 
 
-def _unproven(check: PlannedCheck, invariant: Invariant, checked: int) -> CheckResult | None:
+def _unproven(check: PlannedCheck, invariant: Invariant, evidence: Evidence, checked: int) -> CheckResult | None:
     """Return an unknown result if the absence of violations proves nothing."""
-    if invariant.doubt is not None:
-        return replace(_result(check, "unknown", invariant.doubt.reason), pending=invariant.doubt.is_pending)
-    return (
-        None if checked else _result(check, "unknown", f"no evidence: there was no {invariant.subject.noun} to check")
-    )
+    doubts = [one for one in invariant.doubts if check.scope.includes(one.topic, one.clients, one.group)]
+    if doubts:
+        return replace(_result(check, "unknown", doubts[0].reason), pending=any(one.is_pending for one in doubts))
+    gap = next(iter(invariant.subject.gaps(evidence)), "")
+    if not checked:
+        where = f" for {check.scope}" if check.scope.fields else ""
+        why = f"; {gap}" if gap else ""
+        detail = f"no evidence: there was no {invariant.subject.noun} to check{where}{why}"
+        return replace(_result(check, "unknown", detail), lacks_evidence=True)
+    if gap:
+        remedy = f"If that is intended, limit the check with {' or '.join(invariant.scopes)}"
+        return replace(_result(check, "unknown", f"no evidence: {gap}. {remedy}"), lacks_evidence=True)
+    return None
 
 
 def require_one_observable(checks: Iterable[CheckResult]) -> tuple[CheckResult, ...]:
@@ -235,7 +250,16 @@ def _result(
     sightings: tuple[ViolationLocation, ...] = (),
 ) -> CheckResult:
     return CheckResult(
-        check.id, check.kind, check.statement, outcome, check.expected, detail, violations, count, sightings
+        check.id,
+        check.kind,
+        check.statement,
+        outcome,
+        check.expected,
+        detail,
+        violations,
+        count,
+        sightings,
+        scope=str(check.scope),
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from fencepost.analysis.checks.history.operations import Value
 from fencepost.base.ids import TopicPartition
@@ -31,6 +31,9 @@ ANOMALIES: Mapping[str, str] = {
     "g1c": "transactions read from each other in a cycle (no write order needed)",
 }
 """Every anomaly and its definition."""
+
+UNREADABLE = ("removed", "blocked")
+"""What a missing record turns out to be if the cluster's trace shows that it is not lost."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +66,12 @@ class Finding:
     appended_us: int = -1
     """When such a batch was appended, which identifies it among those that held its offset."""
 
+    owners: tuple[str, ...] = ()
+    """Other names of `process`: its machine, and its program."""
+
+    is_pending: bool = False
+    """A client that is still running may yet refute it."""
+
     @property
     def partition(self) -> TopicPartition:
         """The partition that `key` names. Keys in history files need not be partitions."""
@@ -75,23 +84,32 @@ class Doubt:
 
     reason: str
     is_pending: bool = False
+    topic: str = ""
+    clients: tuple[str, ...] = ()
+    group: str = ""
 
 
 class Findings:
-    """All findings and the first doubt, by anomaly. None is dropped, because each needs its own explanation."""
+    """All findings and doubts, by anomaly. None is dropped, because each needs its own explanation."""
 
     def __init__(self, findings: Iterable[Finding] = ()) -> None:
         self.kept: dict[str, list[Finding]] = {}
         self.counts: dict[str, int] = {}
-        self.doubts: dict[str, Doubt] = {}
+        self.doubts: dict[str, list[Doubt]] = {}
         for finding in findings:
             self.add(finding)
 
     def add(self, finding: Finding) -> None:
         """Record a finding."""
-        assert finding.anomaly in ANOMALIES, finding.anomaly
+        assert finding.anomaly in ANOMALIES or finding.anomaly in UNREADABLE, finding.anomaly
         self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
         self.kept.setdefault(finding.anomaly, []).append(finding)
+
+    def doubt(self, anomaly: str, doubt: Doubt) -> None:
+        """Record why an anomaly cannot be ruled out. The first reason for each topic, client and group is enough."""
+        doubts = self.doubts.setdefault(anomaly, [])
+        if all(replace(one, reason=doubt.reason) != doubt for one in doubts):
+            doubts.append(doubt)
 
     def all(self) -> list[Finding]:
         """Return every finding, grouped by anomaly."""

@@ -194,7 +194,7 @@ class CompactionKeepsTheLatest(Invariant):
     def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
         end = evidence.high_watermarks.get(partition, 0)
         place = (partition.topic, partition.partition)
-        latest = {node: _latest(replica, end) for node, replica in sorted(by_node.items())}
+        latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
         for record in self._records.last_records(place):
             if record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
                 for node, found in latest.items():
@@ -214,10 +214,14 @@ class CompactionKeepsTheLatest(Invariant):
         self.violated(Violation(time_us, message, TopicPartition(*place), offset, value))
 
 
-def _latest(replica: ReplicaLog, end: int) -> Latest:
+def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
+    """Aborted records do not count: each replica removes them when it next compacts."""
+    writes = evidence.ledger.writes
     found: dict[str, tuple[int, str | None]] = {}
     for batch in replica.batches:
-        for record in batch.records if batch.base_offset < end else ():
+        traced = [one for one in writes.at(partition, batch.base_offset) if one.leader.epoch == batch.leader_epoch]
+        is_aborted = any(not writes.is_visible(one) for one in traced[-1:])
+        for record in batch.records if batch.base_offset < end and batch.is_intact and not is_aborted else ():
             if record.key is not None and record.offset < end:
                 value = None if record.value is None else record.value.decode("utf-8", "replace")
                 found[record.key.decode("utf-8", "replace")] = (record.offset, value)

@@ -67,7 +67,7 @@ class CopiedExactlyOnce(Invariant):
     def at_end(self, evidence: Evidence) -> None:
         """Count the copies of each original, including those that deletion or compaction removed later."""
         for time_us, event in self._acknowledged.values():
-            if event.value not in self._stored and evidence.ledger.is_cleaned(event, time_us):
+            if event.value not in self._stored and evidence.ledger.writes.is_cleaned(event, time_us):
                 self._add_copy(time_us, event)
         outputs: defaultdict[str, dict[str, None]] = defaultdict(dict)
         for name, output in self._copies:

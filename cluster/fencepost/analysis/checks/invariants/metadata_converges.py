@@ -32,6 +32,6 @@ class MetadataConverges(Invariant):
                 if known is None or known.metadata_offset < newest:
                     message = f"{node.name} does not know the last change of {where}, at metadata offset {newest}"
                     if evidence.is_running:
-                        self.doubt = Doubt(message, is_pending=True)
+                        self.doubts.append(Doubt(message, is_pending=True))
                     else:
                         self.violated(Violation(evidence.time_us, message, where))

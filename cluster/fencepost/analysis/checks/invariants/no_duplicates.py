@@ -15,5 +15,6 @@ class NoDuplicates(ClientInvariant):
 
     name = "no-duplicates"
     subject = STORED
+    scopes = ("topic", "client")
     anomalies = ("duplicate",)
     needs_read_back = True

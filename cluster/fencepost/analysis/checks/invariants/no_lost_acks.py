@@ -3,8 +3,7 @@
 Kafka promises this "as long as at least one in sync replica is alive" for acks=all. A scenario may expect it to
 fail: that is how acks=1 is shown. Jepsen calls the anomaly "unseen".
 
-What compaction may remove from a compacted topic is not lost: records that a later one of their key supersedes, and
-tombstones that are old enough. A workload's deleted record is lost, and another client's if nothing fetched it.
+A record that retention, compaction or an operator removed is not lost, nor is one behind an open transaction.
 """
 
 from __future__ import annotations
@@ -19,6 +18,7 @@ class NoLostAcks(ClientInvariant):
 
     name = "no-lost-acks"
     subject = ACKNOWLEDGED
+    scopes = ("topic", "client")
     anomalies = ("unseen", "vanished")
     needs_read_back = True
 

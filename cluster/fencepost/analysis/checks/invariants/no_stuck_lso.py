@@ -23,8 +23,8 @@ class NoStuckLso(Invariant):
     def at_end(self, evidence: Evidence) -> None:
         """Compare the two ends."""
         for batch in evidence.observed:
-            if batch.log.key not in evidence.stable_offsets and evidence.ledger.is_visible(batch) is None:
-                self.doubt = Doubt(f"a transaction is still open in {batch.log.key}", is_pending=True)
+            if batch.log.key not in evidence.stable_offsets and evidence.ledger.writes.is_visible(batch) is None:
+                self.doubts.append(Doubt(f"a transaction is still open in {batch.log.key}", is_pending=True))
         for partition, stable in evidence.stable_offsets.items():
             end = evidence.high_watermarks.get(partition, stable)
             if stable < end:

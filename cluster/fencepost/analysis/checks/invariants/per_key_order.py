@@ -7,10 +7,12 @@ partitions were added, can be judged only by a built-in consumer that read both.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from fencepost.analysis.checks.accounts.order import Overtaken, overtaken_records
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Invariant, Violation
-from fencepost.analysis.checks.observed_producers import producer_of, send_order
 from fencepost.analysis.checks.subjects import KEYED
 from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
@@ -22,6 +24,7 @@ class PerKeyOrder(Invariant):
 
     name = "per-key-order"
     subject = KEYED
+    scopes = ("topic", "client")
     kinds = (RecordSent.kind, RecordConsumed.kind)
     needs_read_back = True
     needs_insight = False
@@ -30,6 +33,7 @@ class PerKeyOrder(Invariant):
         super().__init__()
         self._sent: dict[str, tuple[str, int]] = {}  # by value: producer and position
         self._delivered: set[tuple[object, str]] = set()
+        self._overtaken: set[tuple[object, int]] = set()
         self._reported: set[str] = set()
         self._latest: dict[tuple[object, ...], tuple[int, str]] = {}
         self._stored_in: dict[tuple[str, str], set[int]] = {}
@@ -59,25 +63,38 @@ class PerKeyOrder(Invariant):
         elif event.value not in self._reported:
             self._reported.add(event.value)
             message = f"key {event.key}: {traced.node} received {event.value} after {value}, which was sent later"
-            self.violated(Violation(traced.time_us, message, partition, event.offset, event.value))
+            self.violated(Violation(traced.time_us, message, partition, event.offset, event.value, clients=(producer,)))
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the stored records of other producers, and look for keys that changed partition."""
-        order = send_order(evidence)
-        latest: dict[tuple[object, ...], tuple[int, int]] = {}
-        for batch in filter(evidence.ledger.is_visible, evidence.observed):
+        for late in overtaken_records(evidence):
+            self._check_keys(evidence, late)
+        for batch in filter(evidence.ledger.writes.is_visible, evidence.observed):
             for record in evidence.records.get(batch, ()):
-                if record.key is None:
-                    continue
-                key = record.key.decode("utf-8", "backslashreplace")
-                self._stored_in.setdefault((batch.event.topic, key), set()).add(batch.event.partition)
-                position, offset = latest.get(stream := (batch.log, producer_of(batch), key), (-1, -1))
-                if order[batch] >= position:
-                    latest[stream] = order[batch], record.offset
-                else:
-                    message = f"key {shown(key)}: {batch.log.key}@{record.offset} was sent before @{offset}"
-                    self.violated(Violation(batch.appended_us, message, batch.log.key, record.offset))
-        for (topic, key), partitions in self._stored_in.items():
-            if len(partitions) > 1 and partitions not in self._consumed_from.get((topic, key), {}).values():
-                self.doubt = Doubt(f"key {shown(key)} is in several partitions of {topic}, which have no common order")
-                return
+                if record.key is not None:
+                    key = batch.event.topic, record.key.decode("utf-8", "backslashreplace")
+                    self._stored_in.setdefault(key, set()).add(batch.event.partition)
+        for (topic, name), partitions in self._stored_in.items():
+            if len(partitions) > 1 and partitions not in self._consumed_from.get((topic, name), {}).values():
+                reason = f"key {shown(name)} is in several partitions of {topic}, which have no common order"
+                self.doubts.append(Doubt(reason, topic=topic))
+
+    def _check_keys(self, evidence: Evidence, late: Overtaken) -> None:
+        batch, overtaker = late.batch, late.overtaker
+        clients = evidence.ledger.connections.names(batch.connection)
+        doubt = Doubt(late.doubt, topic=batch.event.topic, clients=clients)
+        if batch not in evidence.records or overtaker not in evidence.records:
+            reason = f"{batch.log.key}@{late.offsets[0]} was overtaken, and its key cannot be read"
+            self.doubts.append(replace(doubt, reason=late.doubt or reason))
+            return
+        ahead = {one.key: one.offset for one in evidence.records[overtaker] if one.offset in late.overtaker_offsets}
+        for record in evidence.records[batch]:
+            if record.key is None or record.offset not in late.offsets or record.key not in ahead:
+                continue
+            if late.doubt:
+                self.doubts.append(doubt)
+            elif (batch, record.offset) not in self._overtaken:
+                self._overtaken.add((batch, record.offset))
+                key = shown(record.key.decode("utf-8", "backslashreplace"))
+                message = f"key {key}: {batch.log.key}@{record.offset} was sent before @{ahead[record.key]}"
+                self.violated(Violation(batch.appended_us, message, batch.log.key, record.offset, clients=clients))

@@ -15,5 +15,6 @@ class PerPartitionOrder(ClientInvariant):
 
     name = "per-partition-order"
     subject = STORED
+    scopes = ("topic", "client")
     anomalies = ("nonmonotonic-send", "int-nonmonotonic-send")
     needs_read_back = True

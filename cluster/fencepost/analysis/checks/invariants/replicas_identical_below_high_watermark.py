@@ -13,6 +13,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 
 from fencepost.analysis.checks.evidence import Evidence, ReplicaBatch, ReplicaLog
+from fencepost.analysis.checks.history import Doubt
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import REPLICA_LOGS
 from fencepost.base.ids import TopicPartition
@@ -31,6 +32,8 @@ class ReplicasIdentical(Invariant):
         """Compare every replica of every partition with the first."""
         for partition, by_node in sorted(evidence.replicas.items()):
             high_watermark = evidence.high_watermarks.get(partition, 0)
+            if evidence.is_running and (unread := set(self.model.replicas(partition)) - set(by_node)):
+                self.doubts.append(Doubt(f"the replica of {partition} on {min(unread)} could not be read"))
             self._look_for_heads(evidence.time_us, partition, by_node)
             self._look_for_order(evidence.time_us, partition, by_node)
             self._compare(evidence.time_us, partition, high_watermark, by_node)
@@ -78,11 +81,13 @@ def _agree(one: ReplicaBatch | None, other: ReplicaBatch | None, *, has_gaps: bo
     if one is None or other is None:
         return one is other or has_gaps
     facts = [(batch.last_offset, batch.leader_epoch, 0 if has_gaps else batch.crc) for batch in (one, other)]
-    return facts[0] == facts[1]
+    return facts[0] == facts[1] and (one is other or (one.is_intact and other.is_intact))
 
 
 def _text(batch: ReplicaBatch | None) -> str:
     if batch is None:
         return "nothing"
+    if not batch.is_intact:
+        return "a corrupt batch"
     values = batch.values[0] if len(batch.values) == 1 else f"{len(batch.values)} records"
     return f"{values} of epoch {batch.leader_epoch}"

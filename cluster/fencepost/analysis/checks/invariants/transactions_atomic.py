@@ -23,34 +23,35 @@ class TransactionsAtomic(Invariant):
 
     name = "transactions-atomic"
     subject = TRANSACTIONAL
+    scopes = ("client",)
     kinds = (TransactionResolved.kind, RecordConsumed.kind)
     needs_read_back = True
     needs_insight = False
 
     def __init__(self) -> None:
         super().__init__()
-        self._resolved: list[tuple[int, TransactionResolved]] = []
+        self._resolved: list[tuple[int, str, TransactionResolved]] = []
         self._read: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
         """Remember what was written together, and what was read back."""
         event = traced.event
         if isinstance(event, TransactionResolved):
-            self._resolved.append((traced.time_us, event))
+            self._resolved.append((traced.time_us, traced.node, event))
         elif isinstance(event, RecordConsumed) and event.final:
             self._read.add(event.value)
 
     def at_end(self, evidence: Evidence) -> None:
         """Count for each transaction what is there of it."""
         cleaned = self._cleaned(evidence)
-        for time_us, event in self._resolved:
+        for time_us, client, event in self._resolved:
             found = sum(value in self._read for value in event.values)
             whole = sum(value not in cleaned for value in event.values)
             wanted = {"committed": (whole,), "aborted": (0,)}.get(event.outcome, (0, whole))
             if found not in wanted:
                 text = f"transaction {event.attempt} of {event.transactional_id} was {event.outcome}"
                 message = f"{text}, and {found} of its {len(event.values)} records can be read"
-                self.violated(Violation(time_us, message, value=event.values[0]))
+                self.violated(Violation(time_us, message, value=event.values[0], clients=(client,)))
         transactions: dict[tuple[int, int], list[Batch]] = {}
         for batch in evidence.observed:
             if batch.event.transactional_id and batch.acknowledged_us is not None:
@@ -61,8 +62,8 @@ class TransactionsAtomic(Invariant):
 
     def _cleaned(self, evidence: Evidence) -> set[str]:
         """Return the records that were not read back, and that deletion or compaction had reached."""
-        ledger, cleaned = evidence.ledger, set()
-        unknown = {value for _, one in self._resolved if one.outcome == "unknown" for value in one.values}
+        ledger, cleaned = evidence.ledger.writes, set()
+        unknown = {value for *_, one in self._resolved if one.outcome == "unknown" for value in one.values}
         for traced in select(evidence.trace, RecordSent, RecordAcknowledged):
             event = traced.event
             if isinstance(event, RecordAcknowledged) and ledger.is_cleaned(event, traced.time_us):
@@ -82,16 +83,18 @@ class TransactionsAtomic(Invariant):
             if isinstance(event, RequestFailed) and event.error == "INVALID_TXN_STATE" and not event.injected:
                 own = [one for one in last_batches if one.event.client == event.client]
                 before = [one for one in own if one.appended_us <= traced.time_us]
-                if before and evidence.ledger.decision(before[-1]):
+                if before and evidence.ledger.writes.decision(before[-1]):
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
-                    self.doubt = Doubt(f"{shown(event.client)} got INVALID_TXN_STATE: {cause}")
+                    self.doubts.append(
+                        Doubt(f"{shown(event.client)} got INVALID_TXN_STATE: {cause}", clients=(event.client,))
+                    )
 
     def _check_observed(self, evidence: Evidence, batches: list[Batch]) -> None:
-        visible = [evidence.ledger.is_visible(batch) for batch in batches]
-        name = batches[0].event.transactional_id
-        if False in visible and any(evidence.ledger.decision(batch) for batch in batches):
+        visible = [evidence.ledger.writes.is_visible(batch) for batch in batches]
+        name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
+        if False in visible and any(evidence.ledger.writes.decision(batch) for batch in batches):
             missing = batches[visible.index(False)]
             message = f"a transaction of {name} was committed, but {missing.log.key}@{missing.offsets[0]} is missing"
-            self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0]))
+            self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))
         elif None in visible:
-            self.doubt = Doubt(f"a transaction of {name} is still open", is_pending=True)
+            self.doubts.append(Doubt(f"a transaction of {name} is still open", is_pending=True, clients=clients))

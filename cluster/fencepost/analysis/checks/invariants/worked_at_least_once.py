@@ -15,5 +15,6 @@ class WorkedAtLeastOnce(ClientInvariant):
 
     name = "worked-at-least-once"
     subject = DELIVERED
+    scopes = ("topic", "client", "group")
     anomalies = ("group-skip",)
     needs_read_back = True

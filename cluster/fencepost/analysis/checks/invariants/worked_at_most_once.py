@@ -14,4 +14,5 @@ class WorkedAtMostOnce(ClientInvariant):
 
     name = "worked-at-most-once"
     subject = DELIVERED
+    scopes = ("topic", "client", "group")
     anomalies = ("group-repeat",)

@@ -150,6 +150,9 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
     is_new = True
     if partition is not None and not cluster.is_ignored(traced.node, event.topic):
         is_new = partition.acked_ranges.add(event.leader_epoch, event.base_offset, event.base_offset + event.count)
+        if is_new and event.producer_id >= 0 and (transaction := partition.transactions.of(event.producer_id)):
+            transaction.client = event.client
+            transaction.acked.add(event.leader_epoch, event.base_offset, event.base_offset + event.count)
     if is_new:
         client.acks.mark(traced.time_us, event.count)
 

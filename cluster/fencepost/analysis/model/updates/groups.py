@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 
+from fencepost.analysis.model.acked_ranges import AckedRanges
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
 from fencepost.analysis.model.entities import (
     parse_partitions,
@@ -83,6 +84,11 @@ def _on_transaction_ended(cluster: ClusterView, traced: Traced, event: Transacti
     replica = partition.replicas.get(traced.node)
     if replica is not None and replica.leader_epoch < partition.acting_epoch:
         return  # a deposed leader's marker will be truncated
+    if not event.is_commit and (aborted := partition.transactions.of(event.producer_id)):
+        for records in aborted.acked:
+            partition.acked_ranges.remove(records)
+            cluster.observed[aborted.client].aborted += records.end - records.first
+        aborted.acked = AckedRanges()  # the marker may be written again
     partition.transactions.ended(event.producer_id, event.offset)
     if replica is not None:
         partition.transactions.committed(replica.high_watermark)

@@ -22,6 +22,8 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
             client.reset_counts()
         for partition in cluster.partitions.values():
             partition.acked_ranges = AckedRanges()
+            for transaction in partition.transactions.unstable:
+                transaction.acked = AckedRanges()
         for meters in cluster.meters.values():
             for meter in meters.values():
                 meter.before_test = meter.count

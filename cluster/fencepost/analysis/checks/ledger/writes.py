@@ -1,4 +1,4 @@
-"""What every client wrote, fetched and committed, as the brokers traced it, indexed by partition and offset."""
+"""The batches that clients sent, as the brokers traced them, and the markers that ended their transactions."""
 
 from __future__ import annotations
 
@@ -8,21 +8,13 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from fencepost.analysis.checks.ledger.connections import Connection, Connections
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog, Timeline
-from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import INPUT_WRITER, PROBE
-from fencepost.base.trace.clients import OffsetListed, ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import ConsumerPlaced, PhaseBegan, RecordAcknowledged, RecordSent, Traced
-from fencepost.base.trace.groups import (
-    ConsumerAssigned,
-    GroupAssigned,
-    OffsetCommitAsked,
-    OffsetCommitted,
-    OffsetFetched,
-    OffsetRemoved,
-    TxnOffsetCommitted,
-    TxnOffsetResolved,
-)
+from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import OWN_CLIENTS, PROBE
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 
 
@@ -34,6 +26,7 @@ class Batch:
     appended_us: int
     log: PartitionLog
     leader: Leadership
+    connection: Connection
     transaction: int
     acknowledged_us: int | None = None
 
@@ -59,6 +52,15 @@ class Batch:
 
 
 @dataclass(frozen=True, slots=True)
+class Rejection:
+    """A batch that a broker did not append."""
+
+    event: ProduceCompleted
+    arrived_us: int
+    connection: Connection
+
+
+@dataclass(frozen=True, slots=True)
 class Marker:
     """The end of a transaction in one partition."""
 
@@ -67,68 +69,54 @@ class Marker:
     event: TransactionEnded
 
 
-class Ledger:
-    """Built while a trace is read: call `handlers[kind]` after the timeline has seen the event."""
+class Writes:
+    """Every attempt to write, indexed by leader and offset."""
 
-    def __init__(self, timeline: Timeline) -> None:
-        self.timeline = timeline
+    def __init__(self, timeline: Timeline, connections: Connections) -> None:
+        self._timeline = timeline
+        self._connections = connections
         self.batches: list[Batch] = []
-        self.rejected: list[tuple[int, ProduceCompleted]] = []
+        self.rejections: list[Rejection] = []
         self.unmatched: list[tuple[int, ProduceCompleted]] = []
         """Acknowledgements whose append is not in the trace."""
-        self.fetches: defaultdict[TopicPartition, list[tuple[int, RecordsFetched]]] = defaultdict(list)
-        self.positions: defaultdict[TopicPartition, list[tuple[int, OffsetFetched | OffsetListed]]] = defaultdict(list)
-        """The offsets that brokers gave consumers to start from."""
-        self.commits: defaultdict[tuple[str, TopicPartition], list[Traced]] = defaultdict(list)
-        """By group and partition: requests to commit, commits, and removals of the committed offset."""
-        self.owners: defaultdict[tuple[str, TopicPartition], list[tuple[int, str]]] = defaultdict(list)
-        """By group and partition: each member that took it over, and when."""
-        self.members: defaultdict[tuple[str, TopicPartition], dict[str, None]] = defaultdict(dict)
-        """By group and partition: the client IDs that used it."""
-        self.assignments_us: defaultdict[str, list[int]] = defaultdict(list)
-        """When each built-in consumer started or was assigned partitions."""
         self._by_leader: defaultdict[Leadership, list[Batch]] = defaultdict(list)
+        self._plain: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
+        self._transactional: defaultdict[Leadership, list[Batch]] = defaultdict(list)
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
         self._transactions: defaultdict[int, int] = defaultdict(int)
         self._self_reported: set[tuple[str, str]] = set()
-        self._probe_from_us: float = float("inf")
-        commits = (OffsetCommitAsked, OffsetCommitted, OffsetRemoved, TxnOffsetCommitted, TxnOffsetResolved)
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ProduceAppended.kind: self._on_appended,
             ProduceCompleted.kind: self._on_completed,
-            RecordsFetched.kind: self._on_fetched,
-            OffsetListed.kind: self._on_position,
-            OffsetFetched.kind: self._on_position,
-            GroupAssigned.kind: self._on_assigned,
-            ConsumerAssigned.kind: self._on_assigned,
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
-            ConsumerPlaced.kind: lambda traced, _: self.assignments_us[traced.node].append(traced.time_us),
             RecordSent.kind: self._on_sent,
-            PhaseBegan.kind: self._on_phase,
-            **{event.kind: self._on_commit for event in commits},
         }
 
-    def is_observed(self, event: ProduceAppended | ProduceCompleted, time_us: int) -> bool:
-        """Whether only the brokers report a batch. Built-in workloads report each record, which is more exact."""
-        is_probe = event.client == PROBE and time_us >= self._probe_from_us
-        return not is_probe and event.client != INPUT_WRITER and (event.client, event.topic) not in self._self_reported
+    def is_observed(self, client: str, topic: str) -> bool:
+        """Whether only the brokers report a client's writes. Built-in workloads report each record themselves."""
+        return client not in OWN_CLIENTS and (client, topic) not in self._self_reported
 
     def observed(self, since_us: int = 0) -> list[Batch]:
         """Return the batches that only the brokers report."""
         batches = (one for one in self.batches if one.appended_us >= since_us)
-        return [one for one in batches if self.is_observed(one.event, one.appended_us)]
+        return [one for one in batches if self.is_observed(one.event.client, one.event.topic)]
 
     def at(self, partition: TopicPartition, offset: int) -> list[Batch]:
         """Return every batch that ever held an offset, oldest leader first."""
-        found = []
-        for log in self.timeline.logs.get(partition, ()):
-            for leader in log.appenders(offset):
-                batches = self._by_leader[leader]
-                count = bisect_right(batches, offset, key=lambda one: one.event.base_offset)
-                if count and offset in batches[count - 1].offsets:
-                    found.append(batches[count - 1])
-        return found
+        leaders = (leader for log in self._timeline.logs.get(partition, ()) for leader in log.appenders(offset))
+        return [batch for leader in leaders if (batch := self.appended_by(leader, offset))]
+
+    def appended_by(self, leader: Leadership, offset: int) -> Batch | None:
+        """Return the batch in which a leader appended an offset."""
+        batches = self._by_leader[leader]
+        count = bisect_right(batches, offset, key=lambda one: one.event.base_offset)
+        return batches[count - 1] if count and offset in batches[count - 1].offsets else None
+
+    def consumable(self, log: PartitionLog, leader: Leadership) -> Ranges:
+        """Return the records of a leader that every consumer should get, including those that were deleted since."""
+        committed = (batch.offsets for batch in self._transactional[leader] if self.is_visible(batch))
+        return (self._plain[leader] & log.surviving(leader)) | Ranges(*committed)
 
     def is_cleaned(self, record: RecordAcknowledged, time_us: int) -> bool:
         """Whether deletion or compaction may have removed a record that a workload saw acknowledged at a time."""
@@ -151,8 +139,10 @@ class Ledger:
 
     def is_visible(self, batch: Batch) -> bool | None:
         """Whether a read_committed consumer gets a batch, unless it was deleted; None while its transaction is open."""
-        if not batch.survives or not batch.event.transactional_id:
+        if not batch.event.transactional_id:
             return batch.survives
+        if not batch.survives:
+            return False
         markers = self._markers[batch.log, batch.event.producer_id]
         for index in range(bisect_right(markers, batch.appended_us - 1, key=lambda one: one.time_us), len(markers)):
             marker = markers[index]
@@ -161,43 +151,31 @@ class Ledger:
         return None
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
-        leading = self.timeline.leading(traced.node, event.topic, event.partition)
-        if leading is not None:
-            batch = Batch(event, traced.time_us, *leading, self._transactions[event.producer_id])
-            self.batches.append(batch)
-            self._by_leader[batch.leader].append(batch)
+        leading = self._timeline.leading(traced.node, event.topic, event.partition)
+        if leading is None:
+            return
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        batch = Batch(event, traced.time_us, *leading, connection, self._transactions[event.producer_id])
+        self.batches.append(batch)
+        self._by_leader[batch.leader].append(batch)
+        if event.transactional_id:
+            self._transactional[batch.leader].append(batch)
+        elif event.client != PROBE:
+            self._plain[batch.leader].add(event.base_offset, event.base_offset + event.count)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         if event.base_offset < 0:
-            self.rejected.append((traced.time_us - event.latency_us, event))
+            connection = self._connections.get(traced.node, event.connection, event.client)
+            self.rejections.append(Rejection(event, traced.time_us - event.latency_us, connection))
         elif event.is_acknowledged:
-            for batch in reversed(self.at(TopicPartition(event.topic, event.partition), event.base_offset)):
+            for batch in reversed(self.at(partition_key(event.topic, event.partition), event.base_offset)):
                 if batch.event.leader_epoch == event.leader_epoch:
                     batch.acknowledged_us = batch.acknowledged_us or traced.time_us
                     return
             self.unmatched.append((traced.time_us, event))
 
-    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
-        self.fetches[TopicPartition(event.topic, event.partition)].append((traced.time_us, event))
-
-    def _on_position(self, traced: Traced, event: OffsetFetched | OffsetListed) -> None:
-        self.positions[TopicPartition(event.topic, event.partition)].append((traced.time_us, event))
-
-    def _on_commit(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted | OffsetRemoved) -> None:
-        key = event.group, TopicPartition(event.topic, event.partition)
-        self.commits[key].append(traced)
-        if isinstance(event, OffsetCommitted):  # a consumer that assigns partitions to itself is known only by this
-            self.members[key][event.client] = None
-
-    def _on_assigned(self, traced: Traced, event: GroupAssigned | ConsumerAssigned) -> None:
-        for name in event.partitions:
-            key = event.group, TopicPartition.parse(name)
-            self.members[key][event.client] = None
-            if not self.owners[key] or self.owners[key][-1][1] != event.member:
-                self.owners[key].append((traced.time_us, event.member))
-
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        if leading := self.timeline.leading(traced.node, event.topic, event.partition):
+        if leading := self._timeline.leading(traced.node, event.topic, event.partition):
             self._markers[leading[0], event.producer_id].append(Marker(traced.time_us, leading[1], event))
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
@@ -205,7 +183,3 @@ class Ledger:
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         self._self_reported.add((traced.node, event.topic))
-
-    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
-        if event.phase == "recover":
-            self._probe_from_us = traced.time_us

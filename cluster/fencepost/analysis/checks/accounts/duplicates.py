@@ -1,0 +1,92 @@
+"""Find stored records of observed clients that are copies of earlier ones.
+
+Two records are the same message if their decoded keys and values are equal. Headers do not count, because frameworks
+add a new ID to each attempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from fencepost.analysis.checks.accounts.logs import batch_doubt, batch_finding
+from fencepost.analysis.checks.evidence import Evidence
+from fencepost.analysis.checks.history import Finding
+from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.model.wording import span
+from fencepost.base.plain_text import shown
+
+
+def find_duplicates(evidence: Evidence) -> None:
+    """Add a finding for each copy, and a doubt where the contents of records are not known."""
+    visible = [batch for batch in evidence.observed if evidence.ledger.writes.is_visible(batch)]
+    _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
+    if any(not _is_complete(evidence, batch) for batch in visible):
+        _compare_summaries(evidence, visible)
+
+
+def may_be_retry(original: Batch, again: Batch) -> bool:
+    """Whether a client may have had to resend a batch: it got no acknowledgement, or it lost the connection."""
+    one, other = original.connection, again.connection
+    if original is again or one.client != other.client or one.host != other.host:
+        return False
+    reconnected = one is not other or original.leader is not again.leader
+    return reconnected or (original.acknowledged_us is None and original.event.acks != 0)
+
+
+def _is_complete(evidence: Evidence, batch: Batch) -> bool:
+    return len(evidence.records.get(batch, ())) == batch.event.count
+
+
+def _compare_contents(evidence: Evidence, batches: Iterable[Batch]) -> None:
+    first: dict[tuple[object, ...], tuple[Batch, int]] = {}
+    for batch in batches:
+        for record in evidence.records[batch]:
+            if record.value is not None:  # deleting a key twice duplicates nothing
+                content = (batch.event.topic, record.key, record.value)
+                original, offset = first.setdefault(content, (batch, record.offset))
+                if (original, offset) != (batch, record.offset):
+                    value = shown(record.value.decode("utf-8", "replace"))
+                    finding = _duplicate(evidence, original, [offset], batch, record.offset)
+                    evidence.findings.add(replace(finding, value=value))
+
+
+def _compare_summaries(evidence: Evidence, batches: Iterable[Batch]) -> None:
+    """Compare batches whose records are not all on disk by their checksums and first records."""
+    by_checksum: dict[tuple[object, ...], Batch] = {}
+    by_first_record: dict[tuple[object, ...], Batch] = {}
+    unanswered: dict[tuple[str, str], Batch] = {}
+    for batch in batches:
+        event, is_complete = batch.event, _is_complete(evidence, batch)
+        resent = by_checksum.setdefault((batch.log, event.client, event.checksum, event.count), batch)
+        is_comparable = event.first_record >= 0 and bool(event.value)
+        same = by_first_record.setdefault((event.topic, event.first_record, event.key, event.value), batch)
+        if may_be_retry(resent, batch):
+            if not (is_complete and _is_complete(evidence, resent)):
+                evidence.findings.add(_duplicate(evidence, resent, resent.offsets, batch, event.base_offset))
+        elif is_comparable and same is not batch:
+            if not (is_complete and _is_complete(evidence, same)):
+                evidence.findings.add(_duplicate(evidence, same, same.offsets[:1], batch, event.base_offset))
+        elif earlier := unanswered.get((event.client, event.topic)):
+            place = f"{earlier.log.key}@{earlier.offsets[0]}"
+            reason = f"{shown(event.client)} got no acknowledgement for {place} and may have resent it in another batch"
+            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+        if is_complete:
+            continue
+        if batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0:
+            unanswered.setdefault((event.client, event.topic), batch)
+        if evidence.replicas and (event.count > 1 or event.first_record < 0):
+            reason = f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared"
+            evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
+
+
+def _duplicate(evidence: Evidence, original: Batch, offsets: Sequence[int], copy: Batch, again_at: int) -> Finding:
+    place = f"{original.log.key}@{span(offsets[0], offsets[-1] + 1)}"
+    message = f"{place} was stored again at {copy.log.key}@{again_at} by {shown(copy.event.client)}"
+    return replace(
+        batch_finding(evidence, "duplicate", message, original, offsets),
+        again_at=again_at if copy.log is original.log else -1,
+        time_us=copy.appended_us,
+        process=copy.event.client,
+        owners=evidence.ledger.connections.names(copy.connection),
+    )

@@ -1,0 +1,353 @@
+"""The outcome of each committed record for each group that consumes its partition.
+
+Brokers see fetches and commits, but not processing. So unless a group reports what it has processed, a record is at
+most `delivered`, and anything that may have separated delivery from processing is a doubt.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Iterator
+from itertools import pairwise
+
+from fencepost.analysis.checks.coverage import how_to_report
+from fencepost.analysis.checks.evidence import Consumption, Evidence
+from fencepost.analysis.checks.history import Doubt, Finding, HistoryReport
+from fencepost.analysis.checks.ledger.cursor import Cursor, Position, Run
+from fencepost.analysis.checks.ledger.moves import passing_event
+from fencepost.analysis.checks.timeline import Leadership, PartitionLog
+from fencepost.analysis.model.outcomes import GROUP_OUTCOMES, GroupRecords
+from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
+from fencepost.analysis.model.wording import span
+from fencepost.base.ids import TopicPartition
+from fencepost.base.plain_text import shown
+from fencepost.base.units import US_PER_SECOND
+
+_ASSIGNMENT_SPREAD_US = US_PER_SECOND
+"""How long after each other the members of a group may receive their parts of one assignment."""
+
+
+def account_for_groups(evidence: Evidence) -> list[Consumption]:
+    """Return each group's outcomes by partition, and add findings and doubts about them."""
+    reads, model = evidence.ledger.reads, evidence.ledger.timeline.model
+    cursors = [cursor for by_group in reads.cursors.values() for cursor in by_group.values()]
+    has_consumed = {one.group for one in cursors if one.owner or (one.connection and _has_offsets(one))}
+    has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
+    is_current = {one.group for one in cursors if one.is_active}
+    is_current |= {name for name, group in model.groups.items() if group.members}
+    for group in sorted(reads.reporting - has_consumed):
+        reason = f"records were reported as processed by group {shown(group)}, which no consumer is a member of"
+        _doubt_both(evidence, Doubt(reason))
+    for report in reads.unattributed[:1]:
+        place = f"{report.topic}-{report.partition}@{report.offset}"
+        _doubt_both(evidence, Doubt(f"{place} was reported as processed, but not by which group", topic=report.topic))
+    subscribed = (one for one in cursors if one.clients or one.processed)
+    return [_Account(evidence, one).settle() for one in subscribed if one.group in has_consumed & is_current]
+
+
+def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Consumption]:
+    """Return the outcomes of built-in groups from their history alone, where brokers are not traced."""
+    processed: dict[tuple[str, str], Counter[int]] = {}
+    clients: dict[str, dict[str, None]] = {}
+    times_us: dict[tuple[str, str], list[tuple[int, int]]] = {}
+    for operation in history.history:
+        group = evidence.setting.client(operation.process).group if operation.polls else ""
+        for key, records in operation.polls if group else ():
+            processed.setdefault((group, key), Counter()).update(offset for offset, _ in records)
+            times_us.setdefault((group, key), []).append((operation.ended_us, len(records)))
+            clients.setdefault(group, {})[operation.process] = None
+    skipped = Counter((one.consumer_group, one.key) for one in evidence.findings.kept.get("group-skip", ()))
+    found = []
+    for (group, key), offsets in processed.items():
+        stored, first, last = history.versions[key].final_at, min(offsets), max(offsets)
+        repeated = sum(count > 1 for count in offsets.values())
+        outcomes = GroupRecords(
+            group,
+            processed=len(offsets) - repeated,
+            repeated=repeated,
+            pending=sum(offset > last for offset in stored),
+            skipped=skipped[group, key],
+            before_subscription=sum(offset < first for offset in stored),
+            is_reported=True,
+        )
+        topic = TopicPartition.parse(key).topic
+        found.append(Consumption(topic, tuple(clients[group]), outcomes, times_us[group, key], is_built_in=True))
+    return found
+
+
+def totals(consumption: Iterable[Consumption]) -> list[GroupRecords]:
+    """Add up each group's partitions."""
+    by_group: dict[str, list[GroupRecords]] = {}
+    for one in consumption:
+        by_group.setdefault(one.records.group, []).append(one.records)
+    return [
+        GroupRecords(
+            group,
+            **{outcome: sum(getattr(part, outcome) for part in parts) for outcome in GROUP_OUTCOMES},
+            is_reported=parts[0].is_reported,
+        )
+        for group, parts in sorted(by_group.items())
+    ]
+
+
+def _has_offsets(cursor: Cursor) -> bool:
+    """A consumer that assigns partitions to itself counts as a group only if it commits or reports."""
+    return bool(cursor.commit or cursor.removal or cursor.processed)
+
+
+def _doubt_both(evidence: Evidence, doubt: Doubt) -> None:
+    for anomaly in ("group-skip", "group-repeat"):
+        evidence.findings.doubt(anomaly, doubt)
+
+
+def _passed(origin: Leadership, position: Position | None) -> int:
+    """Return the offset below which a position has passed a leader's records."""
+    return 0 if position is None else min(position.offset, origin.end_before(position.time_us + 1))
+
+
+class _Account:
+    """One group in one partition."""
+
+    def __init__(self, evidence: Evidence, cursor: Cursor) -> None:
+        self._evidence = evidence
+        self._ledger = ledger = evidence.ledger
+        self._cursor = cursor
+        self._counts: Counter[str] = Counter()
+        self._is_built_in = any(client.group == cursor.group for client in evidence.setting.clients.values())
+        self._is_reported = self._is_built_in or cursor.group in ledger.reads.reporting
+        self._is_running = ledger.reads.members.is_running(cursor)
+        self._moves = ledger.reads.moves(cursor)
+        self._first_move = cursor.first_move or next(iter(self._moves), None)
+        names = () if cursor.connection is None else ledger.connections.names(cursor.connection)
+        self._clients = (*cursor.clients, *names)
+        others = (*ledger.reads.cursors[cursor.key].values(), *ledger.reads.ungrouped[cursor.key].values())
+        self._namesakes = [
+            one for one in others if one is not cursor and one.deliveries and one.clients.keys() & cursor.clients
+        ]
+        """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
+
+    def settle(self) -> Consumption:
+        """Give each record its outcome."""
+        cursor = self._cursor
+        for log in self._ledger.timeline.logs.get(cursor.key, ()):
+            if log.removal is None or log.removal.time_us >= max(self._evidence.since_us, self._subscribed_us(log)):
+                for origin in log.leaders:
+                    self._settle_records(log, origin)
+        for run in cursor.repeats:
+            self._report_repeat(run)
+        if not self._is_reported and cursor.group not in self._evidence.setting.clients:
+            self._doubt_processing()
+        records = GroupRecords(cursor.group, **self._counts, is_reported=self._is_reported)
+        done = records.processed + records.repeated + records.delivered
+        times_us = [(run.time_us, len(run.offsets)) for run in cursor.deliveries] or [(self._evidence.time_us, done)]
+        is_built_in = self._is_built_in or cursor.group in self._evidence.setting.clients
+        return Consumption(cursor.key.topic, self._clients, records, times_us, is_built_in)
+
+    def _settle_records(self, log: PartitionLog, origin: Leadership) -> None:
+        cursor = self._cursor
+        delivered = cursor.delivered.get(origin, Ranges())
+        done = cursor.processed.get(origin, Ranges()) if self._is_reported else delivered
+        records = self._in_scope(log, origin, done)
+        rest = records - done
+        done &= records
+
+        superseded, unknown = self._compacted(log, rest)
+        rest = rest - superseded - unknown
+        before = rest.below(self._subscription_offset(log, origin))
+        rest -= before
+
+        committed = _passed(origin, cursor.committed.get(log))
+        skipped = rest.below(committed) | (rest - delivered).below(_passed(origin, self._position(log)))
+        skipped |= rest.below(self._reset_offset(origin))
+        skipped |= (rest - delivered if self._is_running else rest).below(self._removed_below(log, origin))
+        overtaken = (rest - skipped).below(done.end)
+        if self._is_built_in:  # a workload processes its records in order
+            skipped |= overtaken
+        elif overtaken and (self._is_running or cursor.commit is None):
+            unknown |= overtaken
+            self._doubt(
+                f"processed later records than {cursor.key}@{overtaken.first}, but not that one", is_pending=True
+            )
+        if not self._is_reported:
+            ambiguous = self._ambiguous(origin, skipped, done.below(committed))
+            unknown, skipped, done = unknown | ambiguous, skipped - ambiguous, done - ambiguous
+
+        repeated = Ranges(*(run.offsets for run in cursor.repeats if run.origin is origin)) & done
+        self._counts["processed" if self._is_reported else "delivered"] += len(done) - len(repeated)
+        self._counts["repeated"] += len(repeated)
+        self._counts["before_subscription"] += len(before)
+        self._counts["skipped"] += len(skipped)
+        self._counts["unknown"] += len(unknown)
+        self._counts["pending"] += len(rest - skipped - unknown)
+        self._report_skips(log, origin, skipped, done)
+
+    # --- which records count -----------------------------------------------------------------------
+
+    def _in_scope(self, log: PartitionLog, origin: Leadership, done: Ranges) -> Ranges:
+        """Return the records that were written since the mark, and the older ones from the group's position on."""
+        records, recent = self._ledger.writes.consumable(log, origin), origin.end_before(self._evidence.since_us)
+        start = self._cursor.start if self._cursor.start is not None else next((m.offset for m in self._moves), recent)
+        partition = self._ledger.timeline.model.partitions.get(log.key)
+        if partition is not None and not partition.markers and not partition.transactions.unstable:
+            # The batches from before a mark may be forgotten. Without transactions, each offset is a record.
+            records |= log.surviving(origin).within(origin.inherited.end, recent)
+        older = records.within(start, recent) | (done.below(recent) & log.surviving(origin))
+        return records.within(recent) | older
+
+    def _compacted(self, log: PartitionLog, offsets: Ranges) -> tuple[Ranges, Ranges]:
+        """Return the records that compaction has replaced, which no consumer needs, and those that it may have."""
+        candidates = offsets.below(log.compacted_below)
+        if not candidates or log.removal is not None:
+            return candidates, Ranges()
+        replicas = self._evidence.replicas.get(log.key)
+        if not replicas:
+            self._doubt(f"did not get {log.key}@{candidates.first}, which compaction may have removed")
+            return Ranges(), candidates
+        kept = candidates
+        for replica in replicas.values():
+            batches = (one for one in replica.batches if one.base_offset < candidates.end and one.is_intact)
+            kept &= Ranges.of(record.offset for batch in batches for record in batch.records)
+        return candidates - kept, Ranges()
+
+    def _subscribed_us(self, log: PartitionLog) -> int:
+        """Return when the group subscribed: when it found its first position, unless the partition came later."""
+        cursor, members = self._cursor, self._ledger.reads.members
+        key = cursor.group, cursor.key.topic
+        if key in members.assigned_us:
+            if log.versions and log.versions[0].time_us > members.joined_us[key]:
+                return members.joined_us[key]
+            if (cursor.first_assigned_us or 0) > members.assigned_us[key] + _ASSIGNMENT_SPREAD_US:
+                return members.assigned_us[key]
+        return members.assigned_us.get(key, 0) if self._first_move is None else self._first_move.time_us
+
+    def _subscription_offset(self, log: PartitionLog, origin: Leadership) -> int:
+        """Return the offset below which records were written before the group subscribed, and were passed over."""
+        subscribed_us = self._subscribed_us(log)
+        deleted = max((one.below for one in log.deletions if one.time_us <= subscribed_us), default=0)
+        start = deleted if self._first_move is None else self._first_move.offset
+        return _passed(origin, Position(start, subscribed_us))
+
+    # --- what has passed them ----------------------------------------------------------------------
+
+    def _position(self, log: PartitionLog) -> Position | None:
+        position = self._cursor.positions.get(log)
+        for move in self._moves[-1:] if log.removal is None else ():
+            if position is None or move.time_us > position.time_us:
+                return Position(move.offset, move.time_us)
+        return position
+
+    def _reset_offset(self, origin: Leadership) -> int:
+        """Return how far the latest move has jumped, if it abandoned the records that had been fetched."""
+        for move in reversed(self._moves):
+            if move.cause != "refetch":
+                is_reset = move.lookup is not None and move.cause != "seek"
+                return _passed(origin, Position(move.offset, move.time_us)) if is_reset else 0
+        return 0
+
+    def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
+        """Once a run stops its consumers, what is deleted says nothing about them."""
+        end_us = self._ledger.reads.members.end_us or END_OF_LOG
+        deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
+        return max((_passed(origin, Position(one.below, one.time_us)) for one in deletions), default=0)
+
+    def _ambiguous(self, origin: Leadership, skipped: Ranges, committed: Ranges) -> Ranges:
+        """Return the records whose outcome depends on which of several readers with one client ID is the group's."""
+        cursor, found = self._cursor, Ranges()
+        for other in self._namesakes:
+            theirs, began = other.delivered.get(origin, Ranges()), other.deliveries[0]
+            found |= skipped & theirs
+            is_concurrent = (cursor.first_assigned_us or 0) <= began.time_us <= (cursor.first_commit_us or END_OF_LOG)
+            if is_concurrent and any(move.offset == began.first for move in self._moves):
+                found |= committed - theirs
+        if found:
+            client = shown(next(iter(cursor.clients)))
+            self._doubt(f"shares the client ID {client} with another reader of {cursor.key}: give each its own")
+        return found
+
+    # --- findings and doubts -----------------------------------------------------------------------
+
+    def _report_skips(self, log: PartitionLog, origin: Leadership, skipped: Ranges, done: Ranges) -> None:
+        cursor = self._cursor
+        delivered = cursor.delivered.get(origin, Ranges())
+        cuts = {bound for one in delivered for bound in (one.start, one.stop)} if skipped else set()
+        for move in self._moves if skipped else ():
+            deleted = max((one.below for one in log.deletions if one.time_us <= move.time_us), default=0)
+            cuts.update((move.offset, deleted))
+        for offsets in skipped:
+            inner = sorted(cut for cut in cuts if offsets.start < cut < offsets.stop)
+            for first, end in pairwise((offsets.start, *inner, offsets.stop)):
+                self._report_skip(origin, range(first, end), done.next_from(end), was_fetched=first in delivered)
+
+    def _report_skip(self, origin: Leadership, offsets: range, resumed: int | None, *, was_fetched: bool) -> None:
+        cursor, evidence = self._cursor, self._evidence
+        batch = self._ledger.writes.appended_by(origin, offsets.start)
+        appended_us = origin.appended_us(offsets.start) if batch is None else batch.appended_us
+        passing = passing_event(cursor, self._moves, offsets.start, appended_us)
+        place = f"{cursor.key}@{span(offsets.start, offsets.stop)}"
+        what = "processed" if was_fetched else "fetched"
+        is_first = batch is not None and batch.event.base_offset == offsets.start
+        finding = Finding(
+            "group-skip",
+            f"group {shown(cursor.group)} skipped {place}, which no member {what}",
+            str(cursor.key),
+            offsets.start,
+            shown(batch.event.value) if batch is not None and is_first else "",
+            (passing.client if passing else "") or next(iter(cursor.clients), ""),
+            max(evidence.since_us, passing.time_us) if passing else evidence.time_us,
+            again_at=-1 if resumed is None else resumed,
+            consumer_group=cursor.group,
+            count=len(offsets),
+            appended_us=appended_us,
+            owners=self._clients,
+            is_pending=evidence.is_running and was_fetched and self._is_running and resumed is None,
+        )
+        evidence.findings.add(finding)
+
+    def _report_repeat(self, run: Run) -> None:
+        cursor = self._cursor
+        member = f"{shown(run.client)} of " if run.client else ""
+        finding = Finding(
+            "group-repeat",
+            f"{member}group {shown(cursor.group)} processed {cursor.key}@{span(run.first, run.end)} again",
+            str(cursor.key),
+            run.first,
+            "",
+            run.client,
+            run.time_us,
+            consumer_group=cursor.group,
+            count=len(run.offsets),
+            owners=self._clients,
+        )
+        self._evidence.findings.add(finding)
+
+    def _doubt_processing(self) -> None:
+        """Record what may have separated delivery from processing."""
+        cursor, reads = self._cursor, self._ledger.reads
+        remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
+        is_atomic = cursor.has_transactional_commit and not cursor.has_plain_commit
+        has_committed = cursor.first_commit_us is not None and cursor.commit is not None and not is_atomic
+        if has_committed and reads.members.was_interrupted(cursor, cursor.first_commit_us or 0):
+            self._doubt(f"lost or replaced a member after a commit of {cursor.key}. {remedy}")
+        fetched_again = Ranges(*(run.offsets for run in cursor.redeliveries))
+        for producer_id, offset in cursor.aborts:
+            is_committed = cursor.commit is not None and offset < cursor.commit.offset
+            if is_committed and offset not in fetched_again and reads.commits_with(producer_id, cursor.group):
+                self._doubt(f"aborted a transaction and committed {cursor.key}@{offset} without a new fetch. {remedy}")
+        if self._counts["before_subscription"]:
+            self._doubt(f"started {cursor.key} after {self._counts['before_subscription']:,} earlier records. {remedy}")
+        for again in self._second_fetches():
+            self._doubt(f"may have fetched {cursor.key}@{again} twice. {remedy}", anomaly="group-repeat")
+
+    def _second_fetches(self) -> Iterator[int]:
+        cursor = self._cursor
+        yield from (run.first for run in cursor.redeliveries[:1])
+        for other in (one for one in self._namesakes if not one.group):
+            overlaps = (offsets & other.delivered.get(origin, Ranges()) for origin, offsets in cursor.delivered.items())
+            yield from (overlap.first for overlap in overlaps if overlap)
+
+    def _doubt(self, reason: str, *, anomaly: str = "group-skip", is_pending: bool = False) -> None:
+        cursor = self._cursor
+        doubt = Doubt(
+            f"group {shown(cursor.group)} {reason}", is_pending, cursor.key.topic, self._clients, cursor.group
+        )
+        self._evidence.findings.doubt(anomaly, doubt)

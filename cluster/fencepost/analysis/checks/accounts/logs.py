@@ -1,0 +1,212 @@
+"""The outcome of each record in its log, from the brokers' trace and what is on their disks."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+from fencepost.analysis.checks.evidence import Evidence
+from fencepost.analysis.checks.history import Doubt, Finding
+from fencepost.analysis.checks.history.versions import KeyVersions
+from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.checks.loss_causes import LossCauses
+from fencepost.analysis.model.observed_clients import is_same_attempt
+from fencepost.analysis.model.outcomes import LogOutcome
+from fencepost.analysis.model.ranges import Ranges
+from fencepost.analysis.model.wording import span
+from fencepost.base.ids import TopicPartition
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
+from fencepost.protocol.records import Record
+
+Counts = defaultdict[str, Counter[str]]
+"""Records by topic and outcome."""
+
+
+def stored_records(evidence: Evidence) -> dict[Batch, Sequence[Record]]:
+    """Return the records of each observed batch that is intact on a replica's disk."""
+    current = (one for one in evidence.observed if one.log.removal is None)
+    wanted = {(one.log.key, one.event.base_offset, one.event.leader_epoch): one for one in current}
+    found: dict[Batch, Sequence[Record]] = {}
+    for partition, replicas in evidence.replicas.items() if wanted else ():
+        for replica in replicas.values():
+            for stored in replica.batches:
+                batch = wanted.get((partition, stored.base_offset, stored.leader_epoch))
+                if batch is not None and batch not in found and stored.is_intact:
+                    found[batch] = stored.records
+    return found
+
+
+def batch_finding(evidence: Evidence, anomaly: str, message: str, batch: Batch, offsets: Sequence[int]) -> Finding:
+    """Return a finding about some records of a batch."""
+    event = batch.event
+    return Finding(
+        anomaly,
+        message,
+        str(batch.log.key),
+        offsets[0],
+        shown(event.value) if event.value and offsets[0] == event.base_offset else "",
+        event.client,
+        batch.acknowledged_us or batch.appended_us,
+        acknowledged=batch.acknowledged_us is not None,
+        count=len(offsets),
+        appended_us=batch.appended_us,
+        owners=evidence.ledger.connections.names(batch.connection),
+    )
+
+
+def batch_doubt(evidence: Evidence, reason: str, batch: Batch, *, is_pending: bool = False) -> Doubt:
+    """Return a doubt about a batch."""
+    return Doubt(reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection))
+
+
+class LogAccounts:
+    """`versions` has what the read-back returned."""
+
+    def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
+        self._evidence = evidence
+        self._writes = evidence.ledger.writes
+        self._model = evidence.ledger.timeline.model
+        self._versions = versions
+        self._losses = losses
+
+    def count(self, counts: Counts) -> None:
+        """Count the records of observed clients, and add a finding or a doubt for each that is not simply stored."""
+        evidence = self._evidence
+        retried = self._retried()
+        for batch in evidence.observed:
+            for outcome, offsets in self.outcomes(batch):
+                if outcome != "dropped" or batch not in retried:
+                    counts[batch.event.topic][outcome] += len(offsets)
+                if batch.acknowledged_us is not None and outcome != "stored":
+                    self._report(batch, outcome, offsets)
+        for name, client in self._model.observed.items():
+            for topic, rejected in client.outcomes.rejected.items():
+                if rejected and self._writes.is_observed(name, topic):
+                    counts[topic]["rejected"] += rejected
+        for time_us, event in self._writes.unmatched:
+            if time_us >= evidence.since_us and self._writes.is_observed(event.client, event.topic):
+                counts[event.topic]["unknown"] += event.count
+                place = f"{event.topic}-{event.partition}@{event.base_offset}"
+                reason = f"{place} was acknowledged, but its append is not in the trace"
+                evidence.findings.doubt("unseen", Doubt(reason, topic=event.topic, clients=(event.client,)))
+        for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
+            if batch.event.acks == 0 and self._writes.is_visible(batch) and (missing := self._not_read_back(batch)):
+                message = f"{batch.log.key}@{missing.first} was committed, and the read-back did not return it"
+                evidence.findings.add(batch_finding(evidence, "vanished", message, batch, next(iter(missing))))
+
+    def outcomes(self, batch: Batch) -> Iterator[tuple[LogOutcome, range]]:
+        """Split a batch's offsets by outcome."""
+        writes, offsets = self._writes, batch.offsets
+        gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
+        is_visible = writes.is_visible(batch)
+        if not is_visible and writes.decision(batch) is False:
+            yield "aborted", offsets
+            return
+        if is_visible is False:
+            yield gone, offsets
+            return
+        log = batch.log
+        rest = Ranges(offsets)
+        if log.deletions or log.removal or log.compacted_below:
+            for deleted in rest.below(batch.deleted_below):
+                is_due = self._losses.deleted(batch, deleted[-1], self._evidence.time_us) is not None
+                yield "removed" if is_due else gone, deleted
+            rest = rest.within(batch.deleted_below)
+            compacted = self._compacted(batch, rest)
+            yield from (("removed", one) for one in compacted)
+            rest -= compacted
+        if rest and is_visible and (missing := self._not_read_back(batch)):
+            yield from ((gone, one) for one in missing)
+            rest -= missing
+        yield from ((self._state(batch, is_visible), one) for one in rest)
+
+    def is_blocked(self, batch: Batch) -> bool:
+        """Whether a batch is in a partition without a leader, or at or behind an open transaction."""
+        key = batch.log.key
+        if not batch.survives or batch.log.removal is not None:
+            return False
+        stable = self._evidence.stable_offsets.get(key)
+        if stable is not None:
+            return batch.event.base_offset >= stable
+        if not self._has_leader(key):
+            return True
+        unstable = self._model.partitions[key].transactions.unstable
+        return bool(unstable) and batch.event.base_offset >= unstable[0].first_offset
+
+    def _state(self, batch: Batch, is_visible: bool | None) -> LogOutcome:
+        """Return the outcome of records that are in the log according to the trace."""
+        if is_visible is None:
+            # After healing, no coordinator will write a lost commit marker again.
+            has_lost_marker = self._evidence.read_back and self._writes.decision(batch)
+            return "lost" if has_lost_marker and batch.acknowledged_us is not None else "blocked"
+        if not self._has_leader(batch.log.key):
+            return "blocked"
+        if self._uncertainty(batch):
+            return "unknown"
+        return "blocked" if self.is_blocked(batch) else "stored"
+
+    def _has_leader(self, key: TopicPartition) -> bool:
+        leader = self._model.acting_leader(key)
+        return leader is not None and leader.leader_epoch == self._model.leader_epoch(key)
+
+    def _uncertainty(self, batch: Batch) -> str:
+        """Return why a batch that is in the log may yet be lost, or nothing."""
+        log, first = batch.log, batch.event.base_offset
+        if not self._has_leader(log.key):
+            return f"{log.key} has no leader, so it is not known yet which records survive"
+        if not log.was_committed(batch.leader, batch.offsets[-1]):
+            return f"{log.key}@{first} was acknowledged but is not replicated yet"
+        was_read = log.key in self._evidence.stable_offsets
+        if not was_read and self._evidence.replicas.get(log.key) and batch not in self._evidence.records:
+            return f"{log.key}@{first} is missing or corrupt on the disk of its leader"
+        return ""
+
+    def _compacted(self, batch: Batch, offsets: Ranges) -> Ranges:
+        candidates = offsets.below(batch.log.compacted_below)
+        if not candidates:
+            return candidates
+        return candidates - Ranges.of(record.offset for record in self._evidence.records.get(batch, ()))
+
+    def _not_read_back(self, batch: Batch) -> Ranges:
+        """Return the offsets that the read-back should have returned according to the trace, and did not."""
+        log, end = batch.log, self._evidence.stable_offsets.get(batch.log.key)
+        if end is None or not self._evidence.read_back or log.removal is not None:
+            return Ranges()
+        start = max(log.compacted_below, batch.deleted_below) if log.deletions else log.compacted_below
+        versions = self._versions.get(str(log.key))
+        returned = {} if versions is None else versions.final_at
+        return Ranges.of(one for one in batch.offsets if start <= one < end and one not in returned)
+
+    def _retried(self) -> set[Batch]:
+        """Return the dropped batches whose records were sent again, and so have the outcome of a later attempt."""
+        observed = self._evidence.observed
+        dropped = [one for one in observed if one.acknowledged_us is None and not one.survives]
+        attempts: defaultdict[tuple[str, str, int], list[ProduceAppended | ProduceCompleted]] = defaultdict(list)
+        events: list[ProduceAppended | ProduceCompleted] = [one.event for one in observed]
+        for event in events + [one.event for one in self._writes.rejections] if dropped else ():
+            attempts[event.client, event.topic, event.partition].append(event)
+        return {
+            batch
+            for batch in dropped
+            if any(
+                is_same_attempt(batch.event, other) and not 0 <= other.leader_epoch <= batch.event.leader_epoch
+                for other in attempts[batch.event.client, *batch.log.key]
+            )
+        }
+
+    def _report(self, batch: Batch, outcome: LogOutcome, offsets: range) -> None:
+        evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
+        place = f"{key}@{span(offsets.start, offsets.stop)}"
+        if outcome == "lost":
+            message = f"{place} was acknowledged to {client} and is gone"
+            evidence.findings.add(batch_finding(evidence, "unseen", message, batch, offsets))
+            others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
+            if not batch.survives and any(one.acknowledged_us is not None for one in others):
+                message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
+                evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
+        elif outcome == "removed" and offsets.start < batch.deleted_below:
+            message = f"{place} was acknowledged to {client} and deleted later"
+            evidence.findings.add(batch_finding(evidence, "removed", message, batch, offsets))
+        elif outcome in ("blocked", "unknown") and (reason := self._uncertainty(batch)):
+            evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch, is_pending=True))

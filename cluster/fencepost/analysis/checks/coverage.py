@@ -1,0 +1,129 @@
+"""Find the clients in a check's scope that left no evidence. A test's feeder does not vouch for its service."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+
+from fencepost.analysis.checks.evidence import Consumption, Evidence
+from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.checks.ledger.connections import Connection
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import LoginFailed, RequestFailed
+from fencepost.base.trace.groups import JoinRequested
+from fencepost.base.trace.selection import select
+
+_PRODUCER_APIS = ("Produce", "InitProducerId", "AddPartitionsToTxn")
+_GROUP_ERRORS = ("GROUP_AUTHORIZATION_FAILED", "INCONSISTENT_GROUP_PROTOCOL", "INVALID_SESSION_TIMEOUT")
+
+
+def how_to_report(group: str) -> str:
+    """Return the line with which a test lets the checks decide about processing."""
+    return f'call cluster.processed(record, group="{shown(group)}") after each record'
+
+
+def consumption_in_scope(evidence: Evidence) -> list[Consumption]:
+    """Return the groups' outcomes in the partitions that a check covers."""
+    return [one for one in evidence.consumption if evidence.scope.includes(one.topic, one.clients, one.records.group)]
+
+
+def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
+    """Describe each user client that tried to write, and has no acknowledged record."""
+    writes = evidence.ledger.writes
+    for batch in evidence.observed:
+        names = evidence.ledger.connections.names(batch.connection)
+        if batch.event.acks == 0 and evidence.scope.includes(batch.event.topic, names):
+            yield f"{shown(batch.event.client)} writes to {batch.event.topic} with acks=0, so nothing is acknowledged"
+    yield from _producers_without(
+        evidence, "acknowledged", lambda one: one.acknowledged_us is not None and writes.decision(one) is not False
+    )
+
+
+def producers_without_records(evidence: Evidence) -> Iterator[str]:
+    """Describe each user client that tried to write, and has no record in a log."""
+    return _producers_without(evidence, "stored", lambda one: bool(evidence.ledger.writes.is_visible(one)))
+
+
+def idle_groups(evidence: Evidence) -> Iterator[str]:
+    """Describe each group that subscribed, and has received no record."""
+    done: Counter[str] = Counter()
+    pending: Counter[str] = Counter()
+    parts = consumption_in_scope(evidence)
+    for one in parts:
+        done[one.records.group] += one.records.processed + one.records.repeated + one.records.delivered
+        pending[one.records.group] += one.records.pending
+    scope, reads = evidence.scope, evidence.ledger.reads
+    active = {one.group for cursors in reads.cursors.values() for one in cursors.values() if one.is_active}
+    for one in parts:
+        group = one.records.group
+        if not done[group] and (pending[group] or (group in active and not one.is_built_in)):
+            yield f"group {shown(group)} has {'processed' if one.records.is_reported else 'received'} no record"
+    if scope.topic:
+        return
+    known = {one.records.group for one in evidence.consumption}
+    for traced in select(evidence.trace, JoinRequested):
+        event = traced.event
+        assert isinstance(event, JoinRequested)
+        is_user = traced.time_us >= evidence.since_us and _is_user(evidence, event.client)
+        if is_user and event.group not in known and scope.includes(clients=(event.client,), group=event.group):
+            yield f"group {shown(event.group)} was assigned no partition"
+    if not scope.group:
+        consumers = {client for one in evidence.consumption for client in one.clients}
+        yield from _locked_out(evidence, consumers, lambda error: error.error in _GROUP_ERRORS)
+
+
+def unreported(evidence: Evidence) -> str:
+    """Say that a check has seen only delivery, if a group in its scope does not report processing."""
+    groups = (
+        one.records.group for one in consumption_in_scope(evidence) if not (one.records.is_reported or one.is_built_in)
+    )
+    group = next(groups, None)
+    return "" if group is None else f"Only delivery was checked. To check processing, {how_to_report(group)}"
+
+
+def _producers_without(evidence: Evidence, what: str, counts: Callable[[Batch], bool]) -> Iterator[str]:
+    """Instances may share a client ID. So a topic is covered only by a record in it, or on the same connection."""
+    ledger = evidence.ledger
+    attempts: defaultdict[tuple[str, str, str], set[Connection]] = defaultdict(set)
+    covered: set[tuple[str, str, str]] = set()
+    proven: set[Connection] = set()
+    for batch in evidence.observed:
+        key = batch.event.client, batch.connection.host, batch.event.topic
+        attempts[key].add(batch.connection)
+        if counts(batch):
+            covered.add(key)
+            proven.add(batch.connection)
+    for one in ledger.writes.rejections:
+        if one.arrived_us >= evidence.since_us and ledger.writes.is_observed(one.event.client, one.event.topic):
+            attempts[one.event.client, one.connection.host, one.event.topic].add(one.connection)
+    for (client, host, topic), connections in attempts.items():
+        in_scope = any(evidence.scope.includes(topic, ledger.connections.names(one)) for one in connections)
+        if in_scope and (client, host, topic) not in covered and proven.isdisjoint(connections):
+            yield f"no record that {shown(client)} sent to {shown(topic)} was {what}"
+    if not evidence.scope.topic:
+        writers = {client for client, _, _ in attempts}
+        yield from _locked_out(
+            evidence, writers, lambda error: error.api in _PRODUCER_APIS or error.error.endswith("AUTHORIZATION_FAILED")
+        )
+
+
+def _locked_out(evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]) -> Iterator[str]:
+    """Describe each user client that got an error, and never got as far as a record."""
+    model = evidence.ledger.timeline.model
+    for traced in select(evidence.trace, LoginFailed, RequestFailed):
+        event = traced.event
+        assert isinstance(event, LoginFailed | RequestFailed)
+        if traced.time_us < evidence.since_us or event.client in working or not _is_user(evidence, event.client):
+            continue
+        seen = model.observed.get(event.client)
+        is_in_scope = evidence.scope.includes(clients=(event.client, *(seen.owners if seen else ())))
+        if is_in_scope and not (seen and (seen.acked or seen.consumed)):
+            if isinstance(event, LoginFailed):
+                yield f"{shown(event.client)} could not log in"
+            elif is_fatal(event):
+                yield f"{shown(event.client)} got {event.error} from {event.api}, and has no record"
+
+
+def _is_user(evidence: Evidence, client: str) -> bool:
+    return client not in OWN_CLIENTS and client not in evidence.setting.clients

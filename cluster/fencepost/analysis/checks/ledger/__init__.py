@@ -1,0 +1,45 @@
+"""The record ledger: what clients wrote and read, indexed as trace events arrive.
+
+Every record has exactly one outcome in its log, and one for each group that consumes it. The outcomes add up, and a
+record without evidence is `unknown`. This package collects the evidence. `accounts` derives the outcomes from it, and
+checks, counts and reports are queries on those.
+
+A record is identified by its offset and the leader that appended it, because an offset is reused after a truncation.
+Sets of records are ranges of offsets per leader. An example, in one partition:
+
+    b1 leads, and acknowledges 0-9 with acks=1      written   b1: 0-9
+    group billing fetches 0-3 and commits 4         delivered b1: 0-3
+    b2 takes over with 0-7, and appends 8-11        written   b2: 8-11
+    retention deletes the offsets below 6
+    billing is out of range, and resumes at 6       a move from 4 to 6, whose cause is out-of-range
+    billing fetches 6-9                             delivered b1: 6-7, b2: 8-9
+
+    orders: 6 stored, 6 removed, 2 lost             the lost ones are 8-9 of b1
+    billing: 8 delivered, 2 skipped, 2 pending      4-5 were removed before they were read
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from fencepost.analysis.checks.ledger.connections import Connections
+from fencepost.analysis.checks.ledger.reads import Reads
+from fencepost.analysis.checks.ledger.writes import Batch, Writes
+from fencepost.analysis.checks.timeline import Timeline
+from fencepost.base.trace.event import Traced
+
+__all__ = ["Batch", "Ledger"]
+
+
+class Ledger:
+    """Call the handlers for an event after the timeline has seen it."""
+
+    def __init__(self, timeline: Timeline) -> None:
+        self.timeline = timeline
+        self.connections = Connections()
+        self.writes = Writes(timeline, self.connections)
+        self.reads = Reads(timeline, self.connections)
+        self.handlers: list[tuple[str, Callable[[Traced, Any], None]]] = [
+            handler for part in (self.connections, self.writes, self.reads) for handler in part.handlers.items()
+        ]

@@ -1,0 +1,66 @@
+"""Client connections. A client ID is only a label, so they are what tells two instances of a client apart."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from fencepost.base.trace.clients import ClientConnected, ClientDisconnected, ClientIdentified
+from fencepost.base.trace.event import Traced
+
+
+@dataclass(slots=True, eq=False)
+class Connection:
+    """One connection to a broker. In the simulator, `host` is the name of the client's machine."""
+
+    node: str
+    client: str
+    host: str = ""
+    opened_us: int = 0
+    closed_us: int | None = None
+    is_closed_by_client: bool = False
+
+    def is_other_instance(self, other: Connection) -> bool:
+        """Whether two connections cannot belong to one client, which has one host and one connection per broker."""
+        if self.host and other.host and self.host != other.host:
+            return True
+        first, second = sorted((self, other), key=lambda one: one.opened_us)
+        overlap = first.closed_us is None or second.opened_us < first.closed_us
+        return self is not other and self.node == other.node and overlap
+
+
+class Connections:
+    """Finds the connection of an event by its broker and number."""
+
+    def __init__(self) -> None:
+        self._latest: dict[tuple[str, int, str], Connection] = {}
+        self._aliases: defaultdict[str, list[str]] = defaultdict(list)
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            ClientConnected.kind: self._on_connected,
+            ClientDisconnected.kind: self._on_disconnected,
+            ClientIdentified.kind: lambda _, event: self._aliases[event.client].append(event.name),
+        }
+
+    def get(self, node: str, number: int, client: str) -> Connection:
+        """Return a connection. One that was opened before the trace began has no host."""
+        known = self._latest.get((node, number, client))
+        if known is None:
+            known = self._latest[node, number, client] = Connection(node, client)
+        return known
+
+    def names(self, connection: Connection) -> tuple[str, ...]:
+        """Return the names by which a fault or a check can refer to a connection's client."""
+        return connection.client, connection.host, *self._aliases.get(connection.client, ())
+
+    def _on_connected(self, traced: Traced, event: ClientConnected) -> None:
+        key = traced.node, event.connection, event.client
+        earlier = self._latest.get(key)
+        if earlier is not None and earlier.closed_us is None:  # a restarted broker reuses the number
+            earlier.closed_us = traced.time_us
+        self._latest[key] = Connection(traced.node, event.client, event.host, traced.time_us)
+
+    def _on_disconnected(self, traced: Traced, event: ClientDisconnected) -> None:
+        connection = self.get(traced.node, event.connection, event.client)
+        connection.closed_us, connection.is_closed_by_client = traced.time_us, not event.reason

@@ -1,0 +1,209 @@
+"""One group's progress in one partition: what it received and processed, and every move of its position."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+from fencepost.analysis.checks.ledger.connections import Connection
+from fencepost.analysis.checks.timeline import Leadership, PartitionLog
+from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.ids import TopicPartition
+
+MoveCause = Literal[
+    "committed-offset",
+    "operator-reset",
+    "no-offset",
+    "offset-expired",
+    "offset-deleted",
+    "offset-lost",
+    "out-of-range",
+    "truncation",
+    "refetch",
+    "seek",
+]
+
+EARLIEST, LATEST = -2, -1
+"""The timestamps with which ListOffsets requests the two ends of a log."""
+
+
+class Position(NamedTuple):
+    """An offset at a time. It has passed only records that existed then, since a truncated offset is reused."""
+
+    offset: int
+    time_us: int
+
+
+@dataclass(slots=True)
+class Commit:
+    """A committed offset. `is_by_operator`: it was not written by a consumer of the group."""
+
+    offset: int
+    time_us: int
+    client: str
+    is_by_operator: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    """A consumer continued at `offset` for another reason than that it had read up to there.
+
+    `previous` is -1 for a group's first position. `lookup` is the timestamp with which it requested the offset, if it
+    did. `cause_us` is when the offset was committed, removed or lost.
+    """
+
+    cause: MoveCause
+    time_us: int
+    client: str
+    previous: int
+    offset: int
+    lookup: int | None = None
+    cause_us: int = 0
+    is_new_owner: bool = False
+
+
+@dataclass(slots=True)
+class Run:
+    """Consecutive records of one leader that a client fetched, or processed again, since `move`."""
+
+    origin: Leadership
+    first: int
+    end: int
+    time_us: int
+    client: str
+    move: Move | None
+
+    @property
+    def offsets(self) -> range:
+        """The offsets of its records."""
+        return range(self.first, self.end)
+
+
+@dataclass(frozen=True, slots=True)
+class Owner:
+    """The member that a partition is assigned to, and its connection to the coordinator."""
+
+    member: str
+    connection: Connection
+    is_static: bool
+    since_us: int
+
+
+def _by_origin() -> defaultdict[Leadership, Ranges]:
+    return defaultdict(Ranges)
+
+
+@dataclass(slots=True, eq=False)
+class Cursor:
+    """A cursor without a `group` collects the fetches of a client ID that belong to no group.
+
+    The fields from `delivered` on cover only the time since the last mark.
+    """
+
+    group: str
+    key: TopicPartition
+    clients: dict[str, None] = field(default_factory=dict)
+    owner: Owner | None = None
+    first_assigned_us: int | None = None
+    has_new_owner: bool = False
+    is_resuming: bool = False
+    """It was assigned, and nothing has been fetched since."""
+    connection: Connection | None = None
+    """The connection of the latest fetch."""
+    last_fetch: range = range(0)
+    fetched_us: int = 0
+    position: int = -1
+    positions: dict[PartitionLog, Position] = field(default_factory=dict)
+    first_move: Move | None = None
+    start: int | None = None
+    """The position at the last mark, or else the first one. Older records below it are out of scope."""
+    commit: Commit | None = None
+    committed: dict[PartitionLog, Position] = field(default_factory=dict)
+    removal: tuple[str, int] | None = None
+    """Why and when the committed offset was removed, if no commit followed."""
+
+    delivered: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    processed: defaultdict[Leadership, Ranges] = field(default_factory=_by_origin)
+    deliveries: list[Run] = field(default_factory=list)
+    redeliveries: list[Run] = field(default_factory=list)
+    repeats: list[Run] = field(default_factory=list)
+    moves: list[Move] = field(default_factory=list)
+    commits: list[Commit] = field(default_factory=list)
+    is_active: bool = False
+    first_commit_us: int | None = None
+    """When it first requested a commit after it had received records."""
+    has_plain_commit: bool = False
+    has_transactional_commit: bool = False
+    replaced_us: int | None = None
+    """When an instance that had received records was last killed, stopped or replaced."""
+    vanished_us: int | None = None
+    """When its owner closed its connections without leaving the group, unless it has been back since."""
+    aborts: list[tuple[int, int]] = field(default_factory=list)
+    """The producer ID of each abort, and the first offset that the group had received and not committed then."""
+
+    def mark(self) -> None:
+        """Begin a new test at the current position."""
+        if self.position >= 0 or self.commit is not None:
+            self.start = max(self.position, 0 if self.commit is None else self.commit.offset)
+        self.delivered, self.processed, self.aborts = _by_origin(), _by_origin(), []
+        self.deliveries, self.redeliveries, self.repeats, self.moves, self.commits = [], [], [], [], []
+        self.is_active = self.has_plain_commit = self.has_transactional_commit = False
+        self.first_commit_us = self.replaced_us = self.vanished_us = None
+
+    def move(self, move: Move, log: PartitionLog) -> None:
+        """Set the position."""
+        self.moves.append(move)
+        if self.first_move is None:
+            self.first_move = move
+        if self.start is None:
+            self.start = move.offset
+        self.position, self.positions[log] = move.offset, Position(move.offset, move.time_us)
+        self.is_active = True
+
+    def deliver(self, origin: Leadership, first: int, end: int, time_us: int, client: str) -> None:
+        """Record that a client fetched records that one leader had appended."""
+        delivered = self.delivered[origin]
+        move = self.moves[-1] if self.moves else None
+        if first < delivered.end:
+            for again in delivered.within(first, end):
+                _extend(self.redeliveries, Run(origin, again.start, again.stop, time_us, client, move))
+        delivered.add(first, end)
+        _extend(self.deliveries, Run(origin, first, end, time_us, client, move))
+
+    def latest_delivery(self, offset: int, client: str = "") -> Run | None:
+        """Return the latest fetch of an offset by one client, or by any."""
+        for run in reversed(self.deliveries):
+            if run.first <= offset < run.end and client in ("", run.client):
+                return run
+        return None
+
+    def process(self, origin: Leadership, offset: int, time_us: int, client: str) -> None:
+        """Record that a record was processed."""
+        processed = self.processed[origin]
+        if offset not in processed:
+            processed.add(offset, offset + 1)
+            return
+        move = self.moves[-1] if self.moves else None
+        _extend(self.repeats, Run(origin, offset, offset + 1, time_us, client, move))
+
+    def adopt(self, other: Cursor) -> None:
+        """Take over the fetches of a client that has turned out to be this group's consumer."""
+        self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
+        self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
+        self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
+        self.moves, self.fetched_us = other.moves, other.fetched_us
+        self.clients |= other.clients
+
+
+def _extend(runs: list[Run], run: Run) -> None:
+    last = runs[-1] if runs else None
+    if (
+        last
+        and last.end == run.first
+        and last.move is run.move
+        and (last.origin, last.client) == (run.origin, run.client)
+    ):
+        last.end = run.end
+    else:
+        runs.append(run)

@@ -1,0 +1,382 @@
+"""Attribute fetches, commits and processing reports to groups.
+
+A Fetch request names no group, and many consumers may share a client ID. So the fetches on a connection belong to a
+group only if they continue its position: at the offset that the client had just looked up for the group, or where the
+group's previous connection ended. All others go to a cursor without a group, and are no evidence for any.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from fencepost.analysis.checks.ledger.connections import Connection, Connections
+from fencepost.analysis.checks.ledger.cursor import EARLIEST, LATEST, Commit, Cursor, Move, Position
+from fencepost.analysis.checks.ledger.members import Members
+from fencepost.analysis.checks.ledger.moves import Listing, Offer, explain_move, is_truncated, offer_of
+from fencepost.analysis.checks.timeline import PartitionLog, Timeline
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsFetched, RequestFailed
+from fencepost.base.trace.events import PhaseBegan, RecordConsumed, Traced
+from fencepost.base.trace.faults import OffsetsReset
+from fencepost.base.trace.groups import (
+    OffsetCommitAsked,
+    OffsetCommitted,
+    OffsetFetched,
+    OffsetRemoved,
+    TxnOffsetCommitted,
+    TxnOffsetResolved,
+)
+from fencepost.base.trace.transactions import TransactionStateChanged
+
+
+@dataclass(slots=True)
+class _Stream:
+    """The fetches of one partition on one connection."""
+
+    cursor: Cursor
+    position: int
+    fetched_us: int
+
+
+class Reads:
+    """The cursors of all groups, and of the clients that read without one."""
+
+    def __init__(self, timeline: Timeline, connections: Connections) -> None:
+        self._timeline = timeline
+        self._connections = connections
+        self.cursors: defaultdict[TopicPartition, dict[str, Cursor]] = defaultdict(dict)
+        """By partition and group."""
+        self.ungrouped: defaultdict[TopicPartition, dict[str, Cursor]] = defaultdict(dict)
+        """By partition and client ID."""
+        self.reporting: set[str] = set()
+        """The groups that have reported processing since the last mark."""
+        self.unattributed: list[RecordProcessed] = []
+        """Reports that fit no group's partition, or several."""
+        self.members = Members(timeline, connections, self.cursor)
+        self._streams: dict[tuple[Connection, TopicPartition], _Stream] = {}
+        self._offers: defaultdict[tuple[str, TopicPartition], dict[Cursor, Offer]] = defaultdict(dict)
+        self._listings: defaultdict[tuple[Connection, TopicPartition], list[Listing]] = defaultdict(list)
+        self._out_of_range_us: dict[str, int] = {}
+        self._by_producer: defaultdict[int, dict[str, None]] = defaultdict(dict)
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            **self.members.handlers,
+            RecordsFetched.kind: self._on_fetched,
+            RecordConsumed.kind: self._on_consumed,
+            RecordProcessed.kind: self._on_processed,
+            OffsetFetched.kind: self._on_offset_fetched,
+            OffsetListed.kind: self._on_listed,
+            RequestFailed.kind: self._on_request_failed,
+            OffsetCommitAsked.kind: self._on_commit_requested,
+            OffsetCommitted.kind: self._on_committed,
+            TxnOffsetCommitted.kind: self._on_offset_added,
+            TxnOffsetResolved.kind: self._on_offset_resolved,
+            TransactionStateChanged.kind: self._on_transaction,
+            OffsetsReset.kind: self._on_operator_reset,
+            OffsetRemoved.kind: self._on_removed,
+            PhaseBegan.kind: self._on_phase,
+        }
+
+    def cursor(self, group: str, topic: str, partition: int) -> Cursor:
+        """Return a group's cursor in a partition."""
+        key = partition_key(topic, partition)
+        known = self.cursors[key].get(group)
+        if known is None:
+            known = self.cursors[key][group] = Cursor(group, key)
+        return known
+
+    def cursor_of_client(self, client: str, key: TopicPartition) -> Cursor:
+        """Return the cursor of a built-in consumer, or the one without a group of any other client."""
+        if group := self._timeline.model.setting.client(client).group:
+            return self.cursor(group, *key)
+        if client not in self.ungrouped[key]:
+            self.ungrouped[key][client] = Cursor("", key, {client: None})
+        return self.ungrouped[key][client]
+
+    def moves(self, cursor: Cursor) -> list[Move]:
+        """Return a cursor's moves since the mark."""
+        move = self._unfetched_move(cursor)
+        return cursor.moves if move is None else [*cursor.moves, move]
+
+    def _unfetched_move(self, cursor: Cursor) -> Move | None:
+        """Return where a consumer has resumed without receiving a record since. An empty fetch is not traced."""
+        offers = [
+            (offer, client) for client in cursor.clients if (offer := self._offers[client, cursor.key].get(cursor))
+        ]
+        if not offers or not (cursor.is_resuming or cursor.connection is None):
+            return None
+        offer, client = max(offers, key=lambda pair: pair[0].time_us)
+        time_us, offset, lookup = offer.time_us, offer.offset, None
+        if offer.resets:
+            reset = min(offer.resets, key=lambda one: one.offset)
+            time_us, offset, lookup = reset.time_us, reset.offset, reset.timestamp
+        if offset in (-1, cursor.position) or any(one.time_us >= time_us for one in cursor.moves[-1:]):
+            return None
+        return Move(offer.cause, time_us, client, cursor.position, offset, lookup, offer.cause_us, cursor.has_new_owner)
+
+    def _log(self, key: TopicPartition, node: str = "") -> PartitionLog | None:
+        if leading := self._timeline.leading(node, *key):
+            return leading[0]
+        logs = self._timeline.logs.get(key)
+        return logs[-1] if logs else None
+
+    # --- fetches -----------------------------------------------------------------------------------
+
+    def _on_fetched(self, traced: Traced, event: RecordsFetched) -> None:
+        key, client, time_us = partition_key(event.topic, event.partition), event.client, traced.time_us
+        log = self._log(key, traced.node)
+        if log is None or client in OWN_CLIENTS:
+            return
+        connection = self._connections.get(traced.node, event.connection, client)
+        first, end = event.first_offset, event.last_offset + 1
+        stream = self._streams.get((connection, key))
+        if stream is not None and stream.position == first and not self._may_have_moved(stream, client):
+            cursor = stream.cursor
+            stream.position, stream.fetched_us = end, time_us
+        else:
+            cursor = self._reposition(connection, log, first, time_us)
+            self._streams[connection, key] = _Stream(cursor, end, time_us)
+        self._listings.pop((connection, key), None)
+        for origin, offsets in log.origins(event.leader_epoch, first, end):
+            cursor.deliver(origin, offsets.start, offsets.stop, time_us, client)
+        cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
+        cursor.positions[log] = Position(end, time_us)
+        cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
+
+    def _may_have_moved(self, stream: _Stream, client: str) -> bool:
+        """Whether a fetch that continues its stream may also be the first after an assignment."""
+        cursor = stream.cursor
+        if not cursor.group:
+            return any(client in one.clients for one in self.cursors[cursor.key].values())
+        offer = self._offers[client, cursor.key].get(cursor)
+        is_former_owner = offer is not None and not offer.leads_to(stream.position)
+        return cursor.is_resuming and not is_former_owner
+
+    def _reposition(self, connection: Connection, log: PartitionLog, offset: int, time_us: int) -> Cursor:
+        """Return the cursor of a fetch that does not simply continue a group's previous one, and record its move."""
+        key, client = log.key, connection.client
+        listing = next((one for one in reversed(self._listings[connection, key]) if one.offset == offset), None)
+        stream = self._streams.get((connection, key))
+        was_rejected = self._out_of_range_us.get(client, -1) >= (stream.fetched_us if stream else 0)
+        cursor = self._attribute(connection, log, offset, is_seek=listing is not None and not was_rejected)
+        offer = self._offers[client, key].get(cursor)
+        is_resumed = offer is not None and offer.leads_to(offset)
+        if is_resumed and cursor.owner is None and cursor.connection not in (None, connection):
+            cursor.replaced_us = time_us
+        is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
+        is_known = offset == cursor.position and not is_resumed
+        if not (is_continued or is_known) or (
+            is_resumed and (cursor.is_resuming or cursor.connection is not connection)
+        ):
+            cursor.clients[client] = None
+            if not is_resumed:  # it may have resumed, and moved on before its first record
+                self._settle(cursor, log)
+            move = Move("seek", time_us, client, cursor.position, offset, is_new_owner=cursor.has_new_owner)
+            cursor.move(explain_move(move, cursor, log, offer, listing, was_rejected=was_rejected), log)
+        self._offers[client, key].pop(cursor, None)
+        cursor.clients[client] = None
+        cursor.is_resuming = cursor.has_new_owner = False
+        return cursor
+
+    def _attribute(self, connection: Connection, log: PartitionLog, offset: int, *, is_seek: bool) -> Cursor:
+        key, client = log.key, connection.client
+        if self._timeline.model.setting.client(client).group:
+            return self.cursor_of_client(client, key)
+        stream = self._streams.get((connection, key))
+        if stream is not None and stream.cursor.group:
+            return stream.cursor
+        offers = self._offers[client, key]
+        for cursor, offer in offers.items():
+            is_expected = client in cursor.clients or cursor.owner is None
+            if any(one.connection is connection for one in offer.resets) or (is_expected and offer.offset == offset):
+                return cursor
+        for cursor in self.cursors[key].values():
+            if client in cursor.clients and _continues(cursor, log, offers.get(cursor), offset, is_seek=is_seek):
+                return cursor
+        return self.cursor_of_client(client, key)
+
+    def _settle(self, cursor: Cursor, log: PartitionLog) -> None:
+        """Record a resumption that no fetch has confirmed, before a later one replaces it."""
+        if move := self._unfetched_move(cursor):
+            cursor.move(move, log)
+
+    def _on_offset_fetched(self, traced: Traced, event: OffsetFetched) -> None:
+        if event.client in OWN_CLIENTS:
+            return
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        log, earlier = self._log(cursor.key), self._offers[event.client, cursor.key].get(cursor)
+        if earlier and cursor.owner and earlier.offset == event.offset and earlier.time_us >= cursor.owner.since_us:
+            return  # the member only inspects its offset
+        if log is not None:
+            self._settle(cursor, log)
+        self._offers[event.client, cursor.key][cursor] = offer_of(cursor, event.offset, traced.time_us)
+        if event.offset >= 0 and log is not None and (cursor.commit is None or event.offset > cursor.commit.offset):
+            self._commit(cursor, Commit(event.offset, traced.time_us, ""))  # its response was lost, or is not traced
+        has_ended = cursor.connection is not None and cursor.connection.is_closed_by_client
+        if cursor.owner is None and has_ended and event.client in cursor.clients:
+            cursor.replaced_us = traced.time_us
+
+    def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
+        key = partition_key(event.topic, event.partition)
+        connection = self._connections.get(traced.node, event.connection, event.client)
+        listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
+        others = [one for one in self._listings[connection, key] if one.timestamp != event.timestamp]
+        self._listings[connection, key] = [*others[-1:], listing]
+        if event.timestamp not in (EARLIEST, LATEST):
+            return
+        self._reset_invalid_position(key, listing)
+        waiting = [offer for offer in self._offers[event.client, key].values() if offer.offset < 0]
+        own = [offer for offer in waiting if offer.resets and offer.resets[0].connection is connection]
+        for offer in (own or [offer for offer in waiting if not offer.resets])[:1]:
+            if all(one.timestamp != event.timestamp for one in offer.resets):  # a later one only measures the lag
+                offer.resets.append(listing)
+
+    def _reset_invalid_position(self, key: TopicPartition, listing: Listing) -> None:
+        """Record the reset of a position that is outside the log. No fetch follows it in an idle partition."""
+        client, log = listing.connection.client, self._log(key, listing.connection.node)
+        if log is None or not log.leaders or client not in self._out_of_range_us:
+            return
+        for cursor in self.cursors[key].values():
+            if client not in cursor.clients or cursor.fetched_us > self._out_of_range_us[client]:
+                continue
+            offer = self._offers[client, key].get(cursor) if cursor.is_resuming else None
+            position = cursor.position if offer is None else offer.offset
+            if position >= 0 and not log.start_offset <= position <= log.leaders[-1].end:
+                self._settle(cursor, log)
+                self._offers[client, key].pop(cursor, None)
+                move = Move("out-of-range", listing.time_us, client, position, listing.offset, listing.timestamp)
+                cursor.move(move, log)
+                return
+
+    def _on_request_failed(self, traced: Traced, event: RequestFailed) -> None:
+        if event.error == "OFFSET_OUT_OF_RANGE":
+            self._out_of_range_us[event.client] = traced.time_us
+
+    # --- processing --------------------------------------------------------------------------------
+
+    def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
+        if not event.final and (group := self._timeline.model.setting.client(traced.node).group):
+            self._process(self.cursor(group, event.topic, event.partition), event.offset, traced.time_us, traced.node)
+
+    def _on_processed(self, traced: Traced, event: RecordProcessed) -> None:
+        if event.group:
+            cursors = [self.cursor(event.group, event.topic, event.partition)]
+        else:
+            known = self.cursors[partition_key(event.topic, event.partition)].values()
+            cursors = [one for one in known if one.is_active] or [one for one in known if one.clients]
+        if len(cursors) == 1:
+            self._process(cursors[0], event.offset, traced.time_us, "")
+        else:
+            self.unattributed.append(event)
+
+    def _process(self, cursor: Cursor, offset: int, time_us: int, client: str) -> None:
+        self.reporting.add(cursor.group)
+        cursor.is_active = True
+        run = cursor.latest_delivery(offset, client)
+        if run is not None:
+            cursor.process(run.origin, offset, time_us, run.client)
+        elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
+            cursor.process((log.appenders(offset) or log.leaders)[-1], offset, time_us, client)
+
+    # --- commits -----------------------------------------------------------------------------------
+
+    def _on_commit_requested(self, traced: Traced, event: OffsetCommitAsked | OffsetCommitted) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        key, client = cursor.key, event.client
+        offer = self._offers[client, key].get(cursor)
+        has_resumed = offer is not None and (offer.offset >= 0 or bool(offer.resets))
+        if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
+            ungrouped = self.ungrouped[key].pop(client)  # it chose its partitions and offsets itself
+            cursor.adopt(ungrouped)
+            for stream in self._streams.values():
+                if stream.cursor is ungrouped:
+                    stream.cursor = cursor
+        if cursor.is_resuming and (log := self._log(key)) is not None:
+            self._settle(cursor, log)
+        if cursor.first_commit_us is None and cursor.deliveries:
+            cursor.first_commit_us = traced.time_us
+
+    def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
+        self._on_commit_requested(traced, event)
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        is_consumer = event.generation >= 0 or any(
+            event.client in cursors[event.group].clients for cursors in self.cursors.values() if event.group in cursors
+        )
+        if is_consumer:
+            cursor.clients[event.client] = None
+            cursor.has_plain_commit = cursor.is_active = True
+            cursor.vanished_us = None
+        self._commit(cursor, Commit(event.offset, traced.time_us, event.client, is_by_operator=not is_consumer))
+
+    def _on_operator_reset(self, traced: Traced, event: OffsetsReset) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        if cursor.commit is None or cursor.commit.offset != event.offset:
+            self._commit(cursor, Commit(event.offset, traced.time_us, ""))
+        assert cursor.commit is not None
+        cursor.commit.is_by_operator = True
+
+    def _commit(self, cursor: Cursor, commit: Commit) -> None:
+        cursor.commit, cursor.removal = commit, None
+        cursor.commits.append(commit)
+        log = self._log(cursor.key)
+        if log is None:
+            return
+        cursor.committed[log] = Position(commit.offset, commit.time_us)
+        if commit.is_by_operator:
+            previous = cursor.position
+            cursor.move(Move("operator-reset", commit.time_us, "", previous, commit.offset, None, commit.time_us), log)
+
+    def _on_offset_added(self, traced: Traced, event: TxnOffsetCommitted) -> None:
+        self._by_producer[event.producer_id][event.group] = None
+
+    def _on_offset_resolved(self, traced: Traced, event: TxnOffsetResolved) -> None:
+        if event.is_commit:
+            cursor = self.cursor(event.group, event.topic, event.partition)
+            cursor.has_transactional_commit = cursor.is_active = True
+            self._commit(cursor, Commit(event.offset, traced.time_us, ""))
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        if event.state != "PrepareAbort":
+            return
+        for cursors in self.cursors.values():
+            for cursor in cursors.values():
+                offset = (cursor.start or 0) if cursor.commit is None else cursor.commit.offset
+                if cursor.latest_delivery(offset) is not None:
+                    cursor.aborts.append((event.producer_id, offset))
+
+    def commits_with(self, producer_id: int, group: str) -> bool:
+        """Whether a producer has committed offsets of a group in its transactions."""
+        return group in self._by_producer[producer_id]
+
+    def _on_removed(self, traced: Traced, event: OffsetRemoved) -> None:
+        cursor = self.cursor(event.group, event.topic, event.partition)
+        cursor.commit, cursor.removal = None, (event.reason, traced.time_us)
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        if event.phase == "heal":
+            self.members.end_us = traced.time_us
+        elif event.phase in ("faults", "test"):
+            self.reporting.clear()
+            self.unattributed.clear()
+            for key in {**self.cursors, **self.ungrouped}:
+                for cursor in (*self.cursors[key].values(), *self.ungrouped[key].values()):
+                    if cursor.group and (log := self._log(key)) is not None:
+                        self._settle(cursor, log)
+                    cursor.mark()
+
+
+def _continues(cursor: Cursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
+    """Whether the first fetch on a connection comes from a group's consumer, although no lookup announced it."""
+    if cursor.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
+        return True  # it chose its own offset when the partition was assigned
+    if offer is not None and cursor.is_resuming and offer.leads_to(offset):
+        return True  # the leader changed after the reset
+    if is_seek:
+        return False
+    committed = 0 if cursor.commit is None else cursor.commit.offset
+    is_retry = offset in cursor.last_fetch and offset >= committed
+    is_out_of_range = max(cursor.position, committed) < log.start_offset <= offset
+    return offset == cursor.position or is_retry or is_out_of_range or is_truncated(cursor, log)

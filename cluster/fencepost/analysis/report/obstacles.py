@@ -1,0 +1,55 @@
+"""Describe what kept clients or brokers from working, where the trace shows it: a failed login, a full disk."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.plain_text import shown
+from fencepost.base.trace.clients import HandshakeFailed, LoginFailed, RequestFailed
+from fencepost.base.trace.event import Traced
+from fencepost.base.trace.events import DiskFailed
+from fencepost.base.trace.selection import select
+from fencepost.base.units import US_PER_SECOND
+
+_LISTED_MAX = 8
+_REJECTIONS = (
+    "MESSAGE_TOO_LARGE",
+    "RECORD_LIST_TOO_LARGE",
+    "INVALID_RECORD",
+    "INVALID_TIMESTAMP",
+    "INVALID_TOPIC_EXCEPTION",
+    "NOT_ENOUGH_REPLICAS",
+    "INCONSISTENT_GROUP_PROTOCOL",
+    "INVALID_SESSION_TIMEOUT",
+    "INVALID_TRANSACTION_TIMEOUT",
+    "GROUP_MAX_SIZE_REACHED",
+    "FENCED_INSTANCE_ID",
+)
+"""Errors that name their own cause, which a client often hides behind a timeout."""
+
+
+def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> tuple[str, ...]:
+    """Return one sentence for each kind of failure since a time. Times count from `start_us`."""
+    times_us: dict[str, list[int]] = {}
+    for traced in select(trace, LoginFailed, HandshakeFailed, RequestFailed, DiskFailed):
+        if traced.time_us >= since_us and (text := _describe(traced)):
+            times_us.setdefault(text, []).append(traced.time_us)
+    return tuple(
+        f"{text} ({f'{len(times):,} times from' if times[1:] else 'at'} {(times[0] - start_us) / US_PER_SECOND:.1f}s)"
+        for text, times in list(times_us.items())[:_LISTED_MAX]
+    )
+
+
+def _describe(traced: Traced) -> str:
+    match event := traced.event:
+        case DiskFailed():
+            return f"The disk of {traced.node} {'was full' if event.is_full else 'returned an error'}"
+        case HandshakeFailed():
+            return f"A TLS handshake failed: {shown(event.reason, 200)}"
+        case LoginFailed() if event.client not in OWN_CLIENTS:
+            return f"{shown(event.client)} could not log in: {shown(event.reason or event.error, 200)}"
+        case RequestFailed(injected=False) if event.client not in OWN_CLIENTS:
+            is_obstacle = event.error in _REJECTIONS or event.error.endswith("_AUTHORIZATION_FAILED")
+            return f"{shown(event.client)} got {event.error} from {event.api}" if is_obstacle else ""
+    return ""
