@@ -192,7 +192,7 @@ class Cursor:
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries
-        self.moves, self.fetched_us = other.moves, other.fetched_us
+        self.moves, self.fetched_us, self.is_resuming = other.moves, other.fetched_us, False
         self.clients |= other.clients
 
 

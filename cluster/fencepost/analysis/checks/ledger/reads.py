@@ -289,15 +289,20 @@ class Reads:
         offer = self._offers[client, key].get(cursor)
         has_resumed = offer is not None and (offer.offset >= 0 or bool(offer.resets))
         if cursor.connection is None and not has_resumed and client in self.ungrouped[key]:
-            ungrouped = self.ungrouped[key].pop(client)  # it chose its partitions and offsets itself
-            cursor.adopt(ungrouped)
-            for stream in self._streams.values():
-                if stream.cursor is ungrouped:
-                    stream.cursor = cursor
+            self._adopt(cursor, client)  # it chose its partitions and offsets itself
         if cursor.is_resuming and (log := self._log(key)) is not None:
             self._settle(cursor, log)
         if cursor.first_commit_us is None and cursor.deliveries:
             cursor.first_commit_us = traced.time_us
+
+    def _adopt(self, cursor: Cursor, client: str) -> None:
+        """Attribute the fetches of a client ID that had no group to one."""
+        ungrouped = self.ungrouped[cursor.key].pop(client)
+        cursor.adopt(ungrouped)
+        self._offers[client, cursor.key].pop(cursor, None)
+        for stream in self._streams.values():
+            if stream.cursor is ungrouped:
+                stream.cursor = cursor
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
         self._on_commit_requested(traced, event)
@@ -359,13 +364,23 @@ class Reads:
         if event.phase == "heal":
             self.members.end_us = traced.time_us
         elif event.phase in ("faults", "test"):
-            self.reporting.clear()
-            self.unattributed.clear()
-            for key in {**self.cursors, **self.ungrouped}:
-                for cursor in (*self.cursors[key].values(), *self.ungrouped[key].values()):
-                    if cursor.group and (log := self._log(key)) is not None:
-                        self._settle(cursor, log)
-                    cursor.mark()
+            self._mark()
+
+    def _mark(self) -> None:
+        self.reporting.clear()
+        self.unattributed.clear()
+        for key, cursors in self.cursors.items():
+            for cursor in cursors.values():
+                # A snapshot of the trace has only a consumer's last fetch, which no lookup announces.
+                for client in list(self.ungrouped[key]):
+                    is_its_client = client in cursor.clients or cursor in self._offers[client, key]
+                    if is_its_client and cursor.connection is None:
+                        self._adopt(cursor, client)
+                if (log := self._log(key)) is not None:
+                    self._settle(cursor, log)
+        for cursors in (*self.cursors.values(), *self.ungrouped.values()):
+            for cursor in cursors.values():
+                cursor.mark()
 
 
 def _continues(cursor: Cursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
