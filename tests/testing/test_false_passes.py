@@ -78,7 +78,7 @@ async def ends_before_its_fault(sim: Sim) -> None:
     ("test", "error", "text"),
     [
         (checks_too_late, Inconclusive, "call it earlier"),
-        (recreates_the_topic, CheckFailed, "is gone"),
+        (recreates_the_topic, Inconclusive, "is gone"),
         (commits_half_a_transaction, Inconclusive, "delayed EndTxn"),
         (sends_nothing, Inconclusive, "failed == 0 proves nothing"),
         (loses_a_record_at_the_end, CheckFailed, "lost was 1"),

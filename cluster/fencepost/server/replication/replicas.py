@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
@@ -10,6 +11,7 @@ from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import METADATA_TOPIC, NO_EPOCH, NO_NODE, NodeId, TopicId, TopicPartition, id_text
 from fencepost.base.long_work import LongWork
 from fencepost.base.ports import Disk, DiskError, DiskSpace, Tracer
+from fencepost.base.trace.events import DiskFailed
 from fencepost.rpc.controller_pb2 import LostLog, ReplicaLog
 from fencepost.server.metadata import BROKER_RESOURCE, TOPIC_RESOURCE, MetadataDelta, MetadataImage, PartitionState
 from fencepost.server.replication.high_watermark_checkpoint import read_high_watermarks, write_high_watermarks
@@ -370,6 +372,8 @@ class Replicas:
     def disk_failed(self, topic_partition: TopicPartition, error: Exception) -> None:
         """Take the partition offline and report the failure, since other partitions share the disk."""
         failed = self._partitions[topic_partition]
+        if self.tracer.enabled:
+            self.tracer.emit(DiskFailed(*topic_partition, isinstance(error, DiskError) and error.errno == errno.ENOSPC))
         failed.go_offline(ErrorCode.KAFKA_STORAGE_ERROR)
         self._role_changed(failed)
         self.on_disk_failure(error)

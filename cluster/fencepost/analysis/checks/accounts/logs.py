@@ -195,6 +195,12 @@ class LogAccounts:
             )
         }
 
+    def _was_fetched(self, batch: Batch, offsets: range) -> bool:
+        reads, unread = self._evidence.ledger.reads, Ranges(offsets)
+        for cursor in (*reads.cursors[batch.log.key].values(), *reads.ungrouped[batch.log.key].values()):
+            unread -= cursor.delivered.get(batch.leader, Ranges())
+        return not unread
+
     def _report(self, batch: Batch, outcome: LogOutcome, offsets: range) -> None:
         evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
         place = f"{key}@{span(offsets.start, offsets.stop)}"
@@ -208,5 +214,8 @@ class LogAccounts:
         elif outcome == "removed" and offsets.start < batch.deleted_below:
             message = f"{place} was acknowledged to {client} and deleted later"
             evidence.findings.add(batch_finding(evidence, "removed", message, batch, offsets))
+            if batch.log.removal is not None and not self._was_fetched(batch, offsets):
+                reason = f"{place} is gone with its topic, and no consumer had read it"
+                evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch))
         elif outcome in ("blocked", "unknown") and (reason := self._uncertainty(batch)):
             evidence.findings.doubt("unseen", batch_doubt(evidence, reason, batch, is_pending=True))
