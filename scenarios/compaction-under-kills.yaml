@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: compaction-under-kills
 duration: 40s
 lesson:
@@ -20,11 +20,11 @@ cluster:
         min.cleanable.dirty.ratio: "0.1"
         delete.retention.ms: 20000
 clients:
-  p1: {produce: prices, rate: 10/s, acks: all, keys: 64, tombstones: 30%, config: {enable.idempotence: true}}
-  p2: {produce: prices, rate: 10/s, acks: all, keys: 64, tombstones: 30%, config: {enable.idempotence: true}}
-  r1: {consume: prices}
-  r2: {consume: prices, starts: 12s}
-  r3: {consume: prices, starts: 22s}
+  p1: {produce: prices, rate: 10/s, acks: all, keys: 64, tombstones: 30%}
+  p2: {produce: prices, rate: 10/s, acks: all, keys: 64, tombstones: 30%}
+  r1: {consume: prices, config: {auto.offset.reset: earliest}}
+  r2: {consume: prices, starts: 12s, config: {auto.offset.reset: earliest}}
+  r3: {consume: prices, starts: 22s, config: {auto.offset.reset: earliest}}
 steps:
   - {id: warm, at: 6s, note: Many keys have been overwritten}
   - id: leader-dies

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: controller-minority-partition
 duration: 90s
 lesson:
@@ -9,7 +9,7 @@ cluster:
   controllers: 3
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  # aiokafka looks for a new leader only after a request, a connection and a look-up have timed out, one after the other.
+  # A producer looks for a new leader only when a request times out, by default after 30 s.
   p-main: {produce: orders, rate: 20/s, acks: all, config: {request.timeout.ms: 4000}}
   p-cut: {produce: orders, rate: 20/s, acks: all, config: {request.timeout.ms: 4000}}
 steps:

@@ -1,5 +1,5 @@
 # `make demo` runs this. It is leader-crash-acks-all with short timeouts, so that it takes seconds on real processes.
-lab: v1
+lab: v2
 name: demo
 duration: 6s
 lesson:
@@ -10,8 +10,8 @@ cluster:
   profile: fast
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: all, config: {enable.idempotence: true, request.timeout.ms: 10000}}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 50/s, acks: all}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: lag, at: 1s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 4s}
   - {id: crash, at: 2s, kill: leader(orders-0), as: victim, for: 3s}
@@ -19,4 +19,4 @@ expect:
   - {id: durable, finally: no-lost-acks}
   - {id: failover, sometimes: leader(orders-0) != $victim}
 variants:
-  acks-1: {patch: {clients: {p1: {acks: 1, config: {enable.idempotence: false}}}}, verdicts: {durable: violated}}
+  acks-1: {patch: {clients: {p1: {acks: 1}}}, verdicts: {durable: violated}}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: exactly-once-under-kills
 duration: 40s
 lesson:
@@ -16,9 +16,9 @@ cluster:
     orders: {partitions: 2, replication-factor: 3}
     copies: {partitions: 2, replication-factor: 3}
 clients:
-  p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true}}
+  p1: {produce: orders, rate: 20/s, acks: all}
   t1: {transact: orders, to: copies, rate: 10/s}
-  r1: {consume: copies, config: {isolation.level: read_committed}}
+  r1: {consume: copies, config: {auto.offset.reset: earliest, isolation.level: read_committed}}
 steps:
   - {id: leader-dies, at: 5s, kill: leader(copies-0), as: first, for: 5s}
   - {id: transactions-die, at: 13s, kill: leader(__transaction_state-0), as: second, for: 5s, note: The coordinator of t1}

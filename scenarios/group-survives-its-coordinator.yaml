@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: group-survives-its-coordinator
 duration: 40s
 lesson:
@@ -14,10 +14,10 @@ cluster:
   topics:
     orders: {partitions: 4, replication-factor: 3}
 clients:
-  p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true}}
-  w1: {consume: orders, group: g1, work: 10ms, commit: after, config: {max.poll.records: 20}}
-  w2: {consume: orders, group: g1, work: 10ms, commit: after, lifetime: 11s, config: {max.poll.records: 20}}
-  w3: {consume: orders, group: g1, work: 10ms, commit: after, starts: 4s, config: {max.poll.records: 20}}
+  p1: {produce: orders, rate: 20/s, acks: all}
+  w1: {consume: orders, group: g1, work: 10ms, commit: after, config: {auto.offset.reset: earliest, max.poll.records: 20}}
+  w2: {consume: orders, group: g1, work: 10ms, commit: after, lifetime: 11s, config: {auto.offset.reset: earliest, max.poll.records: 20}}
+  w3: {consume: orders, group: g1, work: 10ms, commit: after, starts: 4s, config: {auto.offset.reset: earliest, max.poll.records: 20}}
 steps:
   - {id: offsets-die, at: 8s, kill: leader(__consumer_offsets-0), as: first, for: 5s, note: The coordinator of the group}
   - {id: again, at: 20s, kill: leader(__consumer_offsets-0), for: 5s}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: leader-crash-acks-all
 duration: 60s
 lesson:
@@ -10,7 +10,7 @@ cluster:
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 50/s, acks: all}
-  r1: {consume: orders}    # no consumer group
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}    # no consumer group
 steps:
   - {id: lag, at: 8s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 4s}
   - {id: crash, at: 10s, kill: leader(orders-0), as: victim}

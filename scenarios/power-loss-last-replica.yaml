@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: power-loss-last-replica
 # A process cannot lose its page cache while its machine runs: this scenario runs only in the simulator.
 only: [sim]

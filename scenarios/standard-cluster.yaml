@@ -1,5 +1,5 @@
 # `make explore` runs random faults on this cluster. It is small, so that a seed takes a fraction of a second.
-lab: v1
+lab: v2
 name: standard-cluster
 duration: 8s
 lesson:
@@ -10,8 +10,8 @@ cluster:
   profile: fast    # a tenth of Kafka's timeouts: a failover takes one second, not ten
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 20/s, acks: all, config: {enable.idempotence: true}}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 20/s, acks: all}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: crash, at: 3s, kill: leader(orders-0), as: victim, for: 3s}
   - {id: elected, after: crash, when: leader(orders-0) != $victim, timeout: 2s}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: degraded-disk
 incident:
   symptom: Produce latency jumps, and one follower drops out of the ISR although its broker is running.

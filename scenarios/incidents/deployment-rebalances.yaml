@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: deployment-rebalances
 incident:
   symptom: Every deployment interrupts the whole consumer group several times.
@@ -16,7 +16,7 @@ cluster:
   topics: {orders: {partitions: 3}}
 clients:
   p1: {produce: orders, rate: 6/s}
-  w1: &worker {consume: orders, group: g1, config: {heartbeat.interval.ms: 500}}
+  w1: &worker {consume: orders, group: g1, commit: after, config: {auto.offset.reset: earliest, heartbeat.interval.ms: 500}}
   w2: *worker
   w3: *worker
 steps:

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: expired-offsets
 incident:
   symptom: >-
@@ -19,7 +19,7 @@ cluster:
   topics: {orders: {partitions: 1}}
 clients:
   p1: {produce: orders, rate: 2/s}
-  worker: {consume: orders, group: g1, config: {auto.offset.reset: latest}}
+  worker: {consume: orders, group: g1, commit: after, config: {auto.offset.reset: latest}}
 steps:
   - {id: away, when: consumed(worker) > 5, stop: worker, for: 68s}
 expect:

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: idempotent-producer-stall
 incident:
   symptom: After a short outage, an idempotent producer fails every write until it is restarted.
@@ -6,7 +6,9 @@ incident:
     While the partition has no leader, aiokafka expires batches that already have sequence numbers. The broker sees the
     gap and rejects every later batch.
   metric: ErrorsPerSec with error=OUT_OF_ORDER_SEQUENCE_NUMBER
-  fix: Recreate the producer after this error. A request.timeout.ms longer than any outage also avoids it.
+  fix: >-
+    Recreate the producer after this error. A request.timeout.ms longer than any outage also avoids it. The Java client
+    recovers by bumping its epoch (KIP-360).
   source: https://github.com/aio-libs/aiokafka/issues/1017
 duration: 50s
 cluster:
@@ -15,7 +17,7 @@ cluster:
   network: {latency: 5ms}
   topics: {orders: {replicas: [[b2]]}}
 clients:
-  p1: {produce: orders, rate: 5/s, config: {enable.idempotence: true, request.timeout.ms: 3000}}
+  p1: {produce: orders, library: aiokafka, rate: 5/s, config: {enable.idempotence: true, request.timeout.ms: 3000}}
 steps:
   - {id: outage, when: acked(p1) > 10, stop: b2, for: 8s}
   - {id: back, after: outage.end, when: leader(orders-0) == b2, timeout: 60s}
@@ -27,6 +29,9 @@ variants:
   fix:
     patch: {steps: {operator: {restart: p1}}}
     verdicts: {producer-recovers: holds}
+  java-client:
+    patch: {clients: {p1: {library: java, config: {delivery.timeout.ms: 4000}}}}    # its batches expire too
+    verdicts: {producer-recovers: holds, metric: any}
   longer-timeout:
     patch: {clients: {p1: {config: {request.timeout.ms: 60000}}}}
     verdicts: {producer-recovers: holds, metric: violated}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: idle-connection-dropped
 incident:
   symptom: The first write after a quiet period times out. The brokers log nothing, and new connections work.
@@ -9,7 +9,7 @@ incident:
 duration: 24s
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
 clients:
-  p1: {produce: orders, rate: 6/m, config: {enable.idempotence: true, request.timeout.ms: 5000}}
+  p1: {produce: orders, rate: 6/m, config: {request.timeout.ms: 5000}}
 steps:
   - {id: dropped, at: 8s, blackhole: p1 -> brokers}
 expect:

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: late-end-txn
 incident:
   symptom: read_committed consumers receive only part of a transaction.
@@ -6,14 +6,13 @@ incident:
     A commit request is delayed, times out and is retried. The original arrives during the next transaction and commits
     it halfway. Before KIP-890, a request does not say which transaction it ends.
   metric: ErrorsPerSec with error=INVALID_TXN_STATE
-  fix: >-
-    Use transaction.version=2 with Java clients of Kafka 4.0 or later. aiokafka lacks that protocol, so the variant
-    raises request.timeout.ms above the delay, which only makes the race less likely.
+  fix: Use transaction.version=2 with Java clients of Kafka 4.0 or later. Each transaction then has its own epoch.
   source: https://jepsen.io/analyses/bufstream-0.1.0
 duration: 26s
 cluster:
   brokers: 1
   controllers: 1
+  features: {transaction.version: 1}
   config:
     transaction.state.log.num.partitions: 1
     transaction.state.log.replication.factor: 1
@@ -28,5 +27,5 @@ expect:
   - {id: metric, sometimes: "metric(ErrorsPerSec, INVALID_TXN_STATE) > 0", optional: true}
 variants:
   fix:
-    patch: {clients: {p1: {config: {request.timeout.ms: 30000}}}}
+    patch: {cluster: {features: {transaction.version: 2}}}
     verdicts: {atomic: holds, metric: violated}

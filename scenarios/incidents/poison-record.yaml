@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: poison-record
 incident:
   symptom: A consumer crashes after every restart, and its lag grows without limit.
@@ -18,7 +18,7 @@ cluster:
   topics: {orders: {partitions: 1}}
 clients:
   p1: {produce: orders, rate: 5/s, poison: [40]}
-  worker: {consume: orders, group: g1}
+  worker: {consume: orders, group: g1, commit: after, config: {auto.offset.reset: earliest}}
 expect:
   - {id: gets-past-it, sometimes: committed(g1) > 40, verdict: violated}
   - {id: worker-recovers, finally: clients-recover, verdict: violated}

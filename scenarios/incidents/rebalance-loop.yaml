@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: rebalance-loop
 incident:
   symptom: A group rebalances continuously and processes the same records again, while its lag never falls.
@@ -15,7 +15,7 @@ cluster:
     offsets.topic.num.partitions: 1
   topics: {orders: {partitions: 2, records: 60}}
 clients:
-  w1: &worker {consume: orders, group: g1, work: 250ms, config: {max.poll.interval.ms: 4000, heartbeat.interval.ms: 1000}}
+  w1: &worker {consume: orders, group: g1, commit: after, work: 250ms, config: {auto.offset.reset: earliest, max.poll.interval.ms: 4000, heartbeat.interval.ms: 1000}}
   w2: *worker
 expect:
   - {id: backlog-cleared, sometimes: "lag(group:g1) == 0", verdict: violated}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: reordered-retries
 incident:
   symptom: Records with the same key are stored in the wrong order after a brief broker error.
@@ -6,13 +6,11 @@ incident:
   metric: ErrorsPerSec for Produce
   fix: Enable idempotence, which keeps the order with up to five requests in flight.
   source: https://github.com/IBM/sarama/issues/2860
-only: [local, docker]    # aiokafka never has two batches of a partition in flight
 duration: 10s
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 1}}}
 clients:
   p1:
     produce: orders
-    library: librdkafka
     rate: 20/s
     keys: [alice]
     config: {enable.idempotence: false, max.in.flight.requests.per.connection: 5}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: replicas-in-one-zone
 incident:
   symptom: One zone fails, and a replicated topic goes offline although brokers in another zone are healthy.

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: retention-outruns-consumer
 incident:
   symptom: A consumer returns after a long stop and continues without an error, but never receives some records.
@@ -18,7 +18,7 @@ cluster:
   topics: {orders: {config: {retention.ms: 8000, segment.ms: 1000}}}
 clients:
   p1: {produce: orders, rate: 5/s, count: 150}
-  worker: {consume: orders, group: g1}
+  worker: {consume: orders, group: g1, commit: after, config: {auto.offset.reset: earliest}}
 steps:
   - {id: away, when: consumed(worker) > 20, stop: worker, for: 16s}
 expect:

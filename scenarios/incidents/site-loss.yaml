@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: site-loss
 incident:
   symptom: One of two sites fails. Every partition has a leader in the other site, but acks=all writes are rejected.

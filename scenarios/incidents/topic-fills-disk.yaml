@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: topic-fills-disk
 incident:
   symptom: Writes to every topic on a broker fail, including small ones.

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: topic-recreated
 incident:
   symptom: After a topic is deleted and created again, a running consumer misses its first records.
@@ -15,7 +15,7 @@ cluster:
   config: {auto.create.topics.enable: false}
   topics: {orders: {records: 20}}
 clients:
-  r1: {consume: orders}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: busy, when: consumed(r1) == 20, pause: r1}
   - {id: delete, after: busy + 2s, delete-topic: orders}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: unreplicated-offsets-topic
 incident:
   symptom: One broker fails and a consumer group stops, although its topic is fully available.
@@ -14,7 +14,7 @@ cluster:
   topics: {orders: {replication-factor: 2}}
 clients:
   p1: {produce: orders, rate: 5/s}
-  worker: {consume: orders, group: g1}
+  worker: {consume: orders, group: g1, commit: after, config: {auto.offset.reset: earliest}}
 steps:
   - {id: outage, when: consumed(worker) > 30, kill: "coordinator(group:g1)", for: 25s}
 expect:

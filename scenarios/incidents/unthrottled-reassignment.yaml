@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: unthrottled-reassignment
 incident:
   symptom: Produce latency on one topic rises sharply while the replicas of another topic are moved.

@@ -1,6 +1,6 @@
 # Before KIP-279, a new follower requested the end of its last epoch only once. A leader that never had that epoch
 # returns the end of an older one. The follower then keeps its own records below that offset, and the logs differ.
-lab: v1
+lab: v2
 name: legacy-epoch-lookup
 duration: 90s
 lesson:
@@ -14,8 +14,8 @@ cluster:
   topics:
     orders: {partitions: 1, replication-factor: 2, config: {min.insync.replicas: 1, unclean.leader.election.enable: true}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: 1}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 50/s, acks: 1, config: {batch.size: 200}}    # a truncation removes whole batches
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: lag, at: 5s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 1s, for: 6s}
   - {id: first, at: 9s, kill: leader(orders-0), as: old, note: Its last records are on no other replica}

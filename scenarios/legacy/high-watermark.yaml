@@ -1,7 +1,7 @@
 # Kafka never had this bug. KIP-497 made ISR changes asynchronous, and added the rule that this scenario disables. A
 # replica that the leader has proposed may already be in the ISR. If the leader does not wait for it and it is elected,
 # it lacks the records that were acknowledged meanwhile.
-lab: v1
+lab: v2
 name: legacy-high-watermark
 duration: 60s
 lesson:
@@ -15,7 +15,7 @@ cluster:
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 50/s, acks: all}
-  r1: {consume: orders}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: gone, at: 5s, kill: one(followers(orders-0)), as: late}
   - {id: alone, after: gone, when: isr(orders-0).size == 2, timeout: 20s}

@@ -1,6 +1,6 @@
 # Before KIP-101, a new follower truncated its log to its own high watermark. That removed committed records until it
 # had fetched them again, and lost them if the new leader crashed first.
-lab: v1
+lab: v2
 name: legacy-truncation
 duration: 60s
 lesson:
@@ -14,7 +14,7 @@ cluster:
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 50/s, acks: all}
-  r1: {consume: orders}
+  r1: {consume: orders, config: {auto.offset.reset: earliest}}
 steps:
   - {id: lag, at: 8s, slow: followers(orders-0) -> brokers, apis: [Fetch], latency: 400ms, direction: backward, for: 40s}
   - {id: first, at: 12s, kill: leader(orders-0), as: old}

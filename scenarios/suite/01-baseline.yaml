@@ -1,5 +1,5 @@
 # Finds auto.offset.reset=latest, and learns which inputs yield output and which Kafka features the service uses.
-lab: v1
+lab: v2
 name: baseline
 description: No faults; input is waiting before the first start
 duration: 30m

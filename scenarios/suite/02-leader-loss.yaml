@@ -1,6 +1,6 @@
 # Finds acks=0 and acks=1. Only the output has a replica on b2, so the service keeps reading and committing while
 # replication with b2 is stalled.
-lab: v1
+lab: v2
 name: leader-loss
 description: Replication stalls, then the output's leader is killed
 duration: 30m

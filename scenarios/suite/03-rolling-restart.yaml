@@ -1,5 +1,5 @@
 # Routine maintenance: each broker stops gracefully once the previous one is back in sync.
-lab: v1
+lab: v2
 name: rolling-restart
 description: Each broker restarts in turn
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds writes whose result is ignored. The output has two replicas, so stopping one leaves the input available.
-lab: v1
+lab: v2
 name: too-few-replicas
 description: The output's ISR falls below min.insync.replicas
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds services that give up, or never reconnect. Holding its writes first leaves some in flight.
-lab: v1
+lab: v2
 name: full-outage
 description: All brokers are killed
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds producers that retry without idempotence.
-lab: v1
+lab: v2
 name: lost-responses
 description: Writes are stored, but their responses are lost
 duration: 30m

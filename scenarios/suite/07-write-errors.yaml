@@ -1,5 +1,5 @@
 # Finds writes whose result is ignored, and delivery timeouts that are too short.
-lab: v1
+lab: v2
 name: write-errors
 description: Writes fail with a retriable error
 duration: 30m

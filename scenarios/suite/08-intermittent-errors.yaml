@@ -1,6 +1,6 @@
 # Finds clients that do not retry every retriable error, and retries that reorder records. The delay keeps several
 # requests in flight.
-lab: v1
+lab: v2
 name: intermittent-errors
 description: Single writes fail while others are in flight
 duration: 30m

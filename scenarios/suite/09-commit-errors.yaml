@@ -1,5 +1,5 @@
 # Finds services that treat a failed commit as fatal.
-lab: v1
+lab: v2
 name: commit-errors
 description: Offset commits fail while the coordinator loads
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds services that abort without rewinding their consumer.
-lab: v1
+lab: v2
 name: abortable-errors
 description: Transactions fail and must be aborted
 duration: 30m

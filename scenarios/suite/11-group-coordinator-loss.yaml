@@ -1,5 +1,5 @@
 # The offsets topic has one partition here, so its leader coordinates every group.
-lab: v1
+lab: v2
 name: group-coordinator-loss
 description: The group coordinator is killed
 duration: 30m

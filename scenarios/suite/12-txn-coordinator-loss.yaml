@@ -1,5 +1,5 @@
 # The transaction log has one partition here, so its leader coordinates every transaction.
-lab: v1
+lab: v2
 name: txn-coordinator-loss
 description: The transaction coordinator is killed
 duration: 30m

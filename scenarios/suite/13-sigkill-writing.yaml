@@ -1,5 +1,5 @@
 # Finds offsets that are committed before the output is stored. Six seconds cover the default auto-commit interval.
-lab: v1
+lab: v2
 name: sigkill-writing
 description: SIGKILL while writes are blocked
 duration: 30m

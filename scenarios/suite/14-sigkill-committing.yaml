@@ -1,5 +1,5 @@
 # The output is stored and its offsets are not, so the next instance processes the same input again.
-lab: v1
+lab: v2
 name: sigkill-committing
 description: SIGKILL while offset commits are blocked
 duration: 30m

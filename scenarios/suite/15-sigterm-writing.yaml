@@ -1,5 +1,5 @@
 # Finds a shutdown that commits without flushing. SIGKILL follows after the grace period.
-lab: v1
+lab: v2
 name: sigterm-writing
 description: SIGTERM while writes are blocked
 duration: 30m

@@ -1,6 +1,6 @@
 # Finds services that commit first and work afterwards, wherever they write. Holding the response stops them in
 # between.
-lab: v1
+lab: v2
 name: sigkill-after-commit
 description: SIGKILL right after a commit is stored
 duration: 30m

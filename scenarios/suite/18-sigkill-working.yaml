@@ -1,6 +1,6 @@
 # Finds output that is buffered in memory, and positions that are saved separately from the output.
 # It is the only SIGKILL for a service that keeps both its output and its offsets outside Kafka.
-lab: v1
+lab: v2
 name: sigkill-working
 description: SIGKILL during normal processing
 duration: 30m

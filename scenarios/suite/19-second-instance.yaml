@@ -1,5 +1,5 @@
 # Finds mistakes in rebalancing, and zombies: the first instance wakes up after its partitions were reassigned.
-lab: v1
+lab: v2
 name: second-instance
 description: A second instance joins, then the first is paused
 duration: 30m

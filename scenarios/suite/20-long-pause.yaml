@@ -1,5 +1,5 @@
 # As after a long garbage collection, the service wakes up to find that it has been removed from its group.
-lab: v1
+lab: v2
 name: long-pause
 description: The service is paused past its session timeout
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds isolation.level=read_uncommitted, which is the Java client's default.
-lab: v1
+lab: v2
 name: aborted-input
 description: The input contains an aborted transaction
 duration: 30m

@@ -1,5 +1,5 @@
 # Finds services that know only one broker.
-lab: v1
+lab: v2
 name: bootstrap-down
 description: The service starts with the first bootstrap server down
 duration: 30m

@@ -1,6 +1,6 @@
 # Apache Kafka returns these errors while it creates and loads its internal topics. Not every service sends each
 # request.
-lab: v1
+lab: v2
 name: startup-errors
 description: Leaders and coordinators are not available at first
 duration: 30m

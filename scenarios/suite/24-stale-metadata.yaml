@@ -1,5 +1,5 @@
 # In Apache Kafka, a broker can answer Metadata requests from an outdated view.
-lab: v1
+lab: v2
 name: stale-metadata
 description: A leader moves, but one broker reports the old one
 duration: 30m

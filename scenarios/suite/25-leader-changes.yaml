@@ -1,5 +1,5 @@
 # Finds consumers that get stuck while validating their position. Not every client validates it.
-lab: v1
+lab: v2
 name: leader-changes
 description: Two leader changes while offset validation fails
 duration: 30m

@@ -1,5 +1,5 @@
 # Runs on request: many services leave deduplication to their consumers.
-lab: v1
+lab: v2
 name: duplicate-input
 description: Some input records arrive twice
 duration: 30m

@@ -1,5 +1,5 @@
 # Runs on request. Sends truncated JSON, bytes that are not text, an empty value and a null value.
-lab: v1
+lab: v2
 name: malformed-input
 description: Some input records cannot be parsed
 duration: 30m

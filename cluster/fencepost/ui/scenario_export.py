@@ -61,7 +61,7 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
     targeted = [one for one in named if one in state.get("clients", ())]
     topics = _topics(name, state) or {"orders": {"partitions": 1, "replication-factor": min(3, len(brokers))}}
     return {
-        "lab": "v1",
+        "lab": "v2",
         "name": "by-hand",
         "duration": f"{round((last_ms + _AFTERWARDS_MS) / 1000)}s",
         "cluster": {
@@ -132,7 +132,7 @@ def _clients(topics: Sequence[str], targeted: Sequence[str], state: Mapping[str,
     for number, topic in enumerate(topics[:_WORKLOAD_TOPICS_MAX], 1):
         clients |= {
             f"p{number}": {"produce": topic, "rate": "20/s", "acks": "all", "keys": 100},
-            f"r{number}": {"consume": topic},
+            f"r{number}": {"consume": topic, "config": {"auto.offset.reset": "earliest"}},
         }
     for name in targeted:
         reads, writes = (

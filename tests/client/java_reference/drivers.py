@@ -2,12 +2,12 @@
 
     producer NAME CONFIG=VALUE...     Create a producer, whose client ID is NAME
     send NAME WHERE VALUE [PADDING]   Queue a record for `orders`. WHERE is a partition, a key, or - for neither
-    flush NAME                        Flush, and return PARTITION@OFFSET or the error of each record since the last flush
+    flush NAME                        Return PARTITION@OFFSET, or the error, of each record since the last flush
     init|begin|commit|abort NAME      The calls of a transaction
     send-offset NAME GROUP OFFSET     Commit an offset of orders-0 in the transaction
     close NAME
 
-A command returns `ok`, a result, or the name of the Java exception. `requests` has each request's client, API and version.
+A command returns `ok`, a result, or the name of a Java exception. `requests` lists clients, APIs and versions.
 """
 
 import asyncio

@@ -43,7 +43,7 @@ class Schedule:
 
 
 def schedule(suffix="", **cluster):
-    """Register `async def play(lab, app)`. `await app("command", ...)` executes commands, and returns the last result."""
+    """Register `async def play(lab, app)`. `await app(*commands)` executes commands and returns the last result."""
 
     def register(play):
         name = play.__name__.replace("_", "-") + suffix
@@ -108,4 +108,5 @@ def _batch(event):
     identity = f" epoch {event.producer_epoch} sequence {event.base_sequence}" if event.producer_id >= 0 else ""
     outcome = f"offset {event.base_offset}" if event.error == "NONE" else event.error
     notes = " duplicate" * event.duplicate + " no-response" * (not event.responded)
-    return f"{event.client} {event.topic}-{event.partition} acks {event.acks}{identity} count {event.count}: {outcome}{notes}"
+    batch = f"{event.topic}-{event.partition} acks {event.acks}{identity} count {event.count}"
+    return f"{event.client} {batch}: {outcome}{notes}"

@@ -35,7 +35,7 @@ async def error_with_requests_in_flight(lab, app):
             lab.fault("slow", f"{name} -> b1", client_ids=[name], apis=["Produce"], latency="1s", count=1),
             lab.fault("fail", "b1", apis=["Produce"], error="NOT_ENOUGH_REPLICAS", count=1),
         ):
-            await app(f"send {name} 0 a", f"send {name} 0 b", f"send {name} 0 c", f"flush {name}")
+            await app(*(f"send {name} 0 {value} 100" for value in "abc"), f"flush {name}")  # three batches
 
 
 @schedule()

@@ -20,7 +20,7 @@ HERE = Path(__file__).parent
 
 def record(names):
     sys.path.append(str(HERE.parents[1] / "clients"))
-    from java_tools import java_command
+    from java_tools import java_command  # noqa: PLC0415
 
     *java, pattern = java_command("kafka-clients", ("org.slf4j:slf4j-simple:1.7.36", "kafka-clients"), "4.2.0")
     with tempfile.TemporaryDirectory() as work:

@@ -106,7 +106,7 @@ def test_every_shipped_scenario_is_sound_with_all_its_variants(path: Path) -> No
         ("id: back", "id: crash", "the step id 'crash' appears twice"),
         ("brokers: 3", "legacy: {truncation: offset}", "write high-watermark to disable this part of KIP-101"),
         ("brokers: 3", "legacy: {trunkation: high-watermark}", "no such switch; did you mean truncation?"),
-        ("brokers: 3", "features: {transaction.version: 2}", "transaction.version: 2 is not supported"),
+        ("brokers: 3", "features: {transaction.version: 3}", "transaction.version: 3 is not supported"),
         ("brokers: 3", "combined: off", "write true or false"),
         ("name: sound", "name: sound\nname: twice", "the key 'name' appears twice"),
         ("name: sound", "on: 3\nname: sound", "unknown key 'on'"),

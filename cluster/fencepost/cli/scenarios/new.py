@@ -16,7 +16,7 @@ _STARTER = """\
 # Variants:    fencepost run {file} --all-variants
 # On real processes instead of the simulator: --on local
 # Available faults: fencepost faults --catalogue
-lab: v1
+lab: v2
 name: {name}
 duration: 40s                       # afterwards, all faults are healed and all records are read back
 
@@ -29,7 +29,7 @@ cluster:
 
 clients:                            # every record is unique, so losses and duplicates can be counted
   p1: {{produce: orders, rate: 50/s, acks: all}}
-  r1: {{consume: orders}}
+  r1: {{consume: orders, config: {{auto.offset.reset: earliest}}}}
 
 steps:                              # each: a trigger (at, after, every, when), one action, optionally for: and as:
   - {{id: crash, at: 10s, kill: leader(orders-0), as: victim}}

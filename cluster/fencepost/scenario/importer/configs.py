@@ -58,22 +58,35 @@ def client_settings(given: Mapping[str, str], role: str, notes: Notes) -> dict[s
             raise _invalid("acks")
         settings["acks"] = int(acks) if acks in ("0", "1") else "all"
         if settings["acks"] == "all" and "enable.idempotence" not in given:
-            notes.add("Assumed enable.idempotence=false, as in librdkafka; the Java producer's default is true")
+            notes.add("Assumed the Java producer's defaults, such as enable.idempotence=true; librdkafka's differ")
     elif group := given.pop("group.id", ""):
         settings["group"] = group
-    config: dict[str, str] = {}
-    pending = _without_secrets(given, notes)
-    # Two passes, because a value can depend on a later one, as the heartbeat interval does on the session timeout.
-    for is_last_pass in (False, True):
-        for name, value in pending.items():
-            try:
-                candidate = {role: "topic", **settings, "config": config | {name: value}}
-                check_client(Client.model_validate(candidate), {"topic": 1})
-                config[name] = value
-            except ValueError:
-                if is_last_pass:
-                    notes.omit("not supported by the built-in clients", name)
+    config = _usable(_without_secrets(given, notes), {role: "topic", "library": "java", **settings}, notes)
     return settings | ({"config": config} if config else {})
+
+
+def _usable(given: Mapping[str, str], keys: Mapping[str, Any], notes: Notes) -> dict[str, str]:
+    """Return the configs that a client with these keys can apply together."""
+
+    def is_valid(config: Mapping[str, str]) -> bool:
+        try:
+            check_client(Client.model_validate({**keys, "config": config}), {"topic": 1})
+        except ValueError:
+            return False
+        return True
+
+    config: dict[str, str] = {}
+    # A value can depend on later ones, as the delivery timeout does on the request timeout.
+    size = -1
+    while size < len(config):
+        size = len(config)
+        for name, value in given.items():
+            if name not in config and is_valid(config | {name: value}):
+                config[name] = value
+    for name in given:
+        if name not in config:
+            notes.omit("not supported by the built-in clients", name)
+    return {name: value for name, value in given.items() if name in config}
 
 
 def _without_secrets(given: Mapping[str, str], notes: Notes) -> dict[str, str]:

@@ -69,7 +69,7 @@ def generate_scenario(
     text += "".join(_comment(f"- {note}") for note in inventory.notes)
     for key, topic in inventory.topics.items():
         text += _comment(f"- {key} also represents: {', '.join(topic.represents)}") if topic.represents else ""
-    text += f"lab: v1\nname: {_identifier(name, (), 'cluster')}\nduration: {_SETTLE_S}s\n"
+    text += f"lab: v2\nname: {_identifier(name, (), 'cluster')}\nduration: {_SETTLE_S}s\n"
     for key, value in sections.items():
         text += "\n" + _comment(_COMMENTS[key])
         text += yaml.safe_dump({key: value}, sort_keys=False, default_flow_style=None, width=_WIDTH)

@@ -25,18 +25,22 @@ class JavaProducer:
     def __init__(self, target: Target, name: str, client: Client) -> None:
         self._new = partial(new_producer, target, name, client.producer_properties)
         self._is_transactional = client.is_transactional
+        self._topic = client.writes or ""
         self._producer = self._new()
 
     async def start(self) -> None:
-        """Initialize transactions. A later call resumes after a timeout, and starts over after another error."""
-        if self._is_transactional:
-            try:
-                await self._producer.init_transactions()
-            except Timeout:
-                raise
-            except ClientError:
-                self._replace()
-                raise
+        """Connect, or initialize transactions. A later call resumes after a timeout, and otherwise starts over."""
+        if not self._is_transactional:
+            with suppress(ClientError):  # the first record fails for the same reason, and reports it
+                await self._producer.partitions_for(self._topic)
+            return
+        try:
+            await self._producer.init_transactions()
+        except Timeout:
+            raise
+        except ClientError:
+            self._replace()
+            raise
 
     async def stop(self) -> None:
         """Flush, abort an open transaction, and disconnect."""
