@@ -71,7 +71,7 @@ LIBRDKAFKA_CONSUMER = frozenset(
     {*CONSUMER_CONFIGS, *_LIBRDKAFKA_COMMON, "group.protocol", "group.remote.assignor"} - _AIOKAFKA_ONLY
 )
 
-JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id"}
+JAVA_PRODUCER = frozenset(ProducerConfig.names()) - {"acks", "client.id", "transactional.id", "partitioner.ignore.keys"}
 JAVA_CONSUMER = frozenset(ConsumerConfig.names()) - {"client.id", "group.id"}
 SHARE_CONSUMER = frozenset(ShareConsumerConfig.names()) - {"client.id", "group.id"}
 
