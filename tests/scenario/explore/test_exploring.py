@@ -70,17 +70,17 @@ def test_brokers_lose_records_within_the_budget_only() -> None:
 @pytest.mark.parametrize(
     ("override", "expected"),
     [
-        ("seed=1", (True, False, 1)),
+        ("seed=1", (True, True, 1)),
         ("clients/p1/acks=1", (False, False, 1)),
-        ("clients/p1/config={enable.idempotence: true}", (True, True, 1)),
-        ("cluster/topics/orders/config/min.insync.replicas=1", (True, False, 0)),
-        ("cluster/config={eligible.leader.replicas.enable: false}", (True, False, 0)),
-        ("cluster/legacy={eligible-leader-replicas: none}", (True, False, 0)),
-        ("cluster/topics/orders/replication-factor=1", (True, False, 0)),
-        ("cluster/topics/orders/config/min.insync.replicas=3", (True, False, 2)),
-        ("cluster/topics/orders/config/retention.ms=3000", (False, False, 1)),
-        ("cluster/features={eligible.leader.replicas.version: 0}", (True, False, 0)),
-        ("cluster/topics/orders/config/unclean.leader.election.enable=true", (False, False, 0)),
+        ("clients/p1/config={enable.idempotence: false}", (True, False, 1)),
+        ("cluster/topics/orders/config/min.insync.replicas=1", (True, True, 0)),
+        ("cluster/config={eligible.leader.replicas.enable: false}", (True, True, 0)),
+        ("cluster/legacy={eligible-leader-replicas: none}", (True, True, 0)),
+        ("cluster/topics/orders/replication-factor=1", (True, True, 0)),
+        ("cluster/topics/orders/config/min.insync.replicas=3", (True, True, 2)),
+        ("cluster/topics/orders/config/retention.ms=3000", (False, True, 1)),
+        ("cluster/features={eligible.leader.replicas.version: 0}", (True, True, 0)),
+        ("cluster/topics/orders/config/unclean.leader.election.enable=true", (False, True, 0)),
     ],
 )
 def test_promises_are_read_off_the_configuration(override: str, expected: tuple[bool, bool, int]) -> None:
