@@ -80,7 +80,7 @@ def test_brokers_lose_records_within_the_budget_only() -> None:
         ("cluster/topics/orders/config/min.insync.replicas=3", (True, True, 2)),
         ("cluster/topics/orders/config/retention.ms=3000", (False, True, 1)),
         ("cluster/features={eligible.leader.replicas.version: 0}", (True, True, 0)),
-        ("cluster/topics/orders/config/unclean.leader.election.enable=true", (False, True, 0)),
+        ("cluster/topics/orders/config/unclean.leader.election.enable=true", (False, False, 0)),
     ],
 )
 def test_promises_are_read_off_the_configuration(override: str, expected: tuple[bool, bool, int]) -> None:
