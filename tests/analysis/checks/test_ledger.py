@@ -1,0 +1,158 @@
+"""The outcomes of records, the causes of moves, and the evidence that a check needs for each client."""
+
+import pytest
+from tests.analysis.checks.traced_partition import BEGUN, append, commit, metadata, role
+from tests.scenario.run.test_evidence import document
+
+from fencepost.analysis.checks.scope import CheckScope
+from fencepost.analysis.report import terminal_text
+from fencepost.base.trace import clients, groups
+from fencepost.base.trace.events import DiskFailed, LogStartMoved, Traced
+from fencepost.base.trace.faults import OffsetsReset
+from fencepost.scenario import ScenarioError, make_plan
+from fencepost.scenario.explore.trial import Trial, missing_evidence
+from fencepost.scenario.language.plan import PlannedCheck
+from fencepost.scenario.run.evaluation import evaluate_trace
+
+
+def evaluate(name, steps, **scope):
+    trace = [Traced(time_us, node, event) for time_us, (node, event) in enumerate([*BEGUN, *steps])]
+    check = PlannedCheck(name, "finally", name, name, None, None, None, None, "holds", scope=CheckScope(**scope))
+    return evaluate_trace(make_plan(document("")).cluster, trace, [check])
+
+
+def write(first, end, client="shop", acks=1, node="b1", epoch=0):
+    batch = client, "orders", 0, first, end - first, epoch, acks, first + 100 * epoch + 1
+    return [
+        append(node, "leader", first, end - 1, epoch),
+        (node, clients.ProduceAppended(*batch)),
+        (node, clients.ProduceCompleted(*batch, responded=acks != 0)),
+    ]
+
+
+def stored(first, end):
+    return [*write(first, end), commit("b1", end)]
+
+
+def fetch(first, end, connection=1, node="b1", epoch=0):
+    offsets = first, end - 1, end - first
+    return node, clients.RecordsFetched("app", "orders", 0, *offsets, epoch, end, end, connection=connection)
+
+
+def lookup(timestamp, offset, connection=1, node="b1"):
+    return node, clients.OffsetListed("app", "orders", 0, timestamp, offset, connection)
+
+
+def join(committed, member="m1"):
+    return [
+        ("b1", groups.GroupAssigned("billing", 1, member, ("orders-0",), "app")),
+        ("b1", groups.OffsetFetched("billing", "orders", 0, committed, 0, "app")),
+    ]
+
+
+def committed(offset):
+    return "b1", groups.OffsetCommitted("billing", 1, "orders", 0, offset, 0, "app")
+
+
+def processed(*offsets):
+    return [("lab", clients.RecordProcessed("billing", "orders", 0, offset)) for offset in offsets]
+
+
+STARTED = [*join(-1), lookup(-2, 0), *stored(0, 10), fetch(0, 4), *processed(0, 1, 2, 3), committed(4)]
+EXPIRED = ("b1", groups.OffsetRemoved("billing", "orders", 0, "expired"))
+
+
+def test_outcomes_add_up_after_a_truncation_and_a_deletion():
+    steps = [*join(-1), lookup(-2, 0), *write(0, 8), commit("b1", 8), *write(8, 10), fetch(0, 4), committed(4)]
+    steps += [append("b2", "follower", 0, 7), metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 8)]
+    steps += [*write(8, 12, node="b2", epoch=1), commit("b2", 12, 1)]
+    steps += [("b2", LogStartMoved("orders", 0, "leader", 6, "delete-records"))]
+    steps += [("b2", clients.RequestFailed("app", "Fetch", "OFFSET_OUT_OF_RANGE")), lookup(-2, 6, node="b2")]
+    result = evaluate("worked-at-least-once", [*steps, fetch(6, 10, node="b2", epoch=1)])
+    assert [str(one) for one in (*result.records, *result.groups)] == [
+        "orders: 6 stored, 6 removed, 2 lost",
+        "billing: 8 delivered, 2 skipped, 2 pending",
+    ]
+    assert result.checks[0].outcome == "violated"
+
+
+@pytest.mark.parametrize(
+    ("steps", "anomaly", "cause"),
+    [
+        ([fetch(8, 10)], "group-skip", "seek"),
+        ([fetch(4, 10), committed(10)], "group-skip", "committed-offset"),
+        ([("lab", OffsetsReset("billing", "orders", 0, 8))], "group-skip", "operator-reset"),
+        ([EXPIRED, *join(-1, "m2"), lookup(-1, 10, 2)], "group-skip", "offset-expired"),
+        ([EXPIRED, *join(-1, "m2"), lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)], "group-repeat", "offset-expired"),
+        (
+            [fetch(4, 6), *processed(4), *join(4, "m2"), fetch(4, 6, 2), *processed(4)],
+            "group-repeat",
+            "committed-offset",
+        ),
+        ([fetch(2, 4), *processed(2)], "group-repeat", "seek"),
+        (processed(2), "group-repeat", "unknown"),
+    ],
+)
+def test_skip_or_repeat_cites_the_event_that_moved_the_position(steps, anomaly, cause):
+    result = evaluate("worked-at-least-once", [*STARTED, *steps])
+    assert [(one.name, one.cause, one.permitted) for one in result.anomalies] == [(anomaly, cause, True)]
+
+
+@pytest.mark.parametrize(("reports", "outcome"), [((), "unknown"), ((0, 1), "violated"), ((0, 1, 2, 3), "holds")])
+def test_reports_decide_whether_a_replaced_member_finished_its_records(reports, outcome):
+    steps = [*join(-1), lookup(-2, 0), *stored(0, 4), fetch(0, 4), committed(4), *processed(*reports), *join(4, "m2")]
+    check = evaluate("worked-at-least-once", steps).checks[0]
+    assert check.outcome == outcome
+    assert ("cluster.processed(" in check.detail) == (not reports)
+
+
+def test_pass_without_reports_claims_only_delivery():
+    result = evaluate("worked-at-least-once", [*join(-1), lookup(-2, 0), *stored(0, 4), fetch(0, 4), committed(4)])
+    assert (result.checks[0].outcome, result.groups[0].processed) == ("holds", 0)
+    assert "Only delivery was checked" in terminal_text(result)
+
+
+def test_reader_with_the_same_client_id_is_no_evidence_for_a_group():
+    steps = [*stored(0, 4), *join(-1), lookup(-1, 4), lookup(-2, 0, 2), fetch(0, 4, 2), committed(4)]
+    result = evaluate("worked-at-least-once", steps)
+    assert (result.checks[0].outcome, result.groups[0].delivered) == ("unknown", 0)
+
+
+@pytest.mark.parametrize(
+    "service",
+    [
+        [*write(4, 5, "service", acks=0), commit("b1", 5)],
+        [("b1", clients.ProduceCompleted("service", "orders", 0, -1, 1, -1, 1, error="MESSAGE_TOO_LARGE"))],
+        [("b1", clients.LoginFailed("service", "host", "SASL_AUTHENTICATION_FAILED"))],
+    ],
+    ids=["acks=0", "rejected", "no login"],
+)
+def test_feeder_does_not_vouch_for_a_service(service):
+    steps = [*stored(0, 4), *service]
+    outcomes = [evaluate("no-lost-acks", steps, client=one).checks[0].outcome for one in ("", "service", "shop")]
+    assert outcomes == ["unknown", "unknown", "holds"]
+
+
+def test_scope_that_an_invariant_does_not_support_is_rejected():
+    with pytest.raises(ScenarioError, match="cannot be limited to a group"):
+        make_plan({**document(""), "expect": [{"id": "kept", "finally": "no-lost-acks", "group": "billing"}]})
+
+
+def test_result_names_a_failed_login_and_a_full_disk():
+    steps = [
+        ("b1", clients.LoginFailed("shop", "host", "ERROR", "bad password")),
+        ("b1", DiskFailed("orders", 0, True)),
+    ]
+    assert evaluate("no-lost-acks", steps).obstacles == (
+        "shop could not log in: bad password (at 0.0s)",
+        "The disk of b1 was full (at 0.0s)",
+    )
+
+
+def test_exploration_needs_a_record_of_each_workload_in_some_run():
+    def trial(**records):
+        return Trial(1, "as-expected", None, "", 1, 1, None, records=records, traffic=sum(records.values()))
+
+    assert missing_evidence([trial(p1=0)])
+    assert missing_evidence([trial(p1=3, r1=0)]).startswith("r1")
+    assert not missing_evidence([trial(p1=3, r1=0), trial(p1=0, r1=2)])
