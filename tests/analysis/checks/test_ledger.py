@@ -21,7 +21,7 @@ def evaluate(name, steps, **scope):
     return evaluate_trace(make_plan(document("")).cluster, trace, [check])
 
 
-def write(first, end, client="shop", acks=1, node="b1", epoch=0):
+def write(first, end, client="shop", *, acks=1, node="b1", epoch=0):
     batch = client, "orders", 0, first, end - first, epoch, acks, first + 100 * epoch + 1
     return [
         append(node, "leader", first, end - 1, epoch),

@@ -72,12 +72,15 @@ def explain_move(
 
 def passing_event(cursor: Cursor, moves: Sequence[Move], offset: int, appended_us: int) -> Move | Commit | None:
     """Return the move or commit that first took a group past a record for good."""
-    returned_us = max((one.time_us for one in moves if one.offset <= offset), default=0)
-    since_us = max(appended_us, returned_us)
-    jumps = (one for one in moves if one.offset > offset and one.time_us >= since_us and one.cause != "refetch")
-    commits = (one for one in cursor.commits if one.offset > offset and one.time_us >= since_us)
-    events: list[Move | Commit] = [one for one in (next(jumps, None), next(commits, None)) if one is not None]
-    return min(events, key=lambda one: one.time_us, default=None)
+    # A former owner may still fetch from its old position, and nothing passes the record again after that.
+    returns_us = [one.time_us for one in moves if one.offset <= offset and one.time_us > appended_us]
+    for since_us in (*reversed(returns_us), appended_us):
+        jumps = (one for one in moves if one.offset > offset and one.time_us >= since_us and one.cause != "refetch")
+        commits = (one for one in cursor.commits if one.offset > offset and one.time_us >= since_us)
+        events: list[Move | Commit] = [one for one in (next(jumps, None), next(commits, None)) if one is not None]
+        if events:
+            return min(events, key=lambda one: one.time_us)
+    return None
 
 
 def is_truncated(cursor: Cursor, log: PartitionLog) -> bool:

@@ -143,7 +143,7 @@ class Reads:
         for origin, offsets in log.origins(event.leader_epoch, first, end):
             cursor.deliver(origin, offsets.start, offsets.stop, time_us, client)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
-        cursor.positions[log] = Position(end, time_us)
+        cursor.positions[log], cursor.fetch_ends[client] = Position(end, time_us), end
         cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
 
     def _may_have_moved(self, stream: _Stream, client: str) -> bool:
@@ -167,7 +167,8 @@ class Reads:
         if is_resumed and cursor.owner is None and cursor.connection not in (None, connection):
             cursor.replaced_us = time_us
         is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
-        is_known = offset == cursor.position and not is_resumed
+        is_former_owner = cursor.owner is not None and cursor.owner.connection.client != client
+        is_known = offset == (cursor.fetch_ends.get(client) if is_former_owner else cursor.position) and not is_resumed
         if not (is_continued or is_known) or (
             is_resumed and (cursor.is_resuming or cursor.connection is not connection)
         ):
