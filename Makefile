@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test thorough check parity bench explore soak lessons format proto coverage lock docs clean
+.PHONY: demo test thorough check parity bench explore oracle soak lessons format proto coverage lock docs clean
 
 demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
 	$(BIN)/fencepost run demo --all-variants
@@ -44,6 +44,10 @@ explore: $(READY) ## Random faults, from where the last `make explore` stopped
 	$(BIN)/fencepost explore scenarios/standard-cluster.yaml --continue --seeds $(SEEDS)
 	$(BIN)/fencepost explore scenarios/exactly-once-under-kills.yaml --continue --seeds $(SEEDS)
 	$(BIN)/fencepost explore scenarios/group-survives-its-coordinator.yaml --continue --seeds $(SEEDS)
+
+RUNS ?= 2000
+oracle: $(READY) ## Compare verdicts, counts and causes with what generated applications really did
+	$(BIN)/python -m tests.oracle.sweep 1 $(RUNS)
 
 MINUTES ?= 10
 soak: $(READY) ## New examples for property-based tests, then a live cluster under kills and misbehaving clients

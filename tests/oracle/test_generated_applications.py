@@ -1,0 +1,44 @@
+"""A seeded sample of `make oracle`, and tests that the comparison can fail."""
+
+import ast
+from copy import deepcopy
+from pathlib import Path
+
+import pytest
+from tests.oracle import experiment
+from tests.oracle.comparison import disagreements
+from tests.oracle.designs import ConsumerDesign, Design, ProducerDesign, draw
+from tests.oracle.sweep import try_design
+from tests.oracle.truth import truth_of
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(1, 13), *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(13, 41))]
+)
+def test_result_agrees_with_oracle(seed):
+    trial = try_design(draw(seed))
+    assert trial.disagreements == [], trial.text
+
+
+def test_comparison_detects_wrong_results():
+    design = Design(1, ProducerDesign(), ConsumerDesign(), events=("advance-group",))
+    run, facts = experiment.run(design)
+    truth, result = truth_of(design, facts), run.result.to_json()
+    assert truth.records("skipped")
+    assert list(disagreements(design, facts, truth, result)) == []
+
+    wrong = deepcopy(result)
+    checks = {check["id"]: check for check in wrong["checks"]}
+    checks["worked-at-least-once"]["outcome"] = "holds"
+    checks["no-lost-acks"]["outcome"] = "violated"
+    wrong["groups"][0]["skipped"] += 1
+    wrong["anomalies"][0]["cause"] = "seek"
+    kinds = {one.kind for one in disagreements(design, facts, truth, wrong)}
+    assert kinds == {"false-pass", "false-alarm", "wrong-count", "false-cause"}
+
+
+@pytest.mark.parametrize("name", ["truth.py", "facts.py", "segment_files.py"])
+def test_oracle_imports_nothing_from_fencepost(name):
+    tree = ast.parse(Path(__file__).with_name(name).read_text())
+    imports = [ast.unparse(node) for node in ast.walk(tree) if isinstance(node, ast.Import | ast.ImportFrom)]
+    assert [line for line in imports if "fencepost" in line or "tests." in line] == []
