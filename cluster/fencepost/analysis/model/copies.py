@@ -1,15 +1,14 @@
-"""Which records a replica has and no other, and which acknowledged records a leader lacks.
+"""Which records a replica has and no other, and which it will truncate.
 
 Pure arithmetic over logs as runs of epochs. Where all logs end in the same run, only the longest has more.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from fencepost.analysis.model.entities import Partition, Replica
-from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH, EpochRuns
+from fencepost.analysis.model.epoch_runs import EpochRuns
 
 
 def alone_ranges(partition: Partition) -> dict[str, list[int]]:
@@ -21,13 +20,13 @@ def alone_ranges(partition: Partition) -> dict[str, list[int]]:
         longest = replicas[-1]
         first = replicas[-2].log.end if len(replicas) > 1 else longest.log.end
         if first < longest.log.end:
-            found[longest.node] = [first, longest.log.end, _acknowledged(partition, longest.log, first)]
+            found[longest.node] = [first, longest.log.end, partition.reported_acks.held_by(longest.log, first)]
         return found
     for replica in replicas:
         log = replica.log
         first = max((shared_end(log, other.log) for other in replicas if other is not replica), default=log.end)
         if first < log.end:
-            found[replica.node] = [first, log.end, _acknowledged(partition, log, first)]
+            found[replica.node] = [first, log.end, partition.reported_acks.held_by(log, first)]
     return found
 
 
@@ -58,26 +57,3 @@ def shared_end(one: EpochRuns, other: EpochRuns) -> int:
         return end
     different = one.first_difference(other, end)
     return end if different is None else different
-
-
-def _acknowledged(partition: Partition, log: EpochRuns, first: int) -> int:
-    """How many acknowledged records a log holds from `first` on."""
-    held = 0
-    for epoch, offsets in partition.acknowledged.items():
-        if offsets[-1] >= first:
-            for run_first, run_end, run_epoch in log.runs():
-                if run_epoch == epoch and run_end > first:
-                    held += bisect_left(offsets, run_end) - bisect_left(offsets, max(first, run_first))
-    return held
-
-
-def lost(partition: Partition, log: EpochRuns) -> Mapping[int, Sequence[int]]:
-    """Acknowledged records that a leader's log lacks: offsets by epoch. What lies below its start was deleted."""
-    missing: dict[int, list[int]] = {}
-    for epoch, offsets in partition.acknowledged.items():
-        if epoch == UNKNOWN_EPOCH:
-            continue
-        gone = [one for one in offsets[bisect_left(offsets, log.start) :] if log.epoch_at(one) != epoch]
-        if gone:
-            missing[epoch] = gone
-    return missing

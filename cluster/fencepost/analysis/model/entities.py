@@ -128,11 +128,11 @@ class Partition:
     led: EpochRuns = field(default_factory=EpochRuns)
     """The epochs under which leaders appended last: by it, an acknowledged offset is a record."""
 
-    acknowledged: dict[int, array[int]] = field(default_factory=dict)
-    """Offsets of acknowledged records by the leader epoch that they were appended under, in order."""
+    reported_acks: AckedRanges = field(default_factory=AckedRanges)
+    """What built-in workloads saw acknowledged, which is all that is known of Apache Kafka."""
 
     acked_ranges: AckedRanges = field(default_factory=AckedRanges)
-    """What brokers acknowledged to any client; `acknowledged` has only what built-in workloads reported."""
+    """What brokers acknowledged to any client since the last mark."""
 
     transactions: OpenTransactions = field(default_factory=OpenTransactions)
     acting_epoch: int = NO_EPOCH

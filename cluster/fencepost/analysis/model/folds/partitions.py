@@ -21,7 +21,7 @@ from typing import Any
 
 from fencepost.analysis.model.acked_ranges import AckedRanges
 from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.copies import alone_ranges, doomed_ranges, lost
+from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.entities import Partition, Replica
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
@@ -238,11 +238,9 @@ class PartitionFold:
             self._count_lost(tracked, tracked.leader)  # a leader that has been replaced acknowledged it
 
     def _count_lost(self, tracked: _Tracked, leader: Replica) -> None:
+        acks = tracked.partition.reported_acks, tracked.external_acks
         ranges = [
-            [gone[0], gone[-1] + 1, epoch, len(gone)] for epoch, gone in lost(tracked.partition, leader.log).items()
-        ]
-        ranges += [
-            [first, end, epoch, end - first] for epoch, first, end in tracked.external_acks.missing_from(leader.log)
+            [first, end, epoch, end - first] for one in acks for epoch, first, end in one.missing_from(leader.log)
         ]
         total = sum(records for *_, records in ranges)
         if leader.role == "leader":  # until then, an elected follower may still receive records

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from array import array
-from bisect import bisect_left
-
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
 from fencepost.analysis.model.entities import (
     Client,
     request_label,
 )
+from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import (
     ClientConnected,
@@ -66,13 +64,8 @@ def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowle
         return
     partition = cluster.partition(event.topic, event.partition)
     epoch = partition.led.epoch_at(event.offset)
-    offsets = partition.acknowledged.get(epoch)
-    if offsets is None:
-        offsets = partition.acknowledged[epoch] = array("q")
-    if not offsets or offsets[-1] < event.offset:
-        offsets.append(event.offset)
-    elif offsets[place := bisect_left(offsets, event.offset)] != event.offset:
-        offsets.insert(place, event.offset)
+    if epoch != UNKNOWN_EPOCH:
+        partition.reported_acks.add(epoch, event.offset, event.offset + 1)
 
 
 def _on_failed(cluster: ClusterView, traced: Traced, event: RecordFailed) -> None:
