@@ -50,6 +50,12 @@ def test_deeply_nested_body_is_rejected(client, path):
     assert response.status_code == 400
 
 
+@pytest.mark.parametrize("given", [{"targets": "b1," * 300 + "b1"}, {"targets": "b1", "clients": ["app"] * 300}])
+def test_fault_with_too_many_names_is_rejected(client, given):
+    response = client.post("/api/clusters/mine/break", json={"verb": "isolate", **given})
+    assert (response.status_code, "at most 200" in response.text) == (400, True)
+
+
 @pytest.mark.parametrize("text", ["one(" * 5000 + "b1" + ")" * 5000, " - ".join(["b1"] * 5000)], ids=["nested", "long"])
 def test_oversized_selector_is_rejected(text):
     with pytest.raises(SelectorError, match="more than 100"):

@@ -111,10 +111,12 @@ class ConditionService:
         deadline_s = time.monotonic() + request["timeout_s"]
         while True:
             scope.now_us = self._target.now_us()
-            if expression.is_true(scope):
+            if expression.is_true(scope) and not self._target.tracing.merge.is_delayed:
                 return {"is_true": True}
             if time.monotonic() >= deadline_s:
                 values = [f"{name} is {_value_text(read(scope))}" for name, read in expression.values]
+                if self._target.tracing.merge.is_delayed:
+                    values.append("a node cannot write its trace, so these values may be outdated; is its disk full?")
                 return {"is_true": False, "now": values + self._partition_lines(text)}
             self._changed.clear()
             timer = asyncio.get_running_loop().call_later(_SAMPLE_S, self._changed.set)  # rates change with time alone

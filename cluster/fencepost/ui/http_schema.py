@@ -39,7 +39,7 @@ class WaitRequest(_Request):
 class ChecksRequest(_Request):
     """Invariants, conditions that must be true now, or entries of a scenario's `expect:`."""
 
-    checks: list[str | dict[str, Any]] = Field(default=[DEFAULT_CHECK], min_length=1)
+    checks: list[str | dict[str, Any]] = Field(default=[DEFAULT_CHECK], min_length=1, max_length=200)
     timeout: str = Field(default="30s", description="How long to wait for elections and replication in progress.")
 
 

@@ -13,6 +13,7 @@ from fencepost.lab.faults.options import check_option_names, check_settings, par
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import did_you_mean
 
+_NAMES_MAX = 200  # the number of rules grows with the square of the number of names
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_-]*")
 
 
@@ -49,6 +50,9 @@ def fault_request(
             raise ValueError(f"{as_!r} is not a variable name: use letters, digits, _ and -, without $")
         check_client_ids(kind, clients, settings)
         groups = {} if kind.takes == "operation" else split_targets(kind, targets)
+        lists = [clients, ",".join(groups.values()).split(","), *(one for one in written.values() if type(one) is list)]
+        if max(map(len, lists)) > _NAMES_MAX:
+            raise ValueError(f"a fault can list at most {_NAMES_MAX} selectors, clients or values")
     except ValueError as error:
         raise LabError(sentence(str(error)), f"See `fencepost break {verb} --help`.", USAGE) from None
     return {
