@@ -3,6 +3,7 @@
     docker run -p 127.0.0.1:9092-9094:9092-9094 fencepost -n 3          options of `fencepost up`
     docker run fencepost run leader-crash-acks-all                      any other command
     FENCEPOST_NODE_ID and others, or their options                      one node (`fencepost node`)
+    fencepost container health                                          the image's health check
 
 There is one listener for clients on the host, and one for those in the container's network. Brokers must advertise the
 host's ports, and random ones are only known once the container runs. With --random-ports the cluster therefore starts
@@ -23,11 +24,13 @@ import typer
 
 from fencepost.base.limits import PORT_MAX
 from fencepost.cli.clusters.published import published_addresses
+from fencepost.cli.services.container_environment import cluster_options, reject_cluster_settings
+from fencepost.cli.services.container_health import check_health
 from fencepost.cli.show import say
 from fencepost.lab.errors import LabError
 
 READY_FILE = Path(os.environ.get("FENCEPOST_READY_FILE", "/dev/shm/fencepost.ready"))
-"""The image's health check looks for it. What is there is gone when a container starts again."""
+"""Read by the health check. The directory is emptied when a container restarts."""
 
 _PUBLISHED_FILE = READY_FILE.with_suffix(".published")
 _POLL_S = 0.05
@@ -36,6 +39,7 @@ _START_TIMEOUT_S = 300.0
 NETWORK_PORT = 29092
 _PORT = 9092
 _NODE_ID = "FENCEPOST_NODE_ID"
+_SCENARIO_COMMANDS = ("run", "test", "explore", "learn", "exercise")
 
 
 def register(app: typer.Typer) -> None:
@@ -65,16 +69,39 @@ def container(
     if words[:1] == ["publish"]:
         _publish(",".join(words[1:]))
         return
+    if words == ["health"]:
+        check_health(READY_FILE)
+        return
+    given_port = [] if port is None else ["--port", str(port)]
     if _NODE_ID in os.environ or any(word.startswith("--node-id") for word in words):
-        READY_FILE.touch()
+        words = [*words, *given_port, *([] if advertised_host is None else ["--advertised-host", advertised_host])]
+        READY_FILE.write_text(_node_address(words), encoding="utf-8")
         words = ["node", *words]
-        words += [] if port is None else ["--port", str(port)]
-        words += [] if advertised_host is None else ["--advertised-host", advertised_host]
     elif not words or words[0].startswith("-"):
+        options = cluster_options(os.environ)  # before the command line's, which take precedence
         listeners = _listeners(port or _PORT, network_port, advertised_host or "127.0.0.1", random_ports)
-        words = ["up", *listeners, "--http-host", "0.0.0.0", *words]
-        words += ["--ready-file", str(READY_FILE)]
+        words = ["up", *listeners, "--http-host", "0.0.0.0", *options, *words, "--ready-file", str(READY_FILE)]
+    elif words[0] == "up":
+        words = ["up", *cluster_options(os.environ), *given_port, "--ready-file", str(READY_FILE), *words[1:]]
+    elif words[0] in _SCENARIO_COMMANDS:
+        reject_cluster_settings(os.environ, words[0])
     os.execv(sys.executable, [sys.executable, "-P", "-m", "fencepost", *words])
+
+
+def _node_address(words: list[str]) -> str:
+    """Return the `host:port` that a node opens last: a broker's Kafka port, or a controller's RPC port."""
+    from fencepost.cli.options import read_listeners
+    from fencepost.cli.services import node
+    from fencepost.lab.security.credentials import security_protocol
+
+    app = typer.Typer(add_completion=False, rich_markup_mode=None)
+    node.register(app)
+    given = typer.main.get_command(app).make_context("fencepost node", list(words)).params
+    host = given["bind_host"] or given["host"]
+    if "broker" not in given["roles"]:
+        return f"{host}:{given['rpc_port']}"
+    listeners = read_listeners(given["listeners"], "", security_protocol(given["security"]))
+    return f"{host}:{listeners[0].port if listeners else given['port']}"
 
 
 def _listeners(port: int, network_port: int, advertised_host: str, random_ports: bool) -> list[str]:

@@ -1,0 +1,51 @@
+"""Applies the variables of `fencepost node` to a container that runs a whole cluster, or rejects them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+
+from fencepost.lab.errors import USAGE, LabError
+
+_OPTIONS = {
+    "FENCEPOST_SECURITY": "--security",
+    "FENCEPOST_PROFILE": "--profile",
+    "FENCEPOST_CONFIG": "--config",
+    "FENCEPOST_RACK": "--rack",
+    "FENCEPOST_DATA_DIR": "--data-dir",
+}
+_REPEATABLE = ("--config", "--rack")
+_OF_ONE_NODE = (
+    "FENCEPOST_ADVERTISED_LISTENERS",
+    "FENCEPOST_CLUSTER_ID",
+    "FENCEPOST_HOST",
+    "FENCEPOST_LISTENERS",
+    "FENCEPOST_NAME",
+    "FENCEPOST_NAMES",
+    "FENCEPOST_ROLES",
+    "FENCEPOST_RPC_PORT",
+    "FENCEPOST_SECURITY_DIR",
+    "FENCEPOST_TRACE",
+    "FENCEPOST_VOTERS",
+)
+
+
+def cluster_options(environment: Mapping[str, str]) -> list[str]:
+    """Return the options of `fencepost up` that the variables stand for. Raises LabError for those of one node."""
+    remedy = "Unset it and use the options of `fencepost up`, or set FENCEPOST_NODE_ID to run one node."
+    _reject(environment, _OF_ONE_NODE, "a whole cluster", remedy)
+    options = []
+    for name, option in _OPTIONS.items():
+        if value := environment.get(name):
+            options += [f"{option}={one}" for one in (value.split() if option in _REPEATABLE else [value])]
+    return options
+
+
+def reject_cluster_settings(environment: Mapping[str, str], command: str) -> None:
+    """Raise LabError if a variable configures a cluster, for a command that takes its cluster from a scenario."""
+    _reject(environment, _OPTIONS, f"`{command}`", "Unset it: the command's scenario defines the cluster.")
+
+
+def _reject(environment: Mapping[str, str], names: Iterable[str], what: str, remedy: str) -> None:
+    for name in names:
+        if environment.get(name):
+            raise LabError(f"{name} does not apply to {what}.", remedy, USAGE)
