@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from fencepost.base.installation import install_advice
 from fencepost.cli.scenarios.consent import AllowExec, Port, consent_options, with_consent
 from fencepost.cli.scenarios.scenario_files import exit_with_problems, load
 from fencepost.lab.errors import COULD_NOT_START, LabError
@@ -110,7 +111,7 @@ def _cluster(address: str) -> DaskPool:
         from fencepost.scenario.explore.dask_pool import DaskPool
     except ModuleNotFoundError as error:
         cause = f"--scheduler needs Dask, which is not installed here: {error.name}."
-        raise LabError(cause, "Install it: pip install distributed", COULD_NOT_START) from None
+        raise LabError(cause, install_advice("distributed"), COULD_NOT_START) from None
     return DaskPool(address)
 
 

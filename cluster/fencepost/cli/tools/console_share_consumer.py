@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from fencepost.base.installation import install_advice
 from fencepost.cli.show import say
 from fencepost.cli.tools import kafka_options, serialisation_options
 from fencepost.cli.tools.record_printing import (
@@ -23,6 +24,7 @@ from fencepost.cli.tools.record_printing import (
     named_group,
     print_records,
 )
+from fencepost.lab.errors import LabError
 from fencepost.tools.errors import usage
 
 if TYPE_CHECKING:
@@ -89,7 +91,11 @@ def _print_shared(
     properties: Mapping[str, str], topic: str, answer: str, until: tuple[int, int], prints: Printer
 ) -> None:
     """Print until so many records or so long a silence (ms), or Ctrl-C. Leaves the group."""
-    from confluent_kafka import AcknowledgeType
+    try:
+        from confluent_kafka import AcknowledgeType
+    except ImportError as error:
+        cause = "The installed confluent-kafka has no share consumer. Version 2.16 has one."
+        raise LabError(cause, install_advice("confluent-kafka>=2.16")) from error
 
     from fencepost.tools.client.clients import make_share_consumer
     from fencepost.tools.interrupts import Interrupts

@@ -10,6 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from fencepost.base.installation import install_advice
 from fencepost.base.security.tls import NODES_NAME
 from fencepost.lab.errors import COULD_NOT_START, LabError
 from fencepost.lab.private_files import write_privately
@@ -79,7 +80,7 @@ def _new_key() -> ec.EllipticCurvePrivateKey:
         from cryptography.hazmat.primitives.asymmetric import ec
     except ImportError as error:
         cause = "Generating certificates requires the `cryptography` package, which is not installed."
-        remedy = "pip install cryptography, or name your own: --config ssl.keystore.location=FILE."
+        remedy = f"{install_advice('cryptography')} Or use your own: --config ssl.keystore.location=FILE."
         raise LabError(cause, remedy, COULD_NOT_START) from error
     return ec.generate_private_key(ec.SECP256R1())
 

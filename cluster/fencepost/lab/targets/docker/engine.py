@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from fencepost.base.installation import install_advice
 from fencepost.lab.errors import LabError
 
 IMAGE = "fencepost"
@@ -21,7 +22,7 @@ def open_engine() -> Any:
         import docker
     except ImportError:
         cause = "Container clusters need the Docker SDK for Python, which is not installed."
-        raise LabError(cause, "Install it: pip install docker.") from None
+        raise LabError(cause, install_advice("docker")) from None
     try:
         engine = docker.from_env()
         engine.ping()
