@@ -151,12 +151,15 @@ class ClassicGroup(Group):
                 return
             elif now >= self._next_heartbeat_ms:  # it does not wait for the previous response
                 self._next_heartbeat_ms = now + config.heartbeat_interval_ms
-                background.spawn(self._heartbeat(self._member.generation, self._member.heartbeat_request()))
+                background.spawn(self._heartbeat())
             else:
                 due_ms = min(self._next_heartbeat_ms, self._session_deadline_ms, background.next_poll_check_ms())
                 await self._rescheduled.wait(due_ms)
 
-    async def _heartbeat(self, sent: Generation, request: Fields) -> None:
+    async def _heartbeat(self) -> None:
+        if not self._member.sends_heartbeats:  # it has just left, or begun to rejoin
+            return
+        sent, request = self._member.generation, self._member.heartbeat_request()
         try:
             code = (await self.coordinator.request(ApiKey.HEARTBEAT, request)).error_code
         except ClientError as error:

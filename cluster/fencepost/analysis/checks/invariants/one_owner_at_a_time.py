@@ -10,7 +10,13 @@ from __future__ import annotations
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import each
 from fencepost.base.trace.events import Traced
-from fencepost.base.trace.groups import ConsumerAssigned, ConsumerGone, ConsumerReported, GroupStateChanged
+from fencepost.base.trace.groups import (
+    ConsumerAssigned,
+    ConsumerGone,
+    ConsumerReported,
+    GroupStateChanged,
+    MemberEpochChanged,
+)
 
 _DELETED = "Dead"
 
@@ -20,7 +26,13 @@ class OneOwnerAtATime(Invariant):
 
     name = "one-owner-at-a-time"
     subject = each("KIP-848 assignment", ConsumerAssigned, persists=True)
-    kinds = (ConsumerAssigned.kind, ConsumerReported.kind, ConsumerGone.kind, GroupStateChanged.kind)
+    kinds = (
+        ConsumerAssigned.kind,
+        ConsumerReported.kind,
+        ConsumerGone.kind,
+        GroupStateChanged.kind,
+        MemberEpochChanged.kind,
+    )
 
     def __init__(self) -> None:
         super().__init__()
@@ -42,7 +54,8 @@ class OneOwnerAtATime(Invariant):
                 owners[partition] = (event.member, event.epoch)
         elif isinstance(event, ConsumerReported):
             self._release(event.group, event.member, event.partitions)
-        elif isinstance(event, ConsumerGone):
+        elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
+            # A static member that leaves stays in the group, with epoch -2, but owns nothing.
             self._release(event.group, event.member, ())
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)

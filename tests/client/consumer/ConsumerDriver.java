@@ -1,0 +1,125 @@
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
+import java.time.Duration;
+import java.util.*;
+import java.util.function.Supplier;
+import org.apache.kafka.clients.consumer.*;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.StringDeserializer;
+
+/** Executes the commands of consumer_drivers.py with Kafka's client: one on each input line, and one result for each. */
+public class ConsumerDriver {
+    private static final Duration POLL = Duration.ofMillis(100);
+    private static final TopicPartition FIRST = new TopicPartition("orders", 0);
+    private final String bootstrap;
+    private final Map<String, Consumer<String, String>> consumers = new HashMap<>();
+    private final Map<String, ShareConsumer<String, String>> shares = new HashMap<>();
+    private final Map<String, List<String>> changes = new HashMap<>();
+    private List<ConsumerRecord<String, String>> held = new ArrayList<>();
+
+    ConsumerDriver(String bootstrap) {
+        this.bootstrap = bootstrap;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        var driver = new ConsumerDriver(arguments[0]);
+        var input = new BufferedReader(new InputStreamReader(System.in));
+        for (String line; (line = input.readLine()) != null; ) {
+            try {
+                System.out.println(driver.execute(line.split(" ")));
+            } catch (RuntimeException error) {
+                System.out.println(error.getClass().getSimpleName());
+            }
+        }
+        Runtime.getRuntime().halt(0);
+    }
+
+    private Map<String, Object> properties(String[] words) {
+        Map<String, Object> properties = new HashMap<>(Map.of("bootstrap.servers", bootstrap, "client.id", words[1]));
+        for (int index = 2; index < words.length; index++) {
+            properties.put(words[index].split("=")[0], words[index].split("=")[1]);
+        }
+        return properties;
+    }
+
+    private String execute(String[] words) {
+        String name = words[1];
+        var consumer = consumers.get(name);
+        var share = shares.get(name);
+        var text = new StringDeserializer();
+        switch (words[0]) {
+            case "consumer" -> consumers.put(name, new KafkaConsumer<>(properties(words), text, text));
+            case "share" -> {
+                shares.put(name, new KafkaShareConsumer<>(properties(words), text, text));
+                shares.get(name).subscribe(List.of("orders"));
+            }
+            case "assign" -> consumer.assign(List.of(FIRST));
+            case "subscribe" -> consumer.subscribe(List.of("orders"), listener(name));
+            case "seek" -> consumer.seek(FIRST, Long.parseLong(words[2]));
+            case "position" -> {
+                return Long.toString(consumer.position(FIRST));
+            }
+            case "committed" -> {
+                var offset = consumer.committed(Set.of(FIRST)).get(FIRST);
+                return offset == null ? "none" : Long.toString(offset.offset());
+            }
+            case "read" -> {
+                return read(() -> share == null ? consumer.poll(POLL) : share.poll(POLL), Integer.parseInt(words[2]));
+            }
+            case "settle" -> {
+                return settle(Arrays.asList(words).subList(2, words.length), Integer.parseInt(name));
+            }
+            case "acknowledge" -> {
+                for (int index = 2; index < words.length; index++) {
+                    share.acknowledge(held.get(index - 2), AcknowledgeType.valueOf(words[index].toUpperCase()));
+                }
+            }
+            case "commit" -> {
+                if (share == null) {
+                    consumer.commitSync();
+                } else {
+                    share.commitSync().values().forEach(error -> error.ifPresent(one -> { throw one; }));
+                }
+            }
+            case "close" -> {
+                if (share == null) consumer.close(); else share.close();
+            }
+            default -> throw new AssertionError(words[0]);
+        }
+        return "ok";
+    }
+
+    private String read(Supplier<ConsumerRecords<String, String>> poll, int count) {
+        List<ConsumerRecord<String, String>> records = new ArrayList<>();
+        for (int polls = 0; polls < 300 && records.size() < count; polls++) {
+            poll.get().forEach(records::add);
+        }
+        held = records;
+        return String.join(" ", held.stream().map(one -> one.offset() + one.deliveryCount().map(n -> "#" + n).orElse("")).toList());
+    }
+
+    private String settle(List<String> names, int size) {
+        for (int polls = 0; polls < 300; polls++) {
+            names.forEach(name -> consumers.get(name).poll(POLL));
+            if (names.stream().allMatch(name -> consumers.get(name).assignment().size() == size && !changes.get(name).isEmpty())) break;
+        }
+        String result = String.join("; ", names.stream().map(name -> name + ": " + String.join(" ", changes.get(name))).toList());
+        names.forEach(name -> changes.get(name).clear());
+        return result;
+    }
+
+    private ConsumerRebalanceListener listener(String name) {
+        changes.put(name, new ArrayList<>());
+        return new ConsumerRebalanceListener() {
+            public void onPartitionsAssigned(Collection<TopicPartition> partitions) { note("assigned", partitions); }
+            public void onPartitionsRevoked(Collection<TopicPartition> partitions) { note("revoked", partitions); }
+            public void onPartitionsLost(Collection<TopicPartition> partitions) { note("lost", partitions); }
+
+            private void note(String change, Collection<TopicPartition> partitions) {
+                if (!partitions.isEmpty()) {
+                    changes.get(name).add(change + partitions.stream().map(TopicPartition::partition).sorted().toList());
+                }
+            }
+        };
+    }
+}
