@@ -101,11 +101,17 @@ public class ConsumerDriver {
     private String settle(List<String> names, int size) {
         for (int polls = 0; polls < 300; polls++) {
             names.forEach(name -> consumers.get(name).poll(POLL));
-            if (names.stream().allMatch(name -> consumers.get(name).assignment().size() == size && !changes.get(name).isEmpty())) break;
+            if (names.stream().allMatch(name -> isSettled(name, size))) break;
         }
         String result = String.join("; ", names.stream().map(name -> name + ": " + String.join(" ", changes.get(name))).toList());
         names.forEach(name -> changes.get(name).clear());
         return result;
+    }
+
+    /** A KIP-848 consumer drops lost partitions in the background, some time after the callback. */
+    private boolean isSettled(String name, int size) {
+        var noted = changes.get(name);
+        return consumers.get(name).assignment().size() == size && !noted.isEmpty() && !noted.get(noted.size() - 1).startsWith("lost");
     }
 
     private ConsumerRebalanceListener listener(String name) {
