@@ -33,6 +33,7 @@ check: $(READY)
 
 parity: $(READY) ## Send the same requests to Apache Kafka and Fencepost, and compare the responses
 	PARITY=all FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest tests/parity
+	$(BIN)/python -m tests.parity.schedules record --new 20
 
 bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench

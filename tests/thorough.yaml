@@ -87,7 +87,7 @@
 - {tests: tests/testing/test_installed.py, instead: the other tests run from the checkout}
 - {tests: tests/testing/test_pytest_fixtures.py, instead: tests/application uses the fixtures}
 - {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one kind of exit}
-- {tests: tests/parity, instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
+- {tests: tests/parity, keeps: 'planted|simulator_agrees.*\[(generated-00|[^g])', instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
 - {tests: tests/ui/test_page_in_browser.py, keeps: stays_text, instead: tests/ui/test_page_server.py}
 - {tests: tests/lab/faults/test_faults_on_processes.py, instead: tests/lab/faults/test_faults_in_simulation.py}

@@ -131,6 +131,9 @@ class _Pipe:
         """Deliver all frames, the last included."""
         while (sent := await self._frames.get()) is not None:
             due_s, api, frame = sent
+            # As on a network and in the simulator, healing does not speed up a frame that is already on its way.
+            if (left_s := due_s - asyncio.get_running_loop().time()) > 0:
+                await asyncio.sleep(left_s)
             await self._links.arrive(*self._ends, api, due_s)
             self._writer.write(frame)
             await self._writer.drain()

@@ -1,0 +1,72 @@
+"""Turns a captured run of Apache Kafka into a fixture, and reads and writes fixtures."""
+
+from __future__ import annotations
+
+import json
+from datetime import datetime
+from pathlib import Path
+
+import yaml
+from tests.parity.schedules.metadata_log import partition_changes
+from tests.parity.schedules.outcome import faults_began_s, outcome_of
+
+from fencepost.base.fault_catalogue import BY_VERB
+from fencepost.base.trace.events import StepFired, Traced
+from fencepost.lab.targets.kafka.distribution import VERSION
+from fencepost.scenario import read_document
+from fencepost.scenario.language.planner import make_plan
+
+RECORDED = Path(__file__).parent / "recorded"
+WRITTEN = Path(__file__).parent / "written"
+
+_HEADER = "# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.\n"
+_BROKER_IS_UP = "] Incarnation "  # logged just before it registers, which may then be delayed by faults
+_CONTROLLER_IS_UP = "Awaiting socket connections"
+
+
+def fixture_of(capture):
+    """Return the fixture for a directory that `capture` wrote."""
+    scenario = read_document((capture / "scenario.yaml").read_text())
+    plan = make_plan(scenario)
+    run = json.loads((capture / "run.json").read_text())
+    trace = [Traced.from_json(json.loads(line)) for line in (capture / "trace.jsonl").read_text().splitlines()]
+    # A controller that was cut off until the end may lack the latest changes.
+    logs = [list(partition_changes(file.read_bytes())) for file in sorted(capture.glob("*.metadata"))]
+    changes = [(time_s - run["began_s"], *change) for time_s, *change in max(logs, key=lambda log: log[-1][0])]
+    return {
+        "kafka": VERSION,
+        "load": round(run["load"], 1),
+        "scenario": scenario,
+        "returns": dict(_returns(capture, plan, trace, run["began_s"])),
+        "outcome": outcome_of(plan, trace, changes),
+    }
+
+
+def _returns(capture, plan, trace, began_s):
+    """Yield each step that took a node down, and the time at which the node's next JVM had started."""
+    for traced in trace:
+        if isinstance(step := traced.event, StepFired) and step.action in BY_VERB and BY_VERB[step.action].takes_down:
+            (node,) = step.targets
+            marker = _CONTROLLER_IS_UP if node in plan.cluster.controllers else _BROKER_IS_UP
+            lines = [line for line in (capture / f"{node}.log").read_text().splitlines() if marker in line]
+            starts_s = [datetime.fromisoformat(line.split()[0]).timestamp() - began_s for line in lines]
+            start_s = next(one for one in starts_s if one > traced.time_us / 1e6)
+            yield step.step, round(start_s - faults_began_s(trace), 1)
+
+
+def save(fixture):
+    text = yaml.safe_dump(fixture, sort_keys=False, default_flow_style=None, width=120)
+    RECORDED.mkdir(exist_ok=True)
+    (RECORDED / f"{fixture['scenario']['name']}.yaml").write_text(_HEADER + text)
+
+
+def load(name):
+    return yaml.load((RECORDED / f"{name}.yaml").read_text(), yaml.CSafeLoader)
+
+
+def recorded_names():
+    return sorted(file.stem for file in RECORDED.glob("*.yaml"))
+
+
+def written(name):
+    return (WRITTEN / f"{name}.yaml").read_text()

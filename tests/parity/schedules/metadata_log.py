@@ -1,0 +1,65 @@
+"""Reads every change of a partition from Apache Kafka's metadata log. Polling would miss short states.
+
+The layouts are those of TopicRecord, PartitionRecord and PartitionChangeRecord in Kafka 4.2.
+"""
+
+from __future__ import annotations
+
+import struct
+from io import BytesIO
+
+from fencepost.protocol.records.record import read_records
+
+_TOPIC, _PARTITION, _PARTITION_CHANGE = 2, 3, 5
+_LEADER_TAG = 1
+_LIST_TAGS = {0: "isr", 2: "replicas", 6: "elr"}
+
+
+class _Reader(BytesIO):
+    def varint(self):
+        value = shift = 0
+        while (byte := self.read(1)[0]) & 0x80:
+            value |= (byte & 0x7F) << shift
+            shift += 7
+        return value | byte << shift
+
+    def int32(self):
+        return struct.unpack(">i", self.read(4))[0]
+
+    def ids(self):
+        return tuple(self.int32() for _ in range(self.varint() - 1))
+
+    def tagged_fields(self):
+        for _ in range(self.varint()):
+            yield self.varint(), _Reader(self.read(self.varint()))
+
+
+def partition_changes(log):
+    """Yield (seconds since 1970, partition name, {leader, isr, elr, replicas}) for the bytes of a metadata log."""
+    topics, states = {}, {}
+    for record in read_records(log):
+        reader = _Reader(record.value)
+        _frame_version, kind, _version = reader.varint(), reader.varint(), reader.varint()
+        if kind == _TOPIC:
+            name = reader.read(reader.varint() - 1).decode()
+            topics[reader.read(16)] = name
+        elif kind in (_PARTITION, _PARTITION_CHANGE):
+            index = reader.int32()
+            partition = f"{topics[reader.read(16)]}-{index}"
+            states[partition] = _created(reader) if kind == _PARTITION else states[partition] | _changed(reader)
+            yield record.timestamp / 1000, partition, states[partition]
+
+
+def _created(reader):
+    replicas, isr, _removing, _adding = (reader.ids() for _ in range(4))
+    return {"leader": reader.int32(), "isr": isr, "elr": (), "replicas": replicas}
+
+
+def _changed(reader):
+    changes = {}
+    for tag, field in reader.tagged_fields():
+        if tag == _LEADER_TAG:
+            changes["leader"] = field.int32()
+        elif tag in _LIST_TAGS:
+            changes[_LIST_TAGS[tag]] = field.ids()
+    return changes

@@ -1,0 +1,56 @@
+"""Replays a recorded schedule in the simulator."""
+
+from __future__ import annotations
+
+from math import ceil
+from random import Random
+
+from tests.parity.schedules.comparison import differences
+from tests.parity.schedules.outcome import outcome_of, traced_changes
+
+from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.run.launch import run_in_simulation
+
+ATTEMPTS = 8
+"""Kafka's own outcome varies with the phase of its timers, so one of this many simulated runs must agree in full."""
+
+
+def with_jvm_delays(fixture):
+    """Return the scenario, with each process returning only when its JVM had started on Kafka."""
+    scenario, returns = fixture["scenario"], fixture["returns"]
+    steps = [
+        {key: value for key, value in step.items() if key != "for" or step["id"] not in returns}
+        for step in scenario["steps"]
+    ]
+    steps += [{"id": f"{step}-ends", "at": f"{time_s}s", "heal": step} for step, time_s in returns.items()]
+    duration_s = max([int(scenario["duration"].removesuffix("s")), *(ceil(one) + 1 for one in returns.values())])
+    return {**scenario, "duration": f"{duration_s}s", "steps": steps}
+
+
+def _with_other_phases(scenario, seed):
+    """Move each step by up to half a second, which puts it anywhere between two heartbeats of a broker."""
+    rng = Random(seed)
+    steps = [
+        {**step, "at": f"{float(step['at'].removesuffix('s')) + rng.uniform(-0.5, 0.5):.2f}s"}
+        for step in scenario["steps"]
+    ]
+    return {**scenario, "steps": steps}
+
+
+def simulate(scenario, seed):
+    """Return the outcome of a simulated run."""
+    plan = make_plan(scenario)
+    trace = run_in_simulation(plan, seed, "", is_hashing=False).trace
+    return outcome_of(plan, trace, traced_changes(trace))
+
+
+def closest_run(fixture, attempts=ATTEMPTS):
+    """Return the differences from Kafka and the outcome of the simulated run that has the fewest."""
+    scenario = with_jvm_delays(fixture)
+    plan, runs = make_plan(scenario), []
+    for seed in range(1, attempts + 1):
+        outcome = simulate(scenario if seed == 1 else _with_other_phases(scenario, seed), seed)
+        runs.append((differences(plan, fixture["outcome"], outcome), outcome))
+        if not runs[-1][0]:
+            break
+    return min(runs, key=lambda run: len(run[0]))
