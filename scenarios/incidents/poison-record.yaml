@@ -7,7 +7,7 @@ incident:
     again.
   metric: The group's lag
   fix: Catch the error, set the record aside (for example in a dead-letter topic), and continue.
-  source: https://grokdatum.github.io/grokdevops-wiki/library/postmortems/sev-2/kafka-unbounded-topic-disk-full
+  source: https://github.com/IBMStreams/streamsx.kafka/issues/65
 duration: 22s
 cluster:
   brokers: 1

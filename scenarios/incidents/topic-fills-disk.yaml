@@ -5,7 +5,7 @@ incident:
   cause: One busy topic has no size limit and fills the disk that all topics share.
   metric: Size of each log
   fix: Set retention.bytes on the topic. It applies per partition, and deletes only whole segments.
-  source: https://grokdatum.github.io/grokdevops-wiki/library/postmortems/sev-2/kafka-unbounded-topic-disk-full
+  source: https://github.com/getsentry/self-hosted/issues/3691
 duration: 20s
 cluster:
   brokers: 1

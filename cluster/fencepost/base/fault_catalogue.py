@@ -359,6 +359,11 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "password", "operation", "operation", "change a user's password without updating its client", "",
         example="password: {user: p1}", limits=_NEEDS_USERS,
     ),
+    FaultKind(
+        "quota", "operation", "operation", "limit the bytes per second that a client may write or read", "",
+        example="quota: {client: p1, producer-byte-rate: 64KB/s}",
+        limits="brokers delay the client and return no error; they average over quota.window.num seconds",
+    ),
     FaultKind("add-broker", "operation", "nodes", "add a new broker to the cluster", "", example="add-broker: b4"),
     FaultKind(
         "remove-broker", "operation", "nodes", "shut a broker down gracefully and permanently", "",

@@ -10,10 +10,11 @@ import re
 
 from fencepost.base.units import US_PER_SECOND
 
-_UNITS_US = {"us": 1, "ms": 1_000, "s": US_PER_SECOND, "m": 60 * US_PER_SECOND, "h": 3600 * US_PER_SECOND}
+_SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86_400}
+_UNITS_US = {"us": 1, "ms": 1_000, **{unit: seconds * US_PER_SECOND for unit, seconds in _SECONDS.items()}}
 # Numbers have at most 15 digits before the point, so that no arithmetic on them overflows.
-_DURATION = re.compile(r"(\d{1,15}(?:\.\d+)?)(us|ms|s|m|h)")
-_RATE = re.compile(r"(\d{1,15}(?:\.\d+)?)/(ms|s|m|h)")
+_DURATION = re.compile(r"(\d{1,15}(?:\.\d+)?)(us|ms|s|m|h|d)")
+_RATE = re.compile(r"(\d{1,15}(?:\.\d+)?)/(ms|s|m|h|d)")
 _SHARE = re.compile(r"(\d{1,15}(?:\.\d+)?)%")
 _DRIFT = re.compile(r"(-?\d{1,15}(?:\.\d+)?)%")
 _SIZE = re.compile(r"(\d{1,15}(?:\.\d+)?) ?(B|[KMG]i?B)")

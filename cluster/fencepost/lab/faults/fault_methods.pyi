@@ -629,6 +629,20 @@ class FaultMethods(Generic[_R]):
         client_ids: _Names | None = None,
     ) -> _R:
         """Change a user's password without updating its client."""
+    def quota(
+        self,
+        targets: Mapping[str, Any] | None = None,
+        *,
+        client: str | None = None,
+        user: str | None = None,
+        producer_byte_rate: str | None = None,
+        consumer_byte_rate: str | None = None,
+        id: str | None = None,
+        timeout: str | None = None,
+        optional: bool | None = None,
+        client_ids: _Names | None = None,
+    ) -> _R:
+        """Limit the bytes per second that a client may write or read."""
     def add_broker(
         self,
         targets: _Names | None = None,

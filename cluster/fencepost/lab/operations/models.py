@@ -21,10 +21,15 @@ def _position(given: object) -> object:
     return int(str(given))
 
 
+def _byte_rate(given: object) -> object:
+    return given if given == "none" else max(1, round(parse_bandwidth(given)))
+
+
 _Topic = Annotated[str, Field(description="name of the topic")]
 _Partition = Annotated[str, Field(description="a partition, such as orders-0")]
 _User = Annotated[str, Field(description="name of the user; in a scenario, of the client")]
 _Bandwidth = Annotated[float, BeforeValidator(parse_bandwidth, json_schema_input_type=str)]
+_ByteRate = Annotated[int | Literal["none"], BeforeValidator(_byte_rate, json_schema_input_type=str)]
 _Acks = Annotated[Literal[0, 1, "all"], BeforeValidator(lambda given: int(given) if given in ("0", "1") else given)]
 
 
@@ -152,6 +157,23 @@ class Password(Strict):
     user: _User
 
 
+class Quota(Strict):
+    """Byte rates that each broker allows one client ID or one user (KIP-13). A rate that is left out stays as it is."""
+
+    client: str | None = Field(None, min_length=1, description="the client ID; in a scenario, the client's name")
+    user: str | None = Field(None, description="the user; with `client`, only that user's client")
+    producer_byte_rate: _ByteRate | None = Field(None, description="limit per broker, such as 64KB/s; none removes it")
+    consumer_byte_rate: _ByteRate | None = Field(None, description="limit per broker, such as 64KB/s; none removes it")
+
+    @model_validator(mode="after")
+    def _is_complete(self) -> Self:
+        if self.client is None and self.user is None:
+            raise ValueError("a quota needs a client or a user")
+        if self.producer_byte_rate is None and self.consumer_byte_rate is None:
+            raise ValueError("a quota needs producer-byte-rate or consumer-byte-rate, such as 64KB/s or none")
+        return self
+
+
 class Produce(Strict):
     """Records sent one at a time, by a client that is named after the step."""
 
@@ -163,7 +185,7 @@ class Produce(Strict):
 
 Operation = (
     Elect | Reassign | ConfigChange | CreateTopic | DeleteTopic | AddPartitions | DeleteRecords | ResetOffsets
-    | AbortTransaction | Revoke | Grant | Password | Produce
+    | AbortTransaction | Revoke | Grant | Password | Quota | Produce
 )  # fmt: skip
 
 OPERATIONS: Mapping[str, type[Operation]] = {
@@ -179,5 +201,6 @@ OPERATIONS: Mapping[str, type[Operation]] = {
     "revoke": Revoke,
     "grant": Grant,
     "password": Password,
+    "quota": Quota,
     "produce": Produce,
 }

@@ -125,6 +125,8 @@ class Operator:
                 for mechanism in ScramMechanism:  # a request may change each user only once
                     changed = [new_password(operation.user, mechanism, "another password")]
                     await router.request(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, {"deletions": (), "upsertions": changed})
+            case models.Quota():
+                await router.request(ApiKey.ALTER_CLIENT_QUOTAS, _quota_request(operation))
             case _:
                 raise AssertionError(operation)
 
@@ -281,6 +283,18 @@ async def _abort_transaction(router: Router, partition: TopicPartition) -> None:
         **_by_index(partition),
     }
     await router.request(ApiKey.WRITE_TXN_MARKERS, {"markers": [marker]}, leader, version=1)
+
+
+def _quota_request(quota: models.Quota) -> Fields:
+    names = {"user": quota.user, "client-id": quota.client}
+    rates = {"producer_byte_rate": quota.producer_byte_rate, "consumer_byte_rate": quota.consumer_byte_rate}
+    entity = [{"entity_type": kind, "entity_name": name} for kind, name in names.items() if name is not None]
+    changes = [
+        {"key": key, "value": 0.0 if rate == "none" else float(rate), "remove": rate == "none"}
+        for key, rate in rates.items()
+        if rate is not None
+    ]
+    return {"entries": [{"entity": entity, "ops": changes}], "validate_only": False}
 
 
 def _by_index(partition: TopicPartition) -> Fields:

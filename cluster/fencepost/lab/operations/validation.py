@@ -29,10 +29,10 @@ def check_operation(
     operation: models.Operation, brokers: Sequence[str], topics: Mapping[str, int], users: Collection[str] | None
 ) -> None:
     """Raise ValueError if an operation names something that does not exist. `users` is None without SASL."""
-    if isinstance(operation, models.Permission | models.Password):
+    if (user := getattr(operation, "user", None)) is not None:
         if users is None:
             raise ValueError("this cluster has no users: give it security: sasl")
-        check_known(operation.user, users, "client")
+        check_known(user, users, "client")
     topic = getattr(operation, "topic", None)
     if topic is not None and not isinstance(operation, models.CreateTopic):
         check_known(topic, topics, "topic")

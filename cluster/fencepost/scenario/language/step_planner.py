@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.lab.faults.actions import check_action, parse_action, split_targets
+from fencepost.lab.operations.models import Quota
 from fencepost.lab.operations.validation import check_known, check_operation, topics_after
 from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import (
@@ -67,6 +68,8 @@ class StepPlanner:
         words = self.vocabulary
         if kind.takes == "operation":
             check_operation(argument, words.nodes, words.topics, words.clients if words.is_secured else None)
+            if isinstance(argument, Quota) and argument.client and not (words.any_client or words.programs):
+                check_known(argument.client, words.clients, "client")  # a misspelled ID would limit nothing
             self.vocabulary = replace(words, topics=topics_after(argument, words.topics))
             return OperationAction(argument)
         if verb == "expire-certificate" and not words.uses_tls:
