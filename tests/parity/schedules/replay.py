@@ -5,8 +5,8 @@ from __future__ import annotations
 from math import ceil
 from random import Random
 
-from tests.parity.schedules.comparison import differences
 from tests.parity.schedules.outcome import outcome_of, traced_changes
+from tests.parity.schedules.tolerances import differences
 
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.run.launch import run_in_simulation
