@@ -38,7 +38,10 @@ def truth_of(design, facts):
     duplicates = [record for same in copies.values() for record in same[1:]]
     causes = _causes(design, facts, lost, [[serials[record] for record in same] for same in copies.values()])
     group = {record: _group_outcome(design, facts, record) for record in committed if log[record] != "blocked"}
-    return Truth(log, group, lost, duplicates, _reordered(facts, [serials[record] for record in committed]), causes)
+    reordered = _reordered(facts, [serials[record] for record in committed])
+    if reordered:
+        causes.add("retry")  # a library sends in order, so only its retry can be overtaken
+    return Truth(log, group, lost, duplicates, reordered, causes)
 
 
 def _outcomes(entries, deleted, log_start):
