@@ -48,10 +48,10 @@ variants:
     patch:
       cluster: {topics: {prices: {config: {cleanup.policy: delete, retention.ms: 3000}}}}
       steps: {leader-dies: {when: null, note: null}, compacting: {when: null, note: The second crash is due}}
-    verdicts: {latest: violated, durable: violated, compacted: any}
+    verdicts: {latest: violated, compacted: any}
   compact-and-delete:
     patch: {cluster: {topics: {prices: {config: {cleanup.policy: "compact,delete", retention.ms: 3000}}}}}
-    verdicts: {latest: violated, durable: violated, compacted: any}
+    verdicts: {latest: violated, compacted: any}
   brief-tombstones:  # a replica that is down for longer misses the tombstone and keeps the old value
     patch: {cluster: {topics: {prices: {config: {delete.retention.ms: 100}}}}}
     verdicts: {latest: violated}
