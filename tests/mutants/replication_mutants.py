@@ -75,7 +75,7 @@ def expand_the_isr_too_early(patch: pytest.MonkeyPatch) -> None:
 
 def forget_the_flush(patch: pytest.MonkeyPatch) -> None:
     """The high watermark and acknowledgements do not wait for `flush.messages`."""
-    patch.setattr(Log, "flush_due", lambda log, now_ms: False)
+    patch.setattr(Log, "flush_due", lambda log: False)
 
 
 def forget_the_flush_of_a_follower(patch: pytest.MonkeyPatch) -> None:

@@ -28,73 +28,20 @@ _LIMITS = (
     "CONTROLLERS_MAX",
 )
 
-_TEXT = """# Kafka compatibility
-
-Fencepost follows Apache Kafka 4.2. It supports producers, consumers, both consumer group protocols, share groups,
-transactions, byte-rate quotas, reassignments and [security](security.md). Kafka Streams works with classic groups, its
-default. Client telemetry is not supported.
-
-`make parity` sends the same requests to Apache Kafka and to Fencepost, and fails on any difference that is not listed
-here. With `fencepost up --as-version 2.8`, brokers advertise the API versions of that older release.
-
-## APIs and versions
-
-A request for any other API or version is rejected in the same way as by Kafka.
-
-As in Kafka, a connection handles one request at a time, in order. The exception is consecutive Produce requests: the
-next one is appended while the previous one waits for followers. Responses stay in order.
-
-{apis}
-
-## Differences from Kafka
-
-{departures}
-
-## Limits
-
-If a broker rejects a request or closes a connection because of a limit, its log gives the reason.
-
-{limits}
-
-## Configs
-
-A config is [supported](#supported-configs), [ignored](#ignored-configs) or [rejected](#rejected-configs). Set it with
-`fencepost up --config NAME=VALUE`, or under `cluster: {{config: ...}}` in a scenario. A topic or group config overrides
-the broker config in the same row, and is shown in parentheses in the last two lists.
-
-### Supported configs
-
-The defaults are those of `--profile kafka`. Where `--profile fast` differs, its value follows. Configs marked with
-† exist only in Fencepost.
-
-{supported}
-
-### Ignored configs
-
-These are accepted and validated, but have no effect.
-
-{ignored}
-
-### Rejected configs
-
-Setting one of these to anything but its default is an error.
-
-{rejected}
-
-Fencepost sets the following for each node, so they are rejected as cluster configs. Use the options of `fencepost up`
-or `fencepost node` instead: {given}.
-"""
+_TEXT = Path(__file__).with_name("kafka_page_template.md").read_text()
 
 _CONFIGS = sorted({*DEFINITIONS.values(), *TOPIC_DEFINITIONS.values()}, key=lambda each: each.name)
 
 
 def page() -> str:
     """Return the expected content of the page."""
-    differences = [(each.kafka, each.fencepost, each.why) for each in kafka_differences()]
+    differences = [(each.kafka, each.fencepost, each.why) for each in kafka_differences() if not each.risk]
+    risks = [(each.kafka, each.fencepost, each.risk) for each in kafka_differences() if each.risk]
     supported = [_supported(each) for each in _CONFIGS if each.basis is Basis.EFFECTIVE]
     return _TEXT.format(
         apis=api_table(),
         departures=_table(("Kafka", "Fencepost", "Why"), differences),
+        risks=_table(("Kafka", "Fencepost", "Effect"), risks),
         limits=_table(("Limit", "Applies to"), _limits()),
         supported=_table(("Broker config", "Topic or group config", "Default", "Description"), supported),
         ignored=_by_reason(Basis.IDLE),

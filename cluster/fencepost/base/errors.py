@@ -171,3 +171,7 @@ class KafkaError(Exception):
 
     def __str__(self) -> str:
         return f"{self.code.name}: {self.message}" if self.message else self.code.name
+
+
+class NodeHalted(KafkaError):
+    """A node exits on purpose, in a situation in which Kafka's would too. This is not a bug."""

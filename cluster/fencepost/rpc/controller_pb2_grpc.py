@@ -15,6 +15,11 @@ class ControllerStub:
         Args:
             channel: A grpc.Channel.
         """
+        self.Handshake = channel.unary_unary(
+                '/fencepost.controller.Controller/Handshake',
+                request_serializer=fencepost_dot_rpc_dot_controller__pb2.HandshakeRequest.SerializeToString,
+                response_deserializer=fencepost_dot_rpc_dot_controller__pb2.StatusReply.FromString,
+                _registered_method=True)
         self.RegisterBroker = channel.unary_unary(
                 '/fencepost.controller.Controller/RegisterBroker',
                 request_serializer=fencepost_dot_rpc_dot_controller__pb2.RegisterBrokerRequest.SerializeToString,
@@ -109,6 +114,13 @@ class ControllerStub:
 
 class ControllerServicer:
     """Missing associated documentation comment in .proto file."""
+
+    def Handshake(self, request, context):
+        """The round trip that precedes other requests on a new connection, like Kafka's ApiVersions.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
 
     def RegisterBroker(self, request, context):
         """Missing associated documentation comment in .proto file."""
@@ -222,6 +234,11 @@ class ControllerServicer:
 
 def add_ControllerServicer_to_server(servicer, server):
     rpc_method_handlers = {
+            'Handshake': grpc.unary_unary_rpc_method_handler(
+                    servicer.Handshake,
+                    request_deserializer=fencepost_dot_rpc_dot_controller__pb2.HandshakeRequest.FromString,
+                    response_serializer=fencepost_dot_rpc_dot_controller__pb2.StatusReply.SerializeToString,
+            ),
             'RegisterBroker': grpc.unary_unary_rpc_method_handler(
                     servicer.RegisterBroker,
                     request_deserializer=fencepost_dot_rpc_dot_controller__pb2.RegisterBrokerRequest.FromString,
@@ -322,6 +339,33 @@ def add_ControllerServicer_to_server(servicer, server):
  # This class is part of an EXPERIMENTAL API.
 class Controller:
     """Missing associated documentation comment in .proto file."""
+
+    @staticmethod
+    def Handshake(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/fencepost.controller.Controller/Handshake',
+            fencepost_dot_rpc_dot_controller__pb2.HandshakeRequest.SerializeToString,
+            fencepost_dot_rpc_dot_controller__pb2.StatusReply.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
 
     @staticmethod
     def RegisterBroker(request,

@@ -33,6 +33,8 @@ class ControllerStub:
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> ControllerAsyncStub: ...
+    Handshake: _grpc.UnaryUnaryMultiCallable[_controller_pb2.HandshakeRequest, _controller_pb2.StatusReply]
+    """The round trip that precedes other requests on a new connection, like Kafka's ApiVersions."""
     RegisterBroker: _grpc.UnaryUnaryMultiCallable[_controller_pb2.RegisterBrokerRequest, _controller_pb2.RegisterBrokerReply]
     BrokerHeartbeat: _grpc.UnaryUnaryMultiCallable[_controller_pb2.BrokerHeartbeatRequest, _controller_pb2.BrokerHeartbeatReply]
     UnregisterBroker: _grpc.UnaryUnaryMultiCallable[_controller_pb2.UnregisterBrokerRequest, _controller_pb2.StatusReply]
@@ -56,6 +58,8 @@ class ControllerStub:
 @_typing.type_check_only
 class ControllerAsyncStub(ControllerStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
+    Handshake: _aio.UnaryUnaryMultiCallable[_controller_pb2.HandshakeRequest, _controller_pb2.StatusReply]  # type: ignore[assignment]
+    """The round trip that precedes other requests on a new connection, like Kafka's ApiVersions."""
     RegisterBroker: _aio.UnaryUnaryMultiCallable[_controller_pb2.RegisterBrokerRequest, _controller_pb2.RegisterBrokerReply]  # type: ignore[assignment]
     BrokerHeartbeat: _aio.UnaryUnaryMultiCallable[_controller_pb2.BrokerHeartbeatRequest, _controller_pb2.BrokerHeartbeatReply]  # type: ignore[assignment]
     UnregisterBroker: _aio.UnaryUnaryMultiCallable[_controller_pb2.UnregisterBrokerRequest, _controller_pb2.StatusReply]  # type: ignore[assignment]
@@ -77,6 +81,14 @@ class ControllerAsyncStub(ControllerStub):
     """Streams committed metadata from an offset while the controller is active."""
 
 class ControllerServicer(metaclass=_abc_1.ABCMeta):
+    @_abc_1.abstractmethod
+    def Handshake(
+        self,
+        request: _controller_pb2.HandshakeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_controller_pb2.StatusReply, _abc.Awaitable[_controller_pb2.StatusReply]]:
+        """The round trip that precedes other requests on a new connection, like Kafka's ApiVersions."""
+
     @_abc_1.abstractmethod
     def RegisterBroker(
         self,

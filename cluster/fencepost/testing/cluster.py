@@ -20,6 +20,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self, Unpack
 
+from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
@@ -105,7 +106,7 @@ class Cluster(FaultVerbs[Fault]):
             words += ["--topic", f"{topic}:{partitions}:{self._replicas}"]
         for rack in racks:
             words += ["--rack", rack]
-        for key, value in (config or {}).items():
+        for key, value in {SAFEGUARDS: False, **(config or {})}.items():
             words += ["--config", f"{key}={config_text(value)}"]
         words += ["--security", security] if security else []
         self._words = [*words, "--trace-limit", trace_limit]

@@ -196,7 +196,7 @@ def test_rotten_bits_are_there_until_they_are_flipped_back() -> None:
 def test_a_leader_that_misreads_its_log_finds_out_and_gives_the_partition_to_another() -> None:
     times = Times()
     story = times.story("disk-misread", "leader(orders-0)", files=["orders-0/*.log"])
-    run = tell(story, clients=CONSUMER)
+    run = tell(story, clients=CONSUMER, controllers="1\n  config: {fencepost.safeguards.enable: true}")
     told = [traced.event for traced in events(run, PartitionRoleChanged) if traced.time_us > times.began_us]
     leaders = [(event.role, event.leader_epoch) for event in told if isinstance(event, PartitionRoleChanged)]
     assert ("leader", 1) in leaders

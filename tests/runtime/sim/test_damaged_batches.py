@@ -56,7 +56,9 @@ def test_a_leader_with_a_damaged_batch_hands_over_and_gets_it_back(min_isr: str)
         assert disk.read(LOG, 0, 1 << 20) == sound
 
     topic = TopicSpec("orders", 1, 3, {"min.insync.replicas": min_isr})
-    with_cluster(main, replace(numbered_cluster(3, 1), topics=(topic,)))
+    with_cluster(
+        main, replace(numbered_cluster(3, 1), topics=(topic,), properties={"fencepost.safeguards.enable": "true"})
+    )
 
 
 def test_a_sole_replica_goes_on_leading() -> None:

@@ -50,4 +50,6 @@ def test_what_was_acknowledged_survives_one_damaged_log(end: str, damage: str, m
             assert [value for value in load.acknowledged if value not in held] == [], f"lost on {name}"
 
     topic = TopicSpec("orders", 1, 3, {"min.insync.replicas": min_isr})
-    with_cluster(main, replace(numbered_cluster(3, 1), topics=(topic,)))
+    with_cluster(
+        main, replace(numbered_cluster(3, 1), topics=(topic,), properties={"fencepost.safeguards.enable": "true"})
+    )

@@ -89,7 +89,7 @@ def test_a_broker_that_finds_no_controller_says_so(caplog: pytest.LogCaptureFixt
         for name in ("b1", "c1"):
             await target.kill(name)
         await target.start_node("b1")
-        await asyncio.sleep(10)
+        await asyncio.sleep(11)
         assert "b1 waits for an active controller; its voters are 101@" in caplog.text
 
     with_cluster(main, numbered_cluster(1, 1))

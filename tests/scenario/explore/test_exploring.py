@@ -25,7 +25,7 @@ def test_a_schedule_follows_from_its_seed() -> None:
 def test_every_kind_of_fault_is_drawn_and_every_schedule_is_sound() -> None:
     verbs = {step.verb for seed in range(300) for step in make_plan(explored(DOCUMENT, seed)).steps}
     assert verbs - {"", "heal"} == {
-        "kill", "stop", "pause", "restart", "crash-loop", "power-off", "damage",
+        "kill", "stop", "pause", "restart", "crash-loop", "power-off", "wipe",
         "isolate", "partition", "slow", "drop", "hold", "throttle", "duplicate", "reorder",
         "disk-slow", "clock", "fail", "lose-reply", "elect", "reassign",
     }  # fmt: skip
@@ -61,7 +61,7 @@ def test_brokers_lose_records_within_the_budget_only() -> None:
     for seed in range(300):
         steps = explored(DOCUMENT, seed)["steps"]
         verbs = [key for step in steps for key in step if step[key] not in ("controllers", "active-controller")]
-        losses = verbs.count("power-off") + verbs.count("damage")
+        losses = verbs.count("power-off") + verbs.count("wipe")
         if losses:
             assert losses == 1, "min.insync.replicas is 2, so one unclean shutdown is survived"
             assert not {"kill", "crash-loop"} & set(verbs), "to the controller these are unclean shutdowns as well"

@@ -251,7 +251,6 @@ class LoneBroker:
         self.controller_error: KafkaError | None = None
         self.flushed: list[TopicPartition] = []
         self.flush_gate: asyncio.Event | None = None
-        self.is_partitioned = False
         self.peers = LonePeers()
         self.context = BrokerContext(
             node_id=NodeId(1),
@@ -263,17 +262,11 @@ class LoneBroker:
             controller=self,
             active_controller=lambda: NodeId(101),
             broker_epoch=lambda: 7,
-            may_be_fenced=lambda: self.is_partitioned,
-            wait_for_heartbeat=self._wait_for_heartbeat,
             flush=self._flush,
             peers=self.peers,
         )
         self.peers.own = (TransactionService(self.context), SharingService(self.context))
         self.set_image(replace(self.image, offset=1, brokers={n: registration(n) for n in (1, 2, 3)}))
-
-    async def _wait_for_heartbeat(self, timeout_ms: int) -> bool:
-        await asyncio.sleep(timeout_ms / 1000)
-        return not self.is_partitioned
 
     async def _flush(self, partition: Partition) -> None:
         if self.flush_gate is not None:
@@ -281,7 +274,7 @@ class LoneBroker:
         self.flushed.append(partition.topic_partition)
         now_ms, wall_ms = self.runtime.clock.monotonic_ms(), self.runtime.clock.wall_ms()
         partition.log.finish_flush(partition.log.begin_flush(), wall_ms)
-        partition.flushed(now_ms, wall_ms)
+        partition.flushed(now_ms)
 
     def set_image(self, image: MetadataImage) -> None:
         """Apply metadata as a node does."""

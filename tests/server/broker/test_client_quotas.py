@@ -281,7 +281,7 @@ def test_consumer_over_quota_gets_empty_throttled_responses(version: int) -> Non
     on_broker(run)
 
 
-def test_batch_larger_than_the_quota_is_still_fetched() -> None:
+def test_batch_larger_than_the_quota_of_all_windows_is_never_fetched() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders")
         for _ in range(2):
@@ -291,7 +291,7 @@ def test_batch_larger_than_the_quota_is_still_fetched() -> None:
         for _ in range(4):
             response = await client.request(1, 7, fetch(offset), timeout_ms=200_000)
             offset += bool(response.responses)
-        assert offset >= 2
+        assert offset == 0
 
     on_broker(run)
 
@@ -304,7 +304,7 @@ def test_quota_with_a_single_window_throttles_for_the_time_that_the_bytes_take()
         assert error_of(produced.responses[0].partition_responses[0]) == "NONE"
         assert timedelta(seconds=2) < produced.throttle_time < timedelta(seconds=2.2)
         fetched = await broker.client().request(1, 7, fetch(0))
-        assert len(fetched.responses[0].partitions[0].records) > 2_000
+        assert fetched.throttle_time > timedelta(0) and not fetched.responses, "the batch exceeds a whole window"
 
     on_broker(run, {"quota.window.num": "1"})
 

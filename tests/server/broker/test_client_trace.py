@@ -62,6 +62,7 @@ def test_unsent_response_is_not_traced_as_acknowledged() -> None:
         broker.add_topic("orders", three_replicas(UUID(int=1)))
         client = broker.client()
         await client.request(PRODUCE, 9, produce("orders", batch(b"times out")))
+        client = broker.client()  # the first connection no longer overlaps requests
         for acks in (0, -1, 1):  # the last response queues behind one that waits for followers
             client.send(PRODUCE, 9, produce("orders", batch(b"a"), acks))
         client.transport.close()

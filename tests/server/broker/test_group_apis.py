@@ -201,43 +201,22 @@ def test_loading_coordinator_rejects_commits_but_accepts_heartbeats(
     on_broker(run, PROPERTIES)
 
 
-@pytest.mark.parametrize("version", VERSIONS)
-def test_possibly_fenced_coordinator_returns_no_offsets(version: int) -> None:
-    async def run(broker: LoneBroker) -> None:
-        client = GroupClient(broker, version)
-        await client.prepare()
-        assert await client.commit(42) == "NONE"
-        assert await client.fetch() == [("orders", 42, "")]
-        broker.is_partitioned = True
-        used = nearest(OFFSET_FETCH, version)
-        topic = {"name": "orders", "topic_id": broker.image.topics["orders"].topic_id, "partition_indexes": (0,)}
-        group = {"group_id": "g", "topics": (topic,)}
-        response = await client.request(OFFSET_FETCH, group if used < 8 else {"groups": (group,)})
-        result = response if used < 8 else response.groups[0]
-        if used > 1:
-            assert (error_of(result), result.topics) == ("NOT_COORDINATOR", ())
-        else:
-            part = result.topics[0].partitions[0]
-            assert (error_of(part), part.committed_offset) == ("NOT_COORDINATOR", -1)
-        waiting = asyncio.create_task(client.fetch())
-        await run_ready()
-        assert not waiting.done(), "its heartbeats may only be late"
-        broker.is_partitioned = False
-        assert await waiting == [("orders", 42, "")]
-
-    on_broker(run, PROPERTIES)
-
-
-def test_topic_created_during_offset_fetch_gets_unknown_topic_id() -> None:
+def test_topic_created_during_offset_fetch_gets_unknown_topic_id(monkeypatch: pytest.MonkeyPatch) -> None:
     async def run(broker: LoneBroker) -> None:
         client = GroupClient(broker, 10)
         await client.prepare()
-        broker.is_partitioned = True
+        committed, submit = asyncio.Event(), broker.context.groups.submit
+
+        async def submit_later(*arguments):
+            await committed.wait()
+            return await submit(*arguments)
+
+        monkeypatch.setattr(broker.context.groups, "submit", submit_later)
         topic = {"topic_id": UUID(int=len(broker.image.topics) + 1), "partition_indexes": (0,)}
         client.client.send(OFFSET_FETCH, 10, {"groups": ({"group_id": "g", "topics": (topic,)},)})
         await run_ready()
         assert broker.add_topic("new") == topic["topic_id"]
-        broker.is_partitioned = False
+        committed.set()
         result = (await client.client.next_response()).groups[0]
         assert error_of(result.topics[0].partitions[0]) == "UNKNOWN_TOPIC_ID"
 

@@ -104,18 +104,31 @@ def test_uncommitted_acks_all_gets_request_timed_out() -> None:
     on_broker(run)
 
 
-def test_small_isr_gets_not_enough_replicas_before_and_after_append() -> None:
+def test_small_isr_times_out_pending_request_and_rejects_the_next() -> None:
     async def run(broker: LoneBroker) -> None:
         broker.add_topic("orders", three_replicas(UUID(int=9)))
         client = broker.client()
         client.send(PRODUCE, 9, produce("orders", batch(b"a")))
         broker.change_partition("orders", 0, isr=(NodeId(1),))
         client.send(PRODUCE, 9, produce("orders", batch(b"b")))
-        await run_ready()
-        assert errors_of(client.responses()) == ["NOT_ENOUGH_REPLICAS_AFTER_APPEND", "NOT_ENOUGH_REPLICAS"]
+        await asyncio.sleep(2)
+        assert errors_of(client.responses()) == ["REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS"]
         assert broker.partition("orders").log.log_end_offset == 1
 
     on_broker(run, {"min.insync.replicas": "2"})
+
+
+def test_produce_requests_do_not_overlap_while_followers_are_slow() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders", three_replicas(UUID(int=9)))
+        client = broker.client()
+        await client.request(PRODUCE, 9, produce("orders", batch(b"times out")))
+        for value in (b"a", b"b"):
+            client.send(PRODUCE, 9, produce("orders", batch(value)))
+        await run_ready()
+        assert broker.partition("orders").log.log_end_offset == 2
+
+    on_broker(run)
 
 
 def test_former_leader_returns_current_leader_and_endpoint() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from random import Random
 from uuid import UUID
 
@@ -34,6 +34,7 @@ def configs(**values: str) -> Configs:
 
 
 ELR_ON = configs()
+SAFEGUARDED = configs(fencepost_safeguards_enable="true")
 ELR_OFF = configs(eligible_leader_replicas_enable="false")
 
 
@@ -146,8 +147,11 @@ class SmallCluster:
         return found
 
 
-def broken_invariants(image: MetadataImage, settings: Configs) -> list[str]:
-    """Return the violations of `ValidControllerIsrAndElr` and `LeaderInIsr` from the TLA+ models."""
+def broken_invariants(image: MetadataImage, settings: Configs, cleared: Collection[TopicPartition] = ()) -> list[str]:
+    """Return the violations of `ValidControllerIsrAndElr` and `LeaderInIsr` from the TLA+ models.
+
+    The partitions in `cleared` lost their ELR and last known leader through a change of `min.insync.replicas`.
+    """
     found = []
     elr_enabled = settings.flag("eligible.leader.replicas.enable")
     for topic_partition, state in image.partitions():
@@ -165,15 +169,16 @@ def broken_invariants(image: MetadataImage, settings: Configs) -> list[str]:
             or (not elr_enabled and len(isr) == 1 and state.leader == NO_NODE),
             "without ELR the ISR is never empty": elr_enabled or bool(isr),
             "without the feature there is no ELR": elr_enabled or not elr,
-            "adding and removing replicas are disjoint subsets of the replicas": set(state.adding_replicas)
-            | set(state.removing_replicas)
-            <= set(state.replicas)
-            and not set(state.adding_replicas) & set(state.removing_replicas),
+            "adding and removing replicas are replicas": {*state.adding_replicas, *state.removing_replicas}
+            <= set(state.replicas),
+            # An election follows the check for completion, so a new leader that is the only target does not count.
             "a reassignment with all target replicas in sync is complete": not (
                 state.adding_replicas or state.removing_replicas
             )
+            or len(isr) <= 1
+            or not set(state.replicas) - set(state.removing_replicas)
             or bool(set(state.replicas) - set(state.removing_replicas) - set(isr)),
-            "a leader candidate is recorded": bool(isr or elr or state.last_known_elr),
+            "a leader candidate is recorded": bool(isr or elr or state.last_known_elr) or topic_partition in cleared,
         }
         found += [f"{topic_partition}: {invariant}: {state}" for invariant, holds in invariants.items() if not holds]
     return found

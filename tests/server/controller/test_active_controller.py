@@ -59,7 +59,6 @@ class FakeQuorum:
 
     leader_id = NodeId(1)
     term = 1
-    doubt_ms = 0
 
     def __init__(self, controller: ActiveController) -> None:
         self.controller = controller
@@ -261,16 +260,11 @@ def test_cancelled_request_does_not_affect_other_requests() -> None:
     run_test(scenario)
 
 
-def test_expired_session_is_fenced_unless_controller_was_paused() -> None:
+def test_expired_session_is_fenced_even_if_controller_was_paused() -> None:
     async def scenario(harness: Harness) -> None:
         await harness.with_broker()
-        timeout_ms = harness.configs.integer("broker.session.timeout.ms")
-        woken_ms = harness.runtime.clock.now_ms + timeout_ms
-        harness.runtime.clock.now_ms = woken_ms + timeout_ms
-        harness.controller._fence_expired(woken_ms)
-        assert harness.quorum.last_index == harness.quorum.commit_index, "a pause renews all sessions"
-        harness.runtime.clock.now_ms += timeout_ms
-        harness.controller._fence_expired(harness.runtime.clock.now_ms)
+        harness.runtime.clock.now_ms += 3 * harness.configs.integer("broker.session.timeout.ms")
+        harness.controller._fence_expired()
         harness.quorum.commit()
         assert harness.controller.committed.brokers[7].fenced
 
@@ -282,7 +276,7 @@ def test_rejected_fencing_proposal_is_retried_after_a_delay() -> None:
         await harness.with_broker()
         harness.quorum.accepts_proposals = False
         harness.runtime.clock.now_ms += harness.configs.integer("broker.session.timeout.ms")
-        harness.controller._fence_expired(harness.runtime.clock.now_ms)
+        harness.controller._fence_expired()
         assert not harness.controller.committed.brokers[7].fenced
         timer = harness.controller._fencing_timer
         assert timer is not None and timer.when() > asyncio.get_running_loop().time()

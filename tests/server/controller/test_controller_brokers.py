@@ -34,22 +34,24 @@ def test_new_broker_stays_fenced_until_it_replays_its_registration() -> None:
     assert cluster.image.is_active(1)
 
 
-@pytest.mark.parametrize("is_same_controller", [True, False], ids=["same controller", "new controller"])
-def test_fenced_broker_is_unfenced_only_after_replaying_its_fencing(is_same_controller: bool) -> None:
+def test_fenced_broker_is_unfenced_before_it_has_replayed_its_fencing() -> None:
     cluster = SmallCluster()
     cluster.add_brokers(1, 2)
     known = cluster.image.offset
     fence(cluster, 1)
-    if is_same_controller:
-        cluster.sessions.fence(NodeId(1), cluster.image.offset)
-    else:
-        cluster.sessions.restart(cluster.image, cluster.now_ms)
     epoch = cluster.image.brokers[1].broker_epoch
     request = rpc.BrokerHeartbeatRequest(broker_id=1, broker_epoch=epoch, current_metadata_offset=known)
     decision, _ = heartbeat(cluster.image, cluster.configs, cluster.sessions, request)
-    assert decision.reply.is_fenced
-    assert not decision.records
-    assert not cluster.heartbeat(1).is_fenced
+    assert not decision.reply.is_fenced
+
+
+def test_new_incarnation_waits_for_session_even_after_controlled_shutdown() -> None:
+    cluster = SmallCluster()
+    cluster.add_brokers(1, 2)
+    assert cluster.heartbeat(1, want_shut_down=True).should_shut_down
+    with pytest.raises(KafkaError) as raised:
+        cluster.register(1)
+    assert raised.value.code is ErrorCode.DUPLICATE_BROKER_REGISTRATION
 
 
 def test_new_incarnation_is_rejected_until_previous_session_expires() -> None:
@@ -65,9 +67,9 @@ def test_new_incarnation_is_rejected_until_previous_session_expires() -> None:
 
 def test_same_incarnation_can_register_again_and_stays_unfenced() -> None:
     cluster = SmallCluster()
-    cluster.register(1, incarnation=11)
-    cluster.heartbeat(1)
     epoch = cluster.register(1, incarnation=11)
+    cluster.heartbeat(1)
+    assert cluster.register(1, incarnation=11) == epoch
     assert not cluster.image.brokers[1].fenced and cluster.image.brokers[1].broker_epoch == epoch
 
 
@@ -83,7 +85,8 @@ def test_heartbeat_with_stale_epoch_or_unknown_broker_is_rejected() -> None:
     cluster = SmallCluster()
     cluster.register(1, incarnation=11)
     stale = cluster.image.brokers[1]
-    cluster.register(1, incarnation=11)
+    cluster.now_ms += SESSION_MS
+    cluster.register(1, incarnation=12)
     for broker_id, epoch, code in (
         (1, stale.broker_epoch, ErrorCode.STALE_BROKER_EPOCH),
         (9, 1, ErrorCode.BROKER_ID_NOT_REGISTERED),

@@ -204,64 +204,23 @@ def test_paused_broker_is_fenced_then_unfenced_with_same_epoch() -> None:
         epoch = cluster.image().brokers[2].broker_epoch
         process.pause()
         await cluster.until(lambda: cluster.image().brokers[2].fenced)
-        fenced_offset = cluster.image().offset
         process.resume()
-        while cluster.image().brokers[2].fenced:
-            has_replayed_fencing = cluster.brokers["b2"].follower.image.offset >= fenced_offset
-            await asyncio.sleep(0.001)
-        assert has_replayed_fencing, "otherwise it would keep serving as a stale leader"
+        await cluster.until(lambda: not cluster.image().brokers[2].fenced)
         assert cluster.image().brokers[2].broker_epoch == epoch
 
     simulate(scenario)
 
 
-@pytest.mark.parametrize("how", ["cut off", "paused"])
-def test_broker_detects_possible_fencing_before_controller_fences_it(how: str) -> None:
+def test_unregistered_broker_does_not_register_again_until_restarted() -> None:
     async def scenario(cluster: ControlledCluster) -> None:
         await cluster.until_ready()
-        lifecycle = cluster.brokers["b2"].lifecycle
-        process = cluster.simulation.machine("b2").process
-        assert process is not None
-        for _ in range(100):
-            await asyncio.sleep(0.01)
-            assert not lifecycle.may_be_fenced(), "its heartbeats succeed"
-        if how == "paused":
-            process.pause()
-        else:
-            cluster.isolate("b2")
-        while not cluster.image().brokers[2].fenced:
-            was_session_valid = not lifecycle.may_be_fenced()
-            await asyncio.sleep(0.001)
-        assert not was_session_valid, "to the millisecond"
-        assert lifecycle.may_be_fenced()
-        await asyncio.sleep(1)
-        assert lifecycle.may_be_fenced(), "until it is unfenced"
-        assert how == "paused" or not await lifecycle.wait_for_heartbeat(500)
-        if how == "paused":
-            process.resume()
-        else:
-            cluster.heal("b2")
-        await cluster.until(lambda: not cluster.image().brokers[2].fenced)
-        assert await lifecycle.wait_for_heartbeat(1000)
-        assert not lifecycle.may_be_fenced()
-
-    simulate(scenario)
-
-
-@pytest.mark.parametrize("later_ms", range(0, 200, 40))
-def test_heartbeat_to_deposed_controller_does_not_extend_session(later_ms: int) -> None:
-    """Both are partitioned from the majority, and exchange heartbeats until CheckQuorum deposes the controller."""
-
-    async def scenario(cluster: ControlledCluster) -> None:
-        await cluster.until_ready()
-        await asyncio.sleep(later_ms / 1000)
-        old, lifecycle = cluster.active, cluster.brokers["b1"].lifecycle
-        cluster.isolate(old, "b1")
-        await cluster.until(lambda: cluster.active not in ("", old))
-        while not cluster.image().brokers[1].fenced:
-            was_session_valid = not lifecycle.may_be_fenced()
-            await asyncio.sleep(0.001)
-        assert not was_session_valid
+        request = rpc.UnregisterBrokerRequest(broker_id=2)
+        await cluster.brokers["b1"].client.call("UnregisterBroker", request, timeout_ms=1000)
+        await asyncio.sleep(5)
+        assert 2 not in cluster.image().brokers
+        cluster.kill("b2")
+        cluster.start("b2")
+        await cluster.until_ready("b2")
 
     simulate(scenario)
 
@@ -356,8 +315,8 @@ def test_broker_logs_error_when_controllers_lose_metadata(caplog: pytest.LogCapt
             cluster.kill(name)
             cluster.simulation.machine(name).disk.clear()
             cluster.start(name)
-        await cluster.until(lambda: len(caplog.records) >= 3)
-        assert "most controllers lost __cluster_metadata-0" in caplog.text
+        await cluster.until(lambda: "most controllers lost __cluster_metadata-0" in caplog.text)
+        assert not cluster.image().brokers, "as in Kafka, a running broker does not register again"
 
     simulate(scenario)
 

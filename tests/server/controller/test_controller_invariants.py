@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import KafkaError
-from fencepost.base.ids import NO_NODE, NodeId
+from fencepost.base.ids import NO_NODE, NodeId, TopicPartition
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.server.controller import (
@@ -36,6 +36,7 @@ class Walk:
     def __init__(self, settings: Configs, seed: int) -> None:
         self.rng = Random(seed)
         self.cluster = SmallCluster(settings, seed)
+        self.cleared: set[TopicPartition] = set()
         self.cluster.add_brokers(*BROKERS)
         for name, minimum in (("a", "1"), ("b", "2"), ("c", "3")):
             self.cluster.create(name, (1, 2, 3), (2, 3, 4), (4, 1, 2), min_insync_replicas=minimum)
@@ -135,6 +136,8 @@ class Walk:
             self.cluster.commit(
                 alter_configs(image, settings, rpc.IncrementalAlterConfigsRequest(resources=[resource]))
             )
+            leaderless = (key for key, state in image.partitions() if not state.has_leader)
+            self.cleared.update(key for key in leaderless if key.topic == resource.resource_name)
 
 
 @pytest.mark.parametrize("settings", [ELR_ON, ELR_OFF], ids=["with-elr", "without-elr"])
@@ -146,7 +149,7 @@ def test_random_events_preserve_invariants(settings: Configs, seed: int) -> None
     for _ in range(150):
         history.append(walk.step())
         image = walk.cluster.image
-        assert broken_invariants(image, settings) == [], history
+        assert broken_invariants(image, settings, walk.cleared) == [], history
         for topic_partition, state in image.partitions():
             before = epochs.get(topic_partition, (0, 0))
             assert (state.leader_epoch, state.partition_epoch) >= before

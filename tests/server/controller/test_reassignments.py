@@ -101,13 +101,16 @@ def test_reassignment_waits_for_fenced_new_replica_but_not_old_one() -> None:
     assert cluster.partition().replicas == (1, 4, 5)
 
 
-def test_reassignment_does_not_wait_for_fenced_retained_replica() -> None:
+def test_reassignment_waits_for_fenced_retained_replica() -> None:
     cluster = five_brokers()
     cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(2)))
     reassign(cluster, 1, 2, 4)
     propose(cluster, 1, 3, 4)
     state = cluster.partition()
-    assert (state.replicas, state.isr, state.adding_replicas) == ((1, 2, 4), (1, 4), ())
+    assert (state.replicas, state.isr, state.adding_replicas) == ((1, 2, 4, 3), (1, 3, 4), (4,))
+    cluster.heartbeat(2)
+    propose(cluster, 1, 2, 3, 4)
+    assert cluster.partition().replicas == (1, 2, 4)
 
 
 def test_shrinking_reassignment_waits_for_all_target_replicas() -> None:
@@ -172,20 +175,20 @@ def test_unclean_cancel_requires_unclean_election_and_active_original_replica(se
     assert (state.replicas, state.isr, state.leader, state.leader_recovery_state) == ((1,), (1,), 1, RECOVERING)
 
 
-def test_second_reassignment_drops_unneeded_new_replicas_and_keeps_original_set() -> None:
+def test_second_reassignment_starts_from_all_current_replicas() -> None:
     cluster = five_brokers()
     reassign(cluster, 4, 5, 2)
     propose(cluster, 1, 2, 3, 4)
     reassign(cluster, 5, 2, 3)
     state = cluster.partition()
-    assert (state.replicas, state.adding_replicas, state.removing_replicas) == ((5, 2, 3, 1), (5,), (1,))
-    assert state.isr == (1, 2, 3), "broker 4 is no longer a target replica"
+    assert (state.replicas, state.adding_replicas, state.removing_replicas) == ((5, 2, 3, 1, 4), (4, 5), (1, 4))
+    assert state.isr == (1, 2, 3, 4), "broker 4 stays until the reassignment completes"
     reassign(cluster)
     assert set(cluster.partition().replicas) == {1, 2, 3}
 
 
 def test_second_reassignment_keeps_sole_in_sync_replica_until_complete() -> None:
-    assert start_reassignment(Assignment((4, 1), adding=(4,), removing=(1,)), (5,), most_complete=(4,)) == Assignment(
+    assert start_reassignment(Assignment((4, 1), adding=(4,), removing=(1,)), (5,)) == Assignment(
         (5, 1, 4), adding=(5,), removing=(1, 4)
     )
     cluster = stuck_reassignment()

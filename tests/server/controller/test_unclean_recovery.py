@@ -1,9 +1,9 @@
-"""With an empty ISR and ELR, the most complete log wins, or the last leader if no other replica reports."""
+"""With the safeguards and an empty ISR and ELR, the most complete log wins, or else the last leader."""
 
 from __future__ import annotations
 
 import pytest
-from cluster_images import ELR_OFF, ELR_ON, SESSION_MS, SmallCluster, broken_invariants
+from cluster_images import ELR_OFF, ELR_ON, SAFEGUARDED, SESSION_MS, SmallCluster, broken_invariants
 
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.rpc import controller_pb2 as rpc
@@ -15,7 +15,7 @@ DAMAGED = (rpc.LostLog(topic="orders", was_synced=True),)
 
 def all_killed(*order: int, min_isr: int = 1) -> SmallCluster:
     """Return a cluster whose brokers all crashed, were fenced in `order`, and registered again. The last one led."""
-    cluster = SmallCluster()
+    cluster = SmallCluster(SAFEGUARDED)
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3), min_insync_replicas=str(min_isr))
     for broker_id in order:
@@ -113,7 +113,7 @@ def test_report_from_earlier_epoch_or_incarnation_is_ignored() -> None:
 @pytest.mark.parametrize("min_isr", ["1", "2"])
 def test_corrupt_log_is_removed_from_isr_and_elr_after_clean_shutdown(min_isr: str) -> None:
     for lost in ((), DAMAGED):
-        cluster = SmallCluster()
+        cluster = SmallCluster(SAFEGUARDED)
         cluster.add_brokers(1, 2)
         cluster.create("orders", (1, 2), min_insync_replicas=min_isr)
         for broker_id in (2, 1):
@@ -158,7 +158,7 @@ def test_lost_log_of_deleted_topic_does_not_affect_recreated_topic() -> None:
 
 @pytest.mark.parametrize("damaged", [1, 2])
 def test_corrupt_replica_leaves_isr_with_new_leader_epoch(damaged: int) -> None:
-    cluster = SmallCluster()
+    cluster = SmallCluster(SAFEGUARDED)
     cluster.add_brokers(1, 2, 3)
     cluster.create("orders", (1, 2, 3))
     before = cluster.partition()
@@ -171,7 +171,7 @@ def test_corrupt_replica_leaves_isr_with_new_leader_epoch(damaged: int) -> None:
 
 
 def test_corrupt_sole_isr_member_remains_leader() -> None:
-    cluster = SmallCluster()
+    cluster = SmallCluster(SAFEGUARDED)
     cluster.add_brokers(1, 2)
     cluster.create("orders", (1, 2))
     cluster.apply(fence_broker(cluster.image, cluster.configs, NodeId(2)))

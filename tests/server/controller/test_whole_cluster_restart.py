@@ -47,14 +47,14 @@ def seconds_until_ready_again(end: str) -> float:
     return result.value
 
 
-@pytest.mark.parametrize("end", ["stopped", "killed while stopping"])
-def test_cluster_restarts_immediately_after_controlled_shutdown(end: str) -> None:
-    assert seconds_until_ready_again(end) < 2.0
+def test_cluster_restarts_immediately_after_controlled_shutdown() -> None:
+    assert seconds_until_ready_again("stopped") < 2.0
 
 
-def test_killed_brokers_wait_for_sessions_granted_by_new_controller() -> None:
+@pytest.mark.parametrize("end", ["killed", "killed while stopping"])
+def test_killed_brokers_wait_for_sessions_granted_by_new_controller(end: str) -> None:
     """As in Kafka, the controller cannot tell a dead process from one that is alive but unreachable."""
-    assert SESSION_S <= seconds_until_ready_again("killed") < SESSION_S + 3.0
+    assert SESSION_S <= seconds_until_ready_again(end) < SESSION_S + 3.0
 
 
 def test_second_stop_request_skips_controller_and_still_shuts_down_cleanly() -> None:

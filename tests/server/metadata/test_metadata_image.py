@@ -160,7 +160,7 @@ def test_recreated_topic_is_both_deleted_and_changed_in_delta() -> None:
         [removed(UUID(int=9))],
         [leader_change(7, 1)],
         [unfenced(1, 77)],
-        [broker(1, 2)],
+        [broker(1, 1)],
         [partition_record(5, PartitionState(ORDERS, NODES, NODES, NodeId(1)))],
         [pb.MetadataRecord(producer_ids=pb.ProducerIdsRecord(next_producer_id=1000))],
         [pb.MetadataRecord()],

@@ -80,7 +80,7 @@ def test_leadership_loss_fails_waiters_with_not_leader_or_follower() -> None:
     assert cluster.produce(1, "b").error is ErrorCode.NOT_LEADER_OR_FOLLOWER
 
 
-def test_isr_below_min_isr_fails_waiters_and_stops_high_watermark() -> None:
+def test_isr_below_min_isr_stops_high_watermark_and_keeps_waiters_until_it_recovers() -> None:
     """KIP-966: nothing is committed below the minimum ISR, so eligible leader replicas have all committed records."""
     cluster = ReplicaCluster(2, min_insync_replicas="2")
     outcome = cluster.produce(1, "a", acks=-1)
@@ -90,8 +90,11 @@ def test_isr_below_min_isr_fails_waiters_and_stops_high_watermark() -> None:
     assert results == []  # the shrink is proposed but not confirmed
     cluster.respond_to_proposal(1)
     assert cluster[1].isr == (1,)
-    assert results == [ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND]
-    assert cluster[1].high_watermark == 0
+    assert (results, cluster[1].high_watermark) == ([], 0)
+    stream = cluster.stream(2, 1)
+    stream.fetch(), stream.fetch()
+    cluster.respond_to_proposal(1)
+    assert results == [ErrorCode.NONE]
 
 
 def test_lagging_follower_is_removed_after_lag_time_and_high_watermark_advances() -> None:
@@ -150,13 +153,14 @@ def test_follower_joins_isr_at_high_watermark_and_epoch_start_offset() -> None:
 
 
 def test_two_caught_up_followers_join_isr_one_at_a_time() -> None:
-    """Only one change can be pending. The second follower must still be added, although it lists no more fetches."""
+    """Only one change can be pending. The second follower must still be added, although its next fetch is empty."""
     cluster = ReplicaCluster(3)
     cluster.elect(1, isr=[1])
     cluster.publish(1, 2, 3)
     two, three = cluster.stream(2, 1), cluster.stream(3, 1)
     two.fetch(), three.fetch()
     cluster.respond_to_proposal(1)
+    three.fetch()
     cluster.respond_to_proposal(1)
     assert cluster[1].isr == (1, 2, 3)
 
@@ -172,6 +176,8 @@ def test_fenced_broker_joins_isr_only_after_unfencing() -> None:
     assert cluster[1].pending_isr_change is None
     cluster.change_broker(2, fenced=False)
     cluster.publish(1)
+    assert cluster[1].pending_isr_change is None, "it may no longer be able to reach the leader"
+    stream.fetch()
     assert cluster[1].pending_isr_change is not None
 
 
@@ -323,7 +329,7 @@ def flush(cluster: ReplicaCluster, node: int) -> None:
     """Run one complete flush of a broker's log."""
     log = cluster[node].log
     log.finish_flush(log.begin_flush(), cluster.wall_ms)
-    cluster[node].flushed(cluster.now_ms, cluster.wall_ms)
+    cluster[node].flushed(cluster.now_ms)
 
 
 def test_unflushed_records_of_killed_leader_commit_only_after_flush() -> None:

@@ -14,7 +14,7 @@ CHECKPOINT = f"{DIRECTORY}/recovery-point-offset-checkpoint"
 def test_flush_is_never_due_by_default() -> None:
     log = open_log(MemoryDisk(), configs())
     fill(log, 20)
-    assert not log.flush_due(NOW_MS + 10**12)
+    assert not log.flush_due() and not log.is_flush_overdue(NOW_MS + 10**12)
 
 
 def test_flush_messages_counts_records_since_the_last_flush() -> None:
@@ -23,23 +23,23 @@ def test_flush_messages_counts_records_since_the_last_flush() -> None:
     due = []
     for _ in range(3):
         append(log, batch_of(2))
-        due.append(log.flush_due(NOW_MS))
+        due.append(log.flush_due())
         if due[-1]:
             sync_all(log, disk)
-            assert log.recovery_point == log.log_end_offset and not log.flush_due(NOW_MS)
+            assert log.recovery_point == log.log_end_offset and not log.flush_due()
     assert due == [False, True, False]
 
 
-def test_flush_ms_counts_from_oldest_unflushed_record() -> None:
+def test_flush_ms_counts_from_last_flush_and_delays_no_append() -> None:
     disk = MemoryDisk()
     log = open_log(disk, configs().for_topic({"flush.ms": "100"}))
-    assert not log.flush_due(NOW_MS + 10**6), "an empty log needs no flush"
-    append(log, batch_of(1), now_ms=NOW_MS + 1000)
-    append(log, batch_of(1), now_ms=NOW_MS + 1090)
-    assert not log.flush_due(NOW_MS + 1099)
-    assert log.flush_due(NOW_MS + 1100)
-    sync_all(log, disk, NOW_MS + 1100)
-    assert not log.flush_due(NOW_MS + 10**6)
+    assert not log.is_flush_overdue(NOW_MS + 10**6), "an empty log needs no flush"
+    append(log, batch_of(1), now_ms=NOW_MS + 50)
+    assert not log.is_flush_overdue(NOW_MS + 99)
+    assert log.is_flush_overdue(NOW_MS + 100) and not log.flush_due()
+    sync_all(log, disk, NOW_MS + 100)
+    append(log, batch_of(1), now_ms=NOW_MS + 150)
+    assert not log.is_flush_overdue(NOW_MS + 199)
 
 
 def test_flush_covers_all_segments_above_recovery_point() -> None:

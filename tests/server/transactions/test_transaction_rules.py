@@ -28,7 +28,6 @@ from fencepost.server.transactions import (
     TransactionState,
     next_state,
     read_transaction,
-    write_key,
     write_transaction,
 )
 
@@ -334,17 +333,11 @@ def test_abort_without_partitions_is_allowed_only_in_version_2() -> None:
     assert (response.error, response.epoch) == (ErrorCode.NONE, 1)
 
 
-def test_fatal_error_waits_for_commit_of_rewritten_metadata() -> None:
-    """A coordinator that has been replaced cannot commit the record, so it never sends the error."""
+def test_fatal_error_comes_from_cached_state_without_a_write() -> None:
     shard, now = with_ongoing_transaction().shard, Moment(0, 0)
     rejected = shard.end(1, EndRequest("t", 7, 3, True, 2), now)
-    assert rejected.waits_for_commit and not rejected.after
-    ((key, value),) = rejected.records
-    assert key == write_key("t") and value == write_transaction(shard.get("t"))
-    unknown = shard.end(2, EndRequest("u", 7, 0, True, 2), now)
-    assert unknown.records == ((write_key("u"), None),)
-    retriable = shard.init_producer_id(3, InitRequest("t", 60_000), now)
-    assert retriable.after and retriable.answers[0].reply.error is ErrorCode.CONCURRENT_TRANSACTIONS
+    assert not rejected.records and not rejected.after
+    assert rejected.answers[0].reply.error is ErrorCode.PRODUCER_FENCED
 
 
 def test_verification_does_not_change_state() -> None:

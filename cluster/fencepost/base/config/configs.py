@@ -45,6 +45,9 @@ CLIENT_METRICS_DEFINITIONS: Mapping[str, ConfigDefinition] = {
 }
 """Configs of subscriptions to clients' metrics, by name."""
 
+SAFEGUARDS = "fencepost.safeguards.enable"
+"""The config that turns on the protections against damaged files that Kafka does not have."""
+
 _LISTENER_OVERRIDE = re.compile(
     r"listener\.name\.(?P<name>[\w-]+)\.(?P<config>ssl\.client\.auth|sasl\.enabled\.mechanisms)"
 )
@@ -52,10 +55,16 @@ _LISTENER_OVERRIDE = re.compile(
 _FAST = {
     "controller.quorum.fetch.timeout.ms": "300",
     "controller.quorum.election.timeout.ms": "150",
+    "controller.quorum.request.timeout.ms": "300",
+    "controller.socket.timeout.ms": "3000",
+    "request.timeout.ms": "3000",
+    "replica.socket.timeout.ms": "3000",
+    "fencepost.controlled.shutdown.timeout.ms": "1800",
     "broker.session.timeout.ms": "900",
     "broker.heartbeat.interval.ms": "200",
     "replica.lag.time.max.ms": "3000",
     "replica.fetch.backoff.ms": "100",
+    "replica.fetch.response.max.bytes": "1048576",
     "group.initial.rebalance.delay.ms": "300",
     "group.min.session.timeout.ms": "600",
     "group.consumer.session.timeout.ms": "4500",
@@ -71,10 +80,7 @@ _FAST = {
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
 }
 
-_KAFKA_PROFILE = {"replica.fetch.response.max.bytes": "1048576"}
-"""Kafka's own values, except for what is faster otherwise over gRPC."""
-
-PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": _KAFKA_PROFILE, "fast": {**_KAFKA_PROFILE, **_FAST}}
+PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": {}, "fast": _FAST}
 """`kafka` has the real default timeouts; `fast` has about a tenth, for laptops and impatient tests."""
 
 
@@ -140,6 +146,15 @@ class Configs:
             return self
         synonyms = {table[name].name: value for name, value in overrides.items() if name in table}
         return Configs({**self.values, **synonyms})
+
+
+def ignored_configs(table: Mapping[str, ConfigDefinition], values: Mapping[str, str]) -> list[str]:
+    """Return a warning for each config that is set to something other than its default, but has no effect."""
+    return [
+        f"{name}={value} is ignored: {table[name].documentation}"
+        for name, value in values.items()
+        if name in table and table[name].basis is Basis.IDLE and value != table[name].default
+    ]
 
 
 def synonyms_of(name: str) -> tuple[str, ...]:

@@ -20,13 +20,21 @@ controller.quorum.fetch.timeout.ms int 2000 1..
     Time without contact with the leader after which a voter starts an election
 controller.quorum.election.timeout.ms int 1000 1..
     Time after which a candidate without a majority starts a new election
+controller.quorum.request.timeout.ms int 2000 0..
+    Timeout of a broker's request for the metadata log
 metadata.log.max.record.bytes.between.snapshots long 20971520 1..
     Bytes of metadata records between two snapshots
 
 broker.session.timeout.ms int 9000 1..
     The controller fences a broker that sends no heartbeat for this long
 broker.heartbeat.interval.ms int 2000 1..
-    Interval between a broker's heartbeats to the controller
+    Time from a broker's heartbeat response to its next heartbeat; also the timeout of a heartbeat
+initial.broker.registration.timeout.ms int 60000
+    A starting broker exits if it cannot register within this time
+controller.socket.timeout.ms int 30000
+    Timeout of a broker's request to the controller
+request.timeout.ms int 30000
+    Timeout of a request between brokers, such as a follower's fetch
 controlled.shutdown.enable boolean true
     Move partition leadership to other brokers before shutting down
 auto.leader.rebalance.enable boolean true
@@ -98,6 +106,10 @@ replica.fetch.max.bytes int 1048576 0..
     Maximum bytes per partition in a follower's fetch
 replica.fetch.response.max.bytes int 10485760 0..
     Maximum bytes in the response to a follower's fetch
+replica.socket.timeout.ms int 30000
+    Maximum time that a follower waits for a connection to the leader
+replica.high.watermark.checkpoint.interval.ms long 5000
+    Interval between checkpoints of the high watermarks
 replica.fetch.backoff.ms int 1000 0..
     A follower pauses for this long after a failed fetch
 leader.replication.throttled.rate long 9223372036854775807 0.. cluster-wide hidden
@@ -128,9 +140,11 @@ log.index.size.max.bytes int 10485760 4.. cluster-wide topic:segment.index.bytes
 log.flush.interval.messages long 9223372036854775807 1.. cluster-wide topic:flush.messages
     Number of records after which a log is synced to disk
 log.flush.interval.ms long null 0.. cluster-wide topic:flush.ms broker:.. else:log.flush.scheduler.interval.ms*1
-    Maximum time before a record is synced to disk
+    Time since the last sync after which the flush scheduler syncs a log
 log.flush.scheduler.interval.ms long 9223372036854775807
-    Maximum time before a record is synced to disk, if log.flush.interval.ms is not set
+    Interval of the flush scheduler; by default it does not repeat, so flush.ms alone has no effect
+log.initial.task.delay.ms long 30000 0.. hidden
+    Time from a broker's start to its first retention check and scheduled flush; unless set, at most their interval
 log.retention.ms long null -1.. cluster-wide topic:retention.ms broker:..-1|1.. \
 else:log.retention.minutes*60000 else:log.retention.hours*3600000
     Age at which segments are deleted; -1 means no limit
@@ -182,10 +196,14 @@ producer.id.expiration.check.interval.ms int 600000 1.. hidden
     Shortest time between two checks for idle producers
 transaction.partition.verification.enable boolean true cluster-wide
     Verify with the coordinator that a transaction is open before appending to it (KIP-890)
+add.partitions.to.txn.retry.backoff.ms int 20 1..
+    Pause before a leader retries adding a partition while the previous transaction is completing
+add.partitions.to.txn.retry.backoff.max.ms int 100 0..
+    Time after which those retries end
 transaction.state.log.num.partitions int 50 1..
     Number of partitions of __transaction_state
 transaction.state.log.replication.factor short 3 1..64
-    Replication factor of __transaction_state, limited to the number of brokers
+    Replication factor of __transaction_state; unless set, at most the number of brokers
 transaction.state.log.segment.bytes int 104857600 1024..
     The segment.bytes of __transaction_state
 transaction.state.log.min.isr int 2 1..
@@ -202,11 +220,11 @@ transaction.remove.expired.transaction.cleanup.interval.ms int 3600000 1..
 offsets.topic.num.partitions int 50 1..
     Number of partitions of __consumer_offsets
 offsets.topic.replication.factor short 3 1..64
-    Replication factor of __consumer_offsets, limited to the number of brokers
+    Replication factor of __consumer_offsets; unless set, at most the number of brokers
 offsets.topic.segment.bytes int 104857600 1024..
     The segment.bytes of __consumer_offsets
 offsets.commit.timeout.ms int 5000 1..
-    A coordinator waits this long for its records to be committed
+    A group coordinator waits this long for its records to be committed
 offset.metadata.max.bytes int 4096 0..
     Maximum size of the metadata in an offset commit
 offsets.retention.minutes int 10080 1..
@@ -267,10 +285,12 @@ group.share.min.record.lock.duration.ms int 15000 1000..30000 lab:1..
     Minimum record lock duration of a share group
 group.share.max.record.lock.duration.ms int 60000 30000..3600000 lab:1..
     Maximum record lock duration of a share group
+share.coordinator.write.timeout.ms int 5000 1..
+    A share coordinator waits this long for its records to be committed
 share.coordinator.state.topic.num.partitions int 50 1..
     Number of partitions of __share_group_state
 share.coordinator.state.topic.replication.factor short 3 1..64
-    Replication factor of __share_group_state, limited to the number of brokers
+    Replication factor of __share_group_state; unless set, at most the number of brokers
 share.coordinator.state.topic.segment.bytes int 104857600 1024..
     The segment.bytes of __share_group_state
 share.coordinator.state.topic.min.isr short 2 1..
@@ -297,6 +317,10 @@ replica.selector.class string null as:replica-selector
 OWN = """
 fencepost.as.version string "" as:release
     Kafka release whose API versions are advertised; by default, all supported versions
+fencepost.safeguards.enable boolean false
+    Protect records from damaged files in ways that Kafka does not; fencepost up and fencepost node enable it
+fencepost.controlled.shutdown.timeout.ms int 300000 0..
+    Time after which a stopping broker no longer waits for the controller; Kafka's value is fixed
 eligible.leader.replicas.enable boolean true
     Enable eligible leader replicas in a new cluster (KIP-966)
 initial.transaction.version int 2 0..2
@@ -546,19 +570,11 @@ socket.receive.buffer.bytes int 102400
 socket.send.buffer.bytes int 102400
 transaction.state.log.load.buffer.size int 5242880 1..
 """,
-    "inter-node traffic uses gRPC, with separate timeouts": """
-add.partitions.to.txn.retry.backoff.max.ms int 100 0..
-add.partitions.to.txn.retry.backoff.ms int 20 1..
+    "the Raft leader pushes entries at once, and startup has no other time limit than registration's": """
 controller.quorum.append.linger.ms int 25 0..
 controller.quorum.election.backoff.max.ms int 1000 0..
-controller.quorum.request.timeout.ms int 2000 0..
 controller.quorum.retry.backoff.ms int 20 0..
-controller.socket.timeout.ms int 30000
-initial.broker.registration.timeout.ms int 60000
-replica.socket.timeout.ms int 30000
-request.timeout.ms int 30000
 server.max.startup.time.ms long 9223372036854775807 0.. hidden
-share.coordinator.write.timeout.ms int 5000 1..
 """,
     "the metadata log is one file, which is truncated after each snapshot": """
 internal.metadata.delete.delay.millis long 60000 hidden
@@ -578,9 +594,7 @@ alter.log.dirs.replication.quota.window.size.seconds int 1 1..
 log.dir.failure.timeout.ms long 30000 1..
 log.flush.offset.checkpoint.interval.ms int 60000 0..
 log.flush.start.offset.checkpoint.interval.ms int 60000 0..
-log.initial.task.delay.ms long 30000 0.. hidden
 replica.alter.log.dirs.io.max.bytes.per.second long 9223372036854775807 0.. cluster-wide hidden
-replica.high.watermark.checkpoint.interval.ms long 5000
 """,
     "coordinators write uncompressed records and do not run these periodic tasks": """
 group.consumer.regex.refresh.interval.ms int 600000 10000.. hidden

@@ -15,6 +15,7 @@ from typing import Any
 
 import typer
 
+from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.kafka_releases import RELEASES
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.cli.clusters.settings import (
@@ -138,7 +139,7 @@ def _with_settings(cluster: ClusterSpec, settings: Settings, given: Mapping[str,
         cluster,
         brokers=tuple(replace(one, rack=racks[index % len(racks)]) for index, one in enumerate(cluster.brokers)),
         profile=settings.profile,
-        properties={**cluster.properties, **configs, **version},
+        properties={SAFEGUARDS: "true", **cluster.properties, **configs, **version},
         topics=tuple({topic.name: topic for topic in topics}.values()) if cluster.topics else topics,
         protocol=security_protocol(security, Path(given["users"]) if "users" in given else None),
     )

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, NoReturn
 
 import typer
 
+from fencepost.base.config.configs import SAFEGUARDS
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.security.listeners import PLAINTEXT
 from fencepost.cli.options import check_profile, node_configs, properties, read_listeners
@@ -116,7 +117,7 @@ def node(
         kafka_port=several[0].port if several else port if "broker" in wanted else 0,
         rack=rack,
         profile=profile,
-        properties={**access.broker_configs, **given},
+        properties={SAFEGUARDS: "true", **access.broker_configs, **given},
         advertised_host=advertised_host,
         listeners=several,
         protocol=protocol,

@@ -425,7 +425,8 @@ class FaultInjector:
     async def _change(self, verb: str, name: str) -> bool:
         state = self._state(name)
         if state == _CRASHED:
-            if self._restarts_crashed or name in self._faulty_disks:
+            # A simulated node exits only where Kafka's would: any other exit ends the run.
+            if self._restarts_crashed or name in self._faulty_disks or self._target.kind == "sim":
                 state = self._down[name] = "kill"
             elif verb not in ("start", "resume"):
                 self._down[name] = "kill"  # the error reports the crash, so healing may start it

@@ -50,7 +50,7 @@ CLUSTER_ID = "SimulatedClusterAAAAAA"
 _START_S = 120.0
 _RETRY_S = 0.02
 _CALL_S = 2.0
-_STOP_S = 90.0
+_STOP_S = 330.0
 """How long a node may take to stop gracefully before it is killed; Kafka's controlled shutdown gives up sooner."""
 
 _CLIENT_STOP_S = 30.0

@@ -11,7 +11,7 @@ from functools import partial
 from random import Random
 from typing import Any, Generic, TypeVar
 
-from fencepost.base.errors import KafkaError
+from fencepost.base.errors import KafkaError, NodeHalted
 from fencepost.base.ports import DiskError
 from fencepost.base.trace.events import Traced, TraceEvent
 from fencepost.runtime.node_rules import NodeFaults
@@ -129,7 +129,7 @@ class Simulation:
             return  # killed in the same instant
         process.machine.exit()
         error = None if task.cancelled() else task.exception()
-        if error is not None and process.is_critical and _is_about_its_disk(process, error):
+        if error is not None and process.is_critical and (_is_halt(error) or _is_about_its_disk(process, error)):
             self.on_crash(process.name)  # what else could it do
         elif error is not None and process.is_critical:
             failure = SimProcessFailed(f"{process.name} ended with {error!r}")
@@ -148,6 +148,13 @@ class Simulation:
             failure = SimProcessFailed(f"{place}: {context.get('message')}: {error!r}")
             failure.__cause__ = error
             self.loop.fail(failure)
+
+
+def _is_halt(error: BaseException) -> bool:
+    """Whether a node exits on purpose."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(_is_halt, error.exceptions))
+    return isinstance(error, NodeHalted)
 
 
 def _is_about_its_disk(process: Process, error: BaseException) -> bool:

@@ -1,7 +1,8 @@
 """Turn a scenario's cluster and workload into a run with a random fault schedule, and the checks that must hold in it.
 
 Exploration never injects more than the configuration guarantees to survive, or every alarm would be false. Processes
-may die freely, since the page cache survives them. How many disks may lose data, and which checks are expected, follows
+may die freely, since the page cache survives them, but only in a run without data loss: the controller counts every
+unclean shutdown as one. How many disks may lose data, and which checks are expected, follows
 from the same rules that explain anomalies (`fencepost.analysis.checks.contract`).
 """
 
@@ -136,7 +137,7 @@ def guarantees_of(plan: Plan) -> Guarantees:
     keeps_all = keeps_state and all(rules_out("vanished", one) and not one.is_compacted for one in topics.values())
     no_lost_acks = spares_producers("unseen") and (keeps_state or not has_transactions)
     blackout = DiskFault(power_losses=len(plan.cluster.brokers))
-    # Wiping a combined node would also erase a voter's log.
+    # A combined node is also a voter, which a blackout would take down too.
     survives_blackout = not plan.scenario.cluster.combined and not any(
         permission(COMMITTED_LOST, Circumstances(STRICT_CLIENT, one, setting, blackout))
         for one in (*topics.values(), *internal)

@@ -55,15 +55,12 @@ class ChainGenerator:
         for number, add_chain in zip(range(self.count), cycle(kinds)):
             add_chain(number * self._steps.duration_ms / self.count + self._rng.uniform(500, 1500))
 
-    def blackout(self, *, loses_disk: bool) -> None:
-        """Cut the power of all brokers at once. They return together, so the most complete log is elected."""
+    def blackout(self) -> None:
+        """Cut the power of all brokers at once. The last leader returns with what it has synced."""
         at_ms, down_ms = self._rng.uniform(0.2, 0.6) * self._steps.duration_ms, self._sessions(0.3, 2)
         partition, _ = self._partition()
-        # The replicas with the faster disks have synced the most, so losing one of them is the harder case.
-        slow, fast = self._rng.sample((f"leader({partition})", f"followers({partition})"), 2)
+        slow = self._rng.choice((f"leader({partition})", f"followers({partition})"))
         self._steps.at(0, {"disk-slow": slow, "latency": self._latency(20, 500)}, at_ms + down_ms)
-        if loses_disk:
-            self._steps.at(at_ms, {"wipe": f"one({fast})"}, down_ms)
         self._steps.at(at_ms, {"power-off": "brokers"}, down_ms)
 
     def _failover(self, at_ms: float) -> None:

@@ -51,8 +51,11 @@ WRONG_CLOCKS: tuple[Document, ...] = (
     {"strobe": "2s", "period": "500ms"},
 )
 
-LOSSES = ("power-off", "damage")
-"""The faults that destroy data. A run uses one of them: damage is only detectable on a disk that kept the rest."""
+LOSSES = ("power-off", "wipe")
+"""The faults that destroy data, of which a run uses one. Both are unclean shutdowns, which Kafka's guarantee counts.
+
+`damage` is not among them: Kafka does not repair a corrupt batch, so it can block a partition for good.
+"""
 
 
 class ScheduleGenerator:
@@ -62,7 +65,6 @@ class ScheduleGenerator:
         self.rng = rng
         self._plan = plan
         self._scenario = scenario = plan.scenario
-        self._losses_max = losses_max
         self._duration_s = duration_s
         self._partitions = [
             f"{name}-{number}" for name, topic in scenario.cluster.topics.items() for number in range(topic.partitions)
@@ -95,8 +97,10 @@ class ScheduleGenerator:
         backend = "local" if scenario.programs else "sim"
         available = [kind for kind in self._draw if backend in BY_VERB[kind].on]
         self._losses = LossBudget()
-        if losses_max and rng.random() < WITH_LOSSES:
-            self._losses = LossBudget(rng.choice([one for one in LOSSES if backend in BY_VERB[one].on]), losses_max)
+        losses = LOSSES[:1] if scenario.cluster.combined else LOSSES  # a wipe would also erase a voter's log
+        losses_available = [one for one in losses if backend in BY_VERB[one].on]
+        if losses_max and losses_available and rng.random() < WITH_LOSSES:
+            self._losses = LossBudget(rng.choice(losses_available), losses_max)
         allowed = filter(self._losses.allows, available)
         self._kinds = [kind for kind in allowed if rng.random() < KIND_IN_PLAY] or ["pause"]
 
@@ -110,8 +114,8 @@ class ScheduleGenerator:
         rng, steps = self.rng, StepList(self._duration_s * 1_000)
         chains = ChainGenerator(self._plan, rng, steps, self._losses)
         if survives_blackout and rng.random() < WITH_BLACKOUT:
-            # No other fault: it could hide a log from the election, and Kafka then permits a loss.
-            chains.blackout(loses_disk=self._losses_max > 0 and rng.random() < 0.7)
+            # No other fault: after so many unclean shutdowns, Kafka elects the last leader even if it lost its disk.
+            chains.blackout()
             return steps.documents()
         count = rng.randint(FAULTS_MIN, FAULTS_MAX)
         if rng.random() >= WITHOUT_CHAINS / chains.count:  # a few faults would leave a long run mostly undisturbed

@@ -26,6 +26,7 @@ from fencepost.scenario.language.expressions import Expression, Scope
 from fencepost.scenario.language.plan import PlannedCheck, PlannedStep
 from fencepost.scenario.run.built_in_checks import anomalies_of, check_contract, check_invariants, story_of
 from fencepost.scenario.run.guarantees import cluster_setting
+from fencepost.scenario.run.kafka_notes import kafka_notes
 from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.verdicts import (
     NO_RECORDS,
@@ -219,6 +220,7 @@ class Evaluation:
                 *(f"optional step {describe_miss(miss)}" for step, miss in misses.items() if step in optional),
                 *self._short_repeats(),
                 *(f"{name} did not recover, because {cause}" for name, cause in stalls.items() if cause),
+                *kafka_notes(observer.trace, evidence.setting.voters, evidence.since_us),
             ),
         )
 

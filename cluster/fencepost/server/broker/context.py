@@ -74,8 +74,6 @@ class BrokerContext:
     The node supplies these ports:
     - `image` returns the latest applied metadata. The node calls `image_changed` after each change.
     - `active_controller` returns the last known leader of the quorum.
-    - `may_be_fenced` is true when no heartbeat was acknowledged for a session timeout, so that the controller may have
-      moved this broker's leaderships. `wait_for_heartbeat` waits up to the given milliseconds for an acknowledgement.
     - `flush` makes a partition's log durable, or raises DiskError.
     - `peers` sends RPCs to other brokers.
     """
@@ -89,8 +87,6 @@ class BrokerContext:
     controller: ControllerPort
     active_controller: Callable[[], NodeId]
     broker_epoch: Callable[[], int]
-    may_be_fenced: Callable[[], bool]
-    wait_for_heartbeat: Callable[[int], Awaitable[bool]]
     flush: Callable[[Partition], Awaitable[None]]
     peers: PeerPort
     request_faults: RequestFaults | None = None

@@ -34,6 +34,7 @@ class KafkaDifference(Struct, frozen=True):
     fencepost: str
     why: str
     seen: Sequence[ObservedDifference] = ()
+    risk: str = ""
 
 
 @cache
@@ -46,6 +47,7 @@ def kafka_differences() -> Sequence[KafkaDifference]:
             entry["fencepost"],
             entry["why"],
             tuple(ObservedDifference(**each) for each in entry.get("seen", ())),
+            entry.get("risk", ""),
         )
         for entry in entries
     )

@@ -2,6 +2,7 @@
 #
 #   kafka, fencepost   the behavior of each
 #   why                the reason
+#   risk               how it can change the outcome of a run; without it, only details or short delays differ
 #   seen               the response fields in which `make parity` observes the difference (`*` matches any text).
 #                      It fails on a difference that no entry matches, and on an entry that matches no difference.
 #                      An entry without `seen` is not visible to clients.
@@ -34,10 +35,12 @@
 - kafka: Controllers and brokers pull the metadata log (KIP-595)
   fencepost: The Raft leader pushes it, as in the Raft paper. Brokers receive committed records over a stream
   why: Standard Raft is easier to learn
+  risk: A slow disk delays a Kafka controller's messages, and can cost it the leadership. The result says so. On slow links, the leader changes up to 3 s later than in Kafka
 
 - kafka: Brokers store the metadata log on disk
   fencepost: Brokers keep metadata in memory and fetch it again at startup
   why: The controllers have the log, and it is small
+  risk: If most controllers lose their disks, brokers keep their data and stop following them. Kafka's may exit instead. The result says so
 
 - kafka: Metadata snapshots are sent in chunks (KIP-630)
   fencepost: A snapshot is one message. Above 64 MiB, no snapshot is taken and the log is not truncated
@@ -47,8 +50,8 @@
   fencepost: Nodes use gRPC. A client that fetches with a broker's replica ID is treated as a consumer
   why: Faults can target each inter-node call by name
 
-- kafka: The voter set can change (KIP-853). An operator removes and re-adds a controller that lost its disk
-  fencepost: The voter set is fixed. Such a controller votes again once its new directory ID is committed
+- kafka: The voter set is static, or can change (KIP-853)
+  fencepost: It is static
   why: Membership changes are out of scope
   seen:
     - {api: "ApiVersions", field: "api_keys[80]", fencepost: "absent"}
@@ -56,27 +59,9 @@
     - {api: "DescribeConfigs", field: "*[controller.quorum.bootstrap.servers]*"}
     - {api: "DescribeConfigs", field: "*[controller.quorum.voters]*"}
 
-- kafka: A pending acks=all request times out when the ISR falls below `min.insync.replicas`
-  fencepost: It fails immediately with NOT_ENOUGH_REPLICAS_AFTER_APPEND
-  why: The high watermark has stopped, and the client finds out sooner
-
-- kafka: '`replica.fetch.response.max.bytes` defaults to 10 MiB'
-  fencepost: Both profiles set it to 1 MiB
-  why: That size is the fastest over gRPC
-  seen:
-    - {api: "DescribeConfigs", field: "*[replica.fetch.response.max.bytes]*"}
-
-- kafka: A follower receives a new high watermark with its next records
-  fencepost: It also receives it without records, within 25 ms
+- kafka: A follower receives a new high watermark with its next records, and lowers its own to a new leader's
+  fencepost: It also receives it without records, within 25 ms, and lowers it only by truncation
   why: Consumers see records sooner at low write rates
-
-- kafka: A restarted broker waits for its previous session to expire
-  fencepost: It does not wait after a controlled shutdown
-  why: The old process is known to be gone
-
-- kafka: After a pause, the controller fences brokers whose heartbeats it missed
-  fencepost: It first renews every broker's session
-  why: A paused controller would otherwise fence a healthy cluster
 
 - kafka: Topic, reassignment and config changes return when they are committed
   fencepost: The responding broker also applies them first, so the next request sees them
@@ -85,10 +70,6 @@
 - kafka: The active controller handles ListPartitionReassignments
   fencepost: The broker responds from its own metadata
   why: Every broker has the metadata
-
-- kafka: A reassignment that replaces another keeps the replicas added by the first until it completes
-  fencepost: Unwanted replicas are dropped immediately, unless only they have all records
-  why: KIP-455 specifies this
 
 - kafka: DescribeQuorum returns the controllers' Kafka listeners
   fencepost: It returns their gRPC addresses
@@ -102,10 +83,6 @@
   seen:
     - {api: "AlterClientQuotas", field: "*error_code", kafka: "NONE", fencepost: "INVALID_REQUEST"}
 
-- kafka: A consumer gets nothing if a batch exceeds its quota window
-  fencepost: It gets the batch after a delay
-  why: The consumer would otherwise starve
-
 - kafka: '`controller_id` in Metadata is a random broker'
   fencepost: It is the live broker with the lowest ID
   why: The same seed must give the same run
@@ -113,10 +90,12 @@
 - kafka: Metadata lists no brokers while all are fenced
   fencepost: It lists the responding broker
   why: librdkafka drops all addresses after an empty list and stalls for minutes
+  risk: A librdkafka client recovers from a complete outage sooner than with Kafka
 
 - kafka: A follower serves any consumer that uses Fetch version 11 or later (KIP-392)
   fencepost: It serves only consumers with a rack, and `kafka-replica-verification`. Others are redirected to the leader
   why: A consumer that sends no leader epoch would read stale data without noticing
+  risk: A consumer that sends no leader epoch, such as aiokafka, finds a new leader sooner than with Kafka
   seen:
     - {api: "Fetch", conversation: "fetching_what_is_not_there", kafka: "NONE", fencepost: "NOT_LEADER_OR_FOLLOWER"}
     - {api: "Fetch", conversation: "fetching_what_is_not_there", field: "*partitions[0].high_watermark", fencepost: "-1"}
@@ -138,21 +117,18 @@
   fencepost: It is removed immediately
   why: No reader still uses it
 
-- kafka: Creating `__consumer_offsets` fails with fewer brokers than `offsets.topic.replication.factor`
-  fencepost: It gets one replica per broker
+- kafka: Creating an internal topic fails with fewer brokers than its replication factor, which defaults to 3
+  fencepost: Unless the config is set, the topic gets one replica per broker
   why: Groups must work on a single broker
+  risk: With one or two brokers and default configs, Kafka has no groups or transactions at all
 
 - kafka: The first FindCoordinator returns COORDINATOR_NOT_AVAILABLE while the topic is created
   fencepost: It waits for the topic
   why: The client's first attempt succeeds
 
-- kafka: OffsetFetch returns the last replicated offsets while newer commits are pending
-  fencepost: It waits for pending commits
-  why: A returned offset can never be lost
-
-- kafka: A paused or partitioned coordinator returns stale offsets until it learns that it was replaced
-  fencepost: After a session without heartbeat responses, OffsetFetch waits for the controller, and returns NOT_COORDINATOR after `offsets.commit.timeout.ms`. A broker is unfenced only after it has caught up with its own fencing
-  why: A stale offset causes duplicate processing
+- kafka: OffsetFetch without `require_stable` returns the last replicated offsets while newer commits are pending
+  fencepost: It waits for them, as it does for consumers in both
+  why: A coordinator keeps only its latest state
 
 - kafka: With `group.protocol=consumer`, regular expressions are resolved in the background, within ten minutes
   fencepost: They are resolved at the next heartbeat after topics or ACLs change
@@ -192,10 +168,12 @@
 - kafka: A share session ends with its connection, which releases unacknowledged records
   fencepost: It ends when the member closes it; otherwise records are released when their locks expire. At the session limit, a session idle for `group.share.max.session.timeout.ms` is evicted
   why: A member can continue after a connection fault
+  risk: After a consumer crashes, Kafka redelivers its records sooner. The result says so
 
 - kafka: If a log loses records that a share group has read, the group stalls until the log reaches its old length
   fencepost: The group continues at the new end of the log
   why: Truncation should not stall a group
+  risk: After an unclean election, a share group gets records that it would miss in Kafka
 
 - kafka: A share group's initial offset and isolation level are group configs only
   fencepost: '`group.share.auto.offset.reset` and `group.share.isolation.level` set cluster-wide defaults'
@@ -254,14 +232,38 @@
   fencepost: In the simulator it can undo unsynced writes and replacements of small files; other operations are durable immediately
   why: This matches a journaling file system
 
-- kafka: With an empty ISR and ELR, the last leader is elected when it returns, even if it lost records
-  fencepost: The replica with the most complete log is elected. A log that lost synced data is not
-  why: One damaged file should not lose records that other replicas have
-
 - kafka: '`-stray` directories remain until an operator removes them'
   fencepost: They are removed after seven days
   why: They would fill a laptop's disk
 
-- kafka: Reading a corrupt batch fails until an operator intervenes
-  fencepost: Another ISR member becomes leader, and the replica fetches the batch again
-  why: One damaged file should not lose records that other replicas have
+- kafka: Retention first runs 30 s after a broker starts (`log.initial.task.delay.ms`)
+  fencepost: Unless that config is set, it first runs after `log.retention.check.interval.ms` if that is shorter
+  why: A test cluster is only seconds old
+  risk: Records can be deleted up to 30 s sooner. The result says so
+
+- kafka: A broker sends corrupt batches unchecked, and may not start with a corrupt checkpoint
+  fencepost: A read of a corrupt batch fails with CORRUPT_MESSAGE. Indexes and checkpoints are rebuilt
+  why: The file formats differ in their details
+  risk: After `damage`, `bit-rot` or `disk-misread`, Kafka may fail in another way. The result says so
+
+- kafka: A broker needs several seconds to start, and more to recover large logs
+  fencepost: It starts at once
+  why: The time depends on the machine and the data
+  risk: Outages are shorter. Add the start-up time that you measured to the fault's duration
+
+- kafka: A producer snapshot has each producer's last batch
+  fencepost: It has the last five
+  why: A retry is recognized in the same way before and after a restart
+  risk: If several responses are lost and the same broker leads again after a restart, Kafka rejects the older retries
+
+- kafka: A connection handles one request at a time
+  fencepost: A Produce request is appended while the previous one waits for followers, as long as such waits are below 100 ms
+  why: Throughput would otherwise be much lower than Kafka's
+
+- kafka: Sessions are checked eight times per `broker.session.timeout.ms`, and a controlled shutdown is approved at a regular heartbeat
+  fencepost: A broker is fenced when its session expires, and repeats its shutdown request every 50 ms
+  why: Kafka's extra delay is at most a few seconds, and varies from run to run
+
+- kafka: A follower that learns of an election before its new leader waits `replica.fetch.backoff.ms`
+  fencepost: It retries once after 50 ms
+  why: In Kafka, this race delays only some elections

@@ -43,10 +43,6 @@ class QuotaSensor:
         """Undo the last charge, for a response that is not sent."""
         self._rate.record(-size_bytes, now_ms)
 
-    def is_idle(self, now_ms: int) -> bool:
-        """Whether no bytes are recorded. A fetch that exceeds the quota even then would be throttled forever."""
-        return self._rate.amount(now_ms) <= 0
-
 
 class ClientQuotas:
     """A broker's client quotas, from the metadata (Kafka: `ClientQuotaManager`)."""

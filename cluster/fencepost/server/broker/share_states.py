@@ -19,7 +19,6 @@ from fencepost.server.broker.transaction_coordinator import PeerPort
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.share import RecordState, SharePartitionKey, ShareShard, ShareState, StateBatch
 
-CALL_TIMEOUT_MS = 10_000
 TIMEOUT_MS = 15_000
 """How long to retry: longer than a coordinator election, and shorter than the clients' request timeout."""
 
@@ -121,7 +120,9 @@ async def _call_coordinator(
     if coordinator is None:
         raise KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     broker, _ = coordinator
-    response = await context.peers.call(broker, method, request, timeout_ms=CALL_TIMEOUT_MS)
+    response = await context.peers.call(
+        broker, method, request, timeout_ms=context.configs.integer("request.timeout.ms")
+    )
     if response.error_code != ErrorCode.NONE:
         raise KafkaError(ErrorCode(response.error_code))
     return _state(response.state)

@@ -77,7 +77,7 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
             "transaction.abort.timed.out.transaction.cleanup.interval.ms"
         )
         self._expiry_interval_ms = host.configs.integer("transaction.remove.expired.transaction.cleanup.interval.ms")
-        self._call_timeout_ms = host.configs.integer("broker.session.timeout.ms")
+        self._call_timeout_ms = host.configs.integer("request.timeout.ms")
 
     # --- requests ---------------------------------------------------------------------------------
 

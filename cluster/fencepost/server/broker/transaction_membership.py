@@ -17,10 +17,6 @@ from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import TRANSACTION_STATE
 from fencepost.server.replication import Partition
 
-RETRY_MS = 20
-RETRIES = 5
-"""Retries while the previous transaction's markers are written (`add.partitions.to.txn.retry.backoff.max.ms`: 100)."""
-
 COORDINATOR_UNAVAILABLE_ERRORS = (
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -47,11 +43,15 @@ async def admit(
 
     Return the coordinator's error for each partition, or NONE. The caller must append without awaiting anything first.
     """
+    retry_until_ms = context.clock.monotonic_ms() + context.configs.integer(
+        "add.partitions.to.txn.retry.backoff.max.ms"
+    )
     errors = await _admit_once(context, transactional_id, producer, partitions, adds)
-    for _ in range(RETRIES if adds else 0):
-        if ErrorCode.CONCURRENT_TRANSACTIONS not in errors.values():
-            break
-        await asyncio.sleep(RETRY_MS / 1000)
+    # The previous transaction's markers are still being written.
+    while (
+        adds and ErrorCode.CONCURRENT_TRANSACTIONS in errors.values() and context.clock.monotonic_ms() < retry_until_ms
+    ):
+        await asyncio.sleep(context.configs.integer("add.partitions.to.txn.retry.backoff.ms") / 1000)
         errors = await _admit_once(context, transactional_id, producer, partitions, adds)
     return errors
 
@@ -102,7 +102,7 @@ async def _call_coordinator(
     state = image.topics[TRANSACTION_STATE.name].partitions[number]
     if not state.has_leader:
         return dict.fromkeys(partitions, ErrorCode.COORDINATOR_NOT_AVAILABLE)
-    timeout_ms = context.configs.integer("broker.session.timeout.ms")
+    timeout_ms = context.configs.integer("request.timeout.ms")
     try:
         response = await context.peers.call(NodeId(state.leader), "AddPartitions", request, timeout_ms=timeout_ms)
     except KafkaError as error:

@@ -56,8 +56,8 @@ def register_broker(
     """Register a broker in the fenced state. Raises KafkaError with Kafka's error code if it is rejected.
 
     The broker epoch is the offset of the record, so it is unique and increasing. A new incarnation is rejected while
-    the previous one's session is valid, because that process may still be alive. The exception is a previous
-    incarnation in controlled shutdown, which no longer leads any partition.
+    the previous one's session is valid, because that process may still be alive. That holds even after a
+    controlled shutdown. A repeated request of the same incarnation keeps its epoch.
     """
     if request.cluster_id != image.cluster_id:
         raise KafkaError(
@@ -72,13 +72,13 @@ def register_broker(
     is_same_incarnation = existing is not None and existing.incarnation_id == incarnation_id
     records: Records = ()
     if existing is not None and not is_same_incarnation:
-        if not existing.in_controlled_shutdown and sessions.is_valid(broker_id, existing.broker_epoch, now_ms):
+        if sessions.is_valid(broker_id, existing.broker_epoch, now_ms):
             raise KafkaError(
                 ErrorCode.DUPLICATE_BROKER_REGISTRATION,
                 f"another process is registered as broker {broker_id}; if it is gone, its session ends soon",
             )
         records = _remove_previous_incarnation(image, configs, existing, request)
-    broker_epoch = image.offset + 1
+    broker_epoch = existing.broker_epoch if existing is not None and is_same_incarnation else image.offset + 1
     registration = BrokerRegistration(
         broker_id=broker_id,
         incarnation_id=incarnation_id,
@@ -101,9 +101,9 @@ def _remove_previous_incarnation(
 ) -> Records:
     """Remove the broker's previous incarnation from ISRs, and from the ELR wherever it may have lost records.
 
-    The shutdown was clean if the broker reports its previous epoch (KIP-966). In either case, it also lists the logs
-    that lost records. With ELR disabled, the last replica may lead despite losing unflushed records, as in Kafka, but
-    not if it lost flushed records.
+    The shutdown was clean if the broker reports its previous epoch (KIP-966). With the safeguards, it also lists the
+    logs that lost records. With ELR disabled, the last replica may lead despite losing unflushed records, but not
+    if it reports that it lost flushed records.
     """
     has_elr = elr_is_enabled(image, configs)
     is_unclean = has_elr and request.previous_broker_epoch != existing.broker_epoch
@@ -165,11 +165,8 @@ def _next_state(
     if current is BrokerControlState.FENCED:
         if request.want_shut_down:
             return BrokerControlState.SHUTDOWN_NOW
-        # Unfence only after the broker has replayed its own registration, and so all its earlier assignments. It must
-        # also have replayed the record that fenced it. Otherwise a broker that resumes from a pause would take the
-        # response as confirmation that it is still a leader and coordinator.
-        needed_offset = max(broker.broker_epoch, sessions.fenced_offset(broker.broker_id))
-        is_ready = not request.want_fence and request.current_metadata_offset >= needed_offset
+        # Unfence only after the broker has replayed its own registration, and so all its earlier assignments.
+        is_ready = not request.want_fence and request.current_metadata_offset >= broker.broker_epoch
         return BrokerControlState.UNFENCED if is_ready else BrokerControlState.FENCED
     if current is BrokerControlState.UNFENCED:
         if request.want_fence:

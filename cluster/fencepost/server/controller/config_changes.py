@@ -252,7 +252,7 @@ def _partition_changes(image: MetadataImage, configs: Configs, records: Records)
 def _clear_elr(image: MetadataImage, topics: Iterable[str]) -> Records:
     """Clear the ELR, which is valid only for the `min.insync.replicas` that it was built under.
 
-    Unlike Kafka, this keeps the ELR of a leaderless partition, whose members can still be elected without data loss.
+    As in Kafka, a leaderless partition also loses its last known leader, and then needs an unclean election.
     """
     return tuple(
         pb.MetadataRecord(
@@ -260,9 +260,10 @@ def _clear_elr(image: MetadataImage, topics: Iterable[str]) -> Records:
                 topic_id=partition.topic_id.bytes,
                 partition_id=number,
                 eligible_leader_replicas=pb.Replicas(),
+                last_known_elr=pb.Replicas(),
             )
         )
         for topic in topics
         for number, partition in enumerate(image.topics[topic].partitions)
-        if partition.has_leader and partition.eligible_leader_replicas
+        if partition.eligible_leader_replicas or partition.last_known_elr
     )

@@ -2,9 +2,9 @@
 
 1. The leader comes from the ISR or, if that is empty, from the ELR: replicas that left when the ISR was below
    `min.insync.replicas`, so that nothing was committed without them. Both elections are clean.
-2. If both are empty, the replicas' logs are compared first (`recovery`).
-3. Any other election is unclean, and needs `unclean.leader.election.enable` or an operator. It prefers the last known
-   leader.
+2. If both are empty, the last known leader is elected when it returns, even if it has lost records. With the
+   safeguards, the replicas' logs are compared instead (`recovery`).
+3. Any other replica needs `unclean.leader.election.enable` or an operator.
 4. An unclean leader is the only ISR member, and replicas with longer logs truncate.
 
 For example, with replicas [1, 2, 3] and `min.insync.replicas=2`:
@@ -36,7 +36,7 @@ class Election(Enum):
     """Elect the first replica if it is in the ISR."""
 
     CLEAN = 1
-    """Keep the current leader if it is still valid. Otherwise elect a replica that has every committed record."""
+    """Keep the current leader if it is still valid. Otherwise elect from the ISR, the ELR or the last known leader."""
 
     UNCLEAN = 2
     """Like CLEAN, but fall back to any active replica."""
@@ -74,8 +74,6 @@ def elect(state: ElectionState, election: Election, may_lead: Callable[[NodeId],
     for node in state.replicas:
         if is_clean(node):
             return ElectionResult(node)
-    if election is Election.CLEAN:
-        return ElectionResult(NO_NODE)
     if _can_elect_last_known_leader(state) and may_lead(state.last_known_elr[0]):
         return ElectionResult(state.last_known_elr[0], is_unclean=True)
     if election is Election.UNCLEAN:

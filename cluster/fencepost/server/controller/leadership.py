@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import cache
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.rpc.controller_pb2 import LostLog
@@ -35,6 +35,7 @@ def rules_for(
         min_isr=settings.integer("min.insync.replicas"),
         elr_enabled=elr_is_enabled(image, configs),
         lost=lost,
+        compares_logs=configs.flag(SAFEGUARDS),
     )
 
 

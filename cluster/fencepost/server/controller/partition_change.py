@@ -29,6 +29,8 @@ class ChangeRules(Struct, frozen=True):
     min_isr: int
     elr_enabled: bool
     lost: Nodes = ()
+    compares_logs: bool = False
+    """Whether `recovery` chooses the leader when the ISR and the ELR are empty, instead of the last known leader."""
 
 
 def change_partition(
@@ -42,7 +44,7 @@ def change_partition(
 ) -> pb.MetadataRecord | None:
     """Return the record that sets this ISR, or None if nothing changes.
 
-    The record also elects a leader if needed, and completes a reassignment whose required replicas are in the ISR.
+    The record also elects a leader if needed, and completes a reassignment whose target replicas are in the ISR.
     """
     isr = partition.isr if isr is None else isr
     assignment = maybe_complete_reassignment(Assignment.of(partition) if assignment is None else assignment, isr)
@@ -52,13 +54,11 @@ def change_partition(
     if rules.elr_enabled:
         candidates = (*partition.isr, *partition.eligible_leader_replicas)
         elr = eligible_leader_replicas(reassigned.replicas, candidates, isr, rules.min_isr, rules.lost)
-    election_state = ElectionState(reassigned.replicas, isr, elr, reassigned.last_known_elr, partition.leader)
+    defers_to_recovery = rules.compares_logs and rules.election is not Election.UNCLEAN
+    last_known = () if defers_to_recovery else reassigned.last_known_elr
+    election_state = ElectionState(reassigned.replicas, isr, elr, last_known, partition.leader)
     elected = elect(election_state, rules.election, rules.may_lead)
     isr, elr = _after_election(reassigned, rules, elected, isr, elr)
-    if elected.leader != NO_NODE and maybe_complete_reassignment(assignment, isr) is not assignment:
-        # The election reset the ISR to the new leader, which is the only replica that the reassignment needs.
-        reassigned = _with_assignment(partition, maybe_complete_reassignment(assignment, isr), rules)
-        elr = eligible_leader_replicas(reassigned.replicas, elr, isr, rules.min_isr)
     recovery = partition.leader_recovery_state if leader_recovery_state is None else leader_recovery_state
     if elected.is_unclean:
         recovery = RECOVERING

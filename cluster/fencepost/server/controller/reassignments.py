@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections import Counter
 
+from msgspec.structs import replace
+
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId, TopicPartition
@@ -66,22 +68,21 @@ def _alter_one(
             ErrorCode.INVALID_REPLICATION_FACTOR,
             f"The replication factor is changed from {len(current.target)} to {len(target)}.",
         )
-    most_complete = partition.isr or partition.eligible_leader_replicas or partition.last_known_elr
-    assignment = start_reassignment(current, target, most_complete)
+    assignment = start_reassignment(current, target)
+    rules = replace(rules, election=Election.CLEAN)
     return change_partition(key.partition, partition, rules, assignment=assignment)
 
 
 def _cancel_reassignment(
     key: TopicPartition, partition: PartitionState, rules: ChangeRules
 ) -> pb.MetadataRecord | None:
-    """Drop the replicas being added. Raises KafkaError if no remaining replica has every committed record."""
+    """Drop the replicas being added. Raises KafkaError if that needs an unclean election that is not enabled."""
     current = Assignment.of(partition)
     if not current.is_reassigning:
         raise KafkaError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, "No partition reassignment is in progress.")
     original = current.original
     isr = tuple(node for node in partition.isr if node in original)
-    eligible = (*isr, *(node for node in partition.eligible_leader_replicas if node in original))
-    if not eligible:
+    if not isr:
         _check_unclean(key, original, rules)
     return change_partition(key.partition, partition, rules, isr=isr, assignment=Assignment(original))
 

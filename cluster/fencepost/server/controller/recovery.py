@@ -1,7 +1,7 @@
-"""Unclean recovery (KIP-966): elects a leader when both the ISR and the ELR are empty.
+"""A safeguard that elects a leader when both the ISR and the ELR are empty, like KIP-966's planned unclean recovery.
 
-Brokers report their logs in heartbeats, and the most complete log wins once all replicas have reported. As in Kafka,
-the last leader may return without the others, but only after a wait: they may be restarting too, and its own log may be
+Brokers report their logs in heartbeats, and the most complete log wins once all replicas have reported. The last
+leader may return without the others, but only after a wait: they may be restarting too, and its own log may be
 the damaged one.
 
 If a log has lost synced data, it may have held the only copy of committed records. The partition then stays offline

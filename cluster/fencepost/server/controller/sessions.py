@@ -29,7 +29,6 @@ class BrokerSessions:
     def __init__(self, timeout_ms: int) -> None:
         self._timeout_ms = timeout_ms
         self._sessions: dict[NodeId, Session] = {}
-        self._fenced_offsets: dict[NodeId, int] = {}
         self._restarted_ms = 0
 
     def restart(self, image: MetadataImage, now_ms: int) -> None:
@@ -47,8 +46,6 @@ class BrokerSessions:
             for broker in image.brokers.values()
             if not broker.fenced
         }
-        # The offsets at which they were fenced are unknown, so use the current offset as an upper bound.
-        self._fenced_offsets = {broker.broker_id: image.offset for broker in image.brokers.values() if broker.fenced}
 
     def touch(self, broker_id: NodeId, broker_epoch: int, now_ms: int, metadata_offset: int = 0) -> None:
         """Renew a session after a registration or a heartbeat."""
@@ -58,21 +55,9 @@ class BrokerSessions:
         else:
             self._sessions[broker_id] = replace(session, last_contact_ms=now_ms, metadata_offset=metadata_offset)
 
-    def fence(self, broker_id: NodeId, offset: int) -> None:
-        """Record the metadata offset at which a broker was fenced."""
-        self._fenced_offsets[broker_id] = offset
-
-    def fenced_offset(self, broker_id: NodeId) -> int:
-        """Return the offset at which a broker was last fenced, or 0 if it never was."""
-        return self._fenced_offsets.get(broker_id, 0)
-
     def begin_shutdown(self, broker_id: NodeId, offset: int) -> None:
         """Record the metadata offset at which a broker's controlled shutdown began."""
         self._sessions[broker_id] = replace(self._sessions[broker_id], shutdown_offset=offset)
-
-    def end(self, broker_id: NodeId) -> None:
-        """End a session after a shutdown, so that the next incarnation need not wait for it to expire."""
-        self._sessions.pop(broker_id, None)
 
     def is_valid(self, broker_id: NodeId, broker_epoch: int, now_ms: int) -> bool:
         """Whether this registration made contact within the session timeout."""
@@ -105,13 +90,6 @@ class BrokerSessions:
         """Return the lowest metadata offset that these brokers have reported, or None if there are no brokers."""
         offsets = [self._sessions[node].metadata_offset if node in self._sessions else 0 for node in broker_ids]
         return min(offsets, default=None)
-
-    def was_paused(self, wake_ms: int, now_ms: int) -> bool:
-        """Whether the timer for `wake_ms` fired so late that this controller's process must have been paused.
-
-        A paused controller misses all heartbeats. Fencing the brokers for that would take the cluster down.
-        """
-        return now_ms - wake_ms > self._timeout_ms // 2
 
     def expired(self, image: MetadataImage, now_ms: int) -> tuple[NodeId, ...]:
         """Return the unfenced brokers whose sessions have expired, in order of broker ID."""

@@ -173,7 +173,9 @@ class _ImageBuilder:
     def register_broker(self, record: pb.MetadataRecord) -> None:
         broker = read_broker(record.register_broker)
         existing = self._open_brokers().get(broker.broker_id)
-        assert existing is None or existing.broker_epoch < broker.broker_epoch, "the broker epoch must increase"
+        if existing is not None:
+            is_retry = (existing.incarnation_id, existing.broker_epoch) == (broker.incarnation_id, broker.broker_epoch)
+            assert is_retry or existing.broker_epoch < broker.broker_epoch, "the broker epoch must increase"
         self._open_brokers()[broker.broker_id] = broker
 
     def broker_registration_change(self, record: pb.MetadataRecord) -> None:

@@ -63,8 +63,6 @@ class MetadataQuorum(Protocol):
     def commit_index(self) -> int: ...
     @property
     def last_index(self) -> int: ...
-    @property
-    def doubt_ms(self) -> int: ...
     def propose(self, data: bytes) -> asyncio.Future[int]: ...
     def entries(self, first_index: int, max_bytes: int) -> tuple[Entry, ...] | None: ...
     def term_at(self, index: int) -> int | None: ...
@@ -138,20 +136,23 @@ class ActiveController:
         broker_id = NodeId(request.broker_id)
         now_ms = self._runtime.clock.monotonic_ms()
         result, next_state = heartbeat(self._speculative, self._configs, self.sessions, request)
-        result.reply.doubt_ms = self.quorum.doubt_ms
         proposal = self._propose(result.records) if result.records else self._last_proposal
         self.sessions.touch(broker_id, request.broker_epoch, now_ms, request.current_metadata_offset)
         if next_state is BrokerControlState.CONTROLLED_SHUTDOWN and result.records:
             self.sessions.begin_shutdown(broker_id, self._speculative.offset)
-        elif next_state is BrokerControlState.SHUTDOWN_NOW:
-            self.sessions.end(broker_id)
         if request.damaged:
             replaced = remove_corrupt_replicas(self._speculative, self._configs, broker_id, request.damaged)
-            proposal = self._propose(replaced) if replaced else proposal
+            if replaced:
+                _logger.warning("safeguard: broker %d leaves the ISR of %d corrupt logs", broker_id, len(replaced))
+                proposal = self._propose(replaced)
         if request.leaderless:
             leaderless = self._replica_logs.record_reports(request)
             recovered = self._replica_logs.recover(self._speculative, self._configs, leaderless, now_ms)
-            proposal = self._propose(recovered) if recovered else proposal
+            if recovered:
+                _logger.warning(
+                    "safeguard: %d partitions get the replica with the longest log as leader", len(recovered)
+                )
+                proposal = self._propose(recovered)
         self._arm_fencing()
         await self._wait_for_commit(proposal)
         return result.reply
@@ -262,17 +263,15 @@ class ActiveController:
             # Avoid a busy loop: during a leadership transfer, proposals are rejected and the session stays expired.
             wake_ms = max(deadline_ms, now_ms + _FENCING_DELAY_MIN_MS)
             loop = asyncio.get_running_loop()
-            self._fencing_timer = loop.call_later((wake_ms - now_ms) / 1000, self._fence_expired, wake_ms)
+            self._fencing_timer = loop.call_later((wake_ms - now_ms) / 1000, self._fence_expired)
 
-    def _fence_expired(self, wake_ms: int) -> None:
+    def _fence_expired(self) -> None:
+        """Fence one broker at a time, as Kafka does, so that heartbeats that queued up during a pause still count."""
         self._fencing_timer = None
         now_ms = self._runtime.clock.monotonic_ms()
-        if self.sessions.was_paused(wake_ms, now_ms):
-            self.sessions.restart(self._speculative, now_ms)
-        for broker_id in self.sessions.expired(self._speculative, now_ms):
+        for broker_id in self.sessions.expired(self._speculative, now_ms)[:1]:
             _logger.info("fencing broker %d: no heartbeat within broker.session.timeout.ms", broker_id)
             self._propose(fence_broker(self._speculative, self._configs, broker_id))
-            self.sessions.fence(broker_id, self._speculative.offset)
         self._arm_fencing()
 
     def _arm_balancing(self) -> None:

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from enum import Enum
-from typing import Protocol
+from typing import Any, Protocol
 from uuid import UUID
 
-from fencepost.base.config.configs import Configs
-from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.config.configs import SAFEGUARDS, Configs
+from fencepost.base.errors import ErrorCode, KafkaError, NodeHalted
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.security.listeners import Listener
 from fencepost.base.trace.events import NodeReady
 from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
-from fencepost.server.node.condition import Condition
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_client import ControllerClient
 from fencepost.server.node.metadata_follower import MetadataFollower
@@ -25,7 +25,9 @@ CLEAN_SHUTDOWN_FILE = ".kafka_cleanshutdown"
 """Exists while a broker is down after a clean shutdown, and holds its last broker epoch. Kafka uses the same name."""
 
 _RETRY_MS = 50
-"""The retry interval while the previous incarnation's session is valid, or while awaiting unfencing or shutdown."""
+"""The heartbeat interval while awaiting the first unfencing, or approval to shut down."""
+
+_logger = logging.getLogger(__name__)
 
 
 class BrokerState(Enum):
@@ -42,22 +44,16 @@ class BrokerState(Enum):
 TRANSITIONS: Mapping[BrokerState, tuple[BrokerState, ...]] = {
     BrokerState.NOT_RUNNING: (BrokerState.STARTING, BrokerState.SHUTTING_DOWN),
     BrokerState.STARTING: (BrokerState.RECOVERY, BrokerState.PENDING_CONTROLLED_SHUTDOWN),
-    BrokerState.RECOVERY: (
-        BrokerState.STARTING,
-        BrokerState.RUNNING,
-        BrokerState.PENDING_CONTROLLED_SHUTDOWN,
-    ),
-    BrokerState.RUNNING: (BrokerState.STARTING, BrokerState.PENDING_CONTROLLED_SHUTDOWN),
+    BrokerState.RECOVERY: (BrokerState.RUNNING, BrokerState.PENDING_CONTROLLED_SHUTDOWN),
+    BrokerState.RUNNING: (BrokerState.PENDING_CONTROLLED_SHUTDOWN,),
     BrokerState.PENDING_CONTROLLED_SHUTDOWN: (BrokerState.SHUTTING_DOWN,),
     BrokerState.SHUTTING_DOWN: (),
 }
 """STARTING: not registered. RECOVERY: registered and fenced. RUNNING: unfenced at least once."""
 
-_REGISTRATION_LOST = (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.BROKER_ID_NOT_REGISTERED)
-
 
 class LocalLogs(Protocol):
-    """The log state that a broker reports to the controller (`fencepost.server.replication.Replicas`)."""
+    """The log state that a broker reports to the controller if the safeguards are enabled (`Replicas`)."""
 
     def lost_logs(self) -> Sequence[rpc.LostLog]:
         """Return the logs that were missing records at startup."""
@@ -90,44 +86,39 @@ class BrokerLifecycle:
         self._runtime = runtime
         self._client = client
         self._follower = follower
-        self._logs = logs
+        self._logs = logs if configs.flag(SAFEGUARDS) else None
         self._interval_ms = configs.integer("broker.heartbeat.interval.ms")
-        self._session_timeout_ms = configs.integer("broker.session.timeout.ms")
+        self._registration_timeout_ms = configs.integer("initial.broker.registration.timeout.ms")
+        self._shutdown_timeout_ms = configs.integer("fencepost.controlled.shutdown.timeout.ms")
         self._previous_broker_epoch = self._take_clean_shutdown_epoch()
+        self.had_clean_shutdown = self._previous_broker_epoch != NO_EPOCH
         self._wants_shut_down = False
         self._wake = asyncio.Event()
         self._may_stop = asyncio.Event()
         self._shutdown_approved = False
-        self._session_start_ms: int | None = None
-        self._heartbeat_succeeded = Condition()
-
-    def may_be_fenced(self) -> bool:
-        """Whether this broker's session may have expired, so that the controller may have replaced it as a leader.
-
-        Responses can be delayed, so the session is measured from when the last successful heartbeat was sent. It starts
-        earlier still if the responding controller may already have had a successor that missed the heartbeat.
-        """
-        now_ms = self._runtime.clock.monotonic_ms()
-        return self._session_start_ms is None or now_ms - self._session_start_ms >= self._session_timeout_ms
-
-    async def wait_for_heartbeat(self, timeout_ms: int) -> bool:
-        """Wait for the next heartbeat response that reports this broker as unfenced. Return False on timeout."""
-        return await self._heartbeat_succeeded.wait(timeout_ms)
 
     async def run(self, start_listeners: Callable[[], Awaitable[None]]) -> None:
         """Register and send heartbeats until the broker may shut down, or until cancelled.
 
         The listeners start after registration. Until then the metadata refers to the previous incarnation, and this one
-        could only reject requests. Raises KafkaError for a fatal registration error, such as INCONSISTENT_CLUSTER_ID.
+        could only reject requests. Raises NodeHalted if registration times out, and KafkaError for a fatal
+        registration error, such as INCONSISTENT_CLUSTER_ID.
         """
         self._transition(BrokerState.STARTING)
-        await self._register()
+        try:
+            async with asyncio.timeout(self._registration_timeout_ms / 1000):
+                await self._wait_for_controller()
+                await self._register()
+        except TimeoutError:
+            raise NodeHalted(
+                ErrorCode.REQUEST_TIMED_OUT,
+                f"broker {self._config.node_id} could not register within initial.broker.registration.timeout.ms "
+                f"({self._registration_timeout_ms}). Start it again when it can reach an active controller",
+            ) from None
+        # Start heartbeats even if the metadata fetch is stuck. They report the current metadata offset.
+        await self._follower.when(lambda image: image.offset >= self.broker_epoch, timeout_ms=self._interval_ms)
         await start_listeners()
-        while True:
-            await self._heartbeat_loop()
-            if self._may_stop.is_set():
-                return
-            await self._register()
+        await self._heartbeat_loop()
 
     def heartbeat_now(self) -> None:
         """Send the next heartbeat immediately."""
@@ -140,7 +131,7 @@ class BrokerLifecycle:
     async def controlled_shutdown(self) -> bool:
         """Move all leaderships to other brokers, and return whether the controller approved the shutdown.
 
-        Waits at most two session timeouts, since no leadership can move without a controller. `run` returns if the
+        The broker keeps serving while it waits, for five minutes if there is no controller. `run` returns if the
         shutdown was approved; otherwise the caller must cancel it.
         """
         self._wants_shut_down = True
@@ -150,7 +141,7 @@ class BrokerLifecycle:
         self._wake.set()
         if was_registered:
             try:
-                async with asyncio.timeout(2 * self._session_timeout_ms / 1000):
+                async with asyncio.timeout(self._shutdown_timeout_ms / 1000):
                     await self._may_stop.wait()
             except TimeoutError:
                 pass  # shut down without approval
@@ -183,8 +174,13 @@ class BrokerLifecycle:
 
     # --- registration
 
+    async def _wait_for_controller(self) -> None:
+        while not await self._follower.when(lambda image: image.offset > 0, timeout_ms=5 * self._interval_ms):
+            voters = ",".join(f"{voter.node_id}@{voter.host}:{voter.rpc_port}" for voter in self._config.voters)
+            _logger.warning("%s waits for an active controller; its voters are %s", self._config.name, voters)
+
     async def _register(self) -> None:
-        """Retry registration until it succeeds, then wait for the record to appear in the local metadata."""
+        """Retry registration every heartbeat interval until it succeeds."""
         main, *others = [_advertised(self._config, listener) for listener in self._config.kafka_listeners]
         request = rpc.RegisterBrokerRequest(
             cluster_id=self._config.cluster_id,
@@ -198,33 +194,31 @@ class BrokerLifecycle:
             lost_logs=None if self._logs is None else self._logs.lost_logs(),
         )
         while not self._may_stop.is_set():
-            try:
-                reply = await self._client.call("RegisterBroker", request, timeout_ms=self._session_timeout_ms)
-            except KafkaError:
-                continue  # no active controller yet; the call has already backed off
-            code = ErrorCode(reply.status.error_code)
+            reply = await self._call("RegisterBroker", request)
+            code = None if reply is None else ErrorCode(reply.status.error_code)
             if code is ErrorCode.NONE:
-                self.broker_epoch = reply.broker_epoch
-                # If this process registers again, it has lost no data.
-                self._previous_broker_epoch = reply.broker_epoch
+                self.broker_epoch = self._previous_broker_epoch = reply.broker_epoch
                 break
-            if code is not ErrorCode.DUPLICATE_BROKER_REGISTRATION:
+            if code is not None and code is not ErrorCode.DUPLICATE_BROKER_REGISTRATION:
                 raise KafkaError(code, reply.status.error_message)
-            await asyncio.sleep(min(_RETRY_MS, self._interval_ms) / 1000)
+            await asyncio.sleep(self._interval_ms / 1000)
         if self.state is BrokerState.STARTING:
             self._transition(BrokerState.RECOVERY)
-        # Start heartbeats even if the metadata fetch is stuck. They report the current metadata offset.
-        await self._follower.when(
-            lambda image: image.offset >= self.broker_epoch, timeout_ms=min(self._interval_ms, self._session_timeout_ms)
-        )
+
+    async def _call(self, method: str, request: Any) -> Any:
+        """Return the controller's response, or None if there is none within a heartbeat interval, as in Kafka."""
+        try:
+            return await self._client.call(method, request, timeout_ms=self._interval_ms)
+        except KafkaError as error:
+            _logger.debug("%s", error)
+            return None
 
     # --- heartbeats
 
     async def _heartbeat_loop(self) -> None:
-        """Send heartbeats until this process may stop or must register again."""
+        """Send heartbeats until this process may stop. As in Kafka, only a restart repairs a lost registration."""
         while not self._may_stop.is_set():
             self._wake.clear()
-            began_ms = self._runtime.clock.monotonic_ms()
             request = rpc.BrokerHeartbeatRequest(
                 broker_id=self._config.node_id,
                 broker_epoch=self.broker_epoch,
@@ -233,25 +227,17 @@ class BrokerLifecycle:
                 leaderless=None if self._logs is None else self._logs.leaderless_logs(),
                 damaged=None if self._logs is None else self._logs.damaged_logs(),
             )
-            try:
-                reply = await self._client.call(
-                    "BrokerHeartbeat", request, timeout_ms=max(self._session_timeout_ms // 2, 1)
-                )
-            except KafkaError:
-                continue  # no active controller; the call has already backed off
-            code = ErrorCode(reply.status.error_code)
-            if code in _REGISTRATION_LOST:
-                if self.state in (BrokerState.RECOVERY, BrokerState.RUNNING):
-                    self._transition(BrokerState.STARTING)
-                return
-            if code is ErrorCode.NONE:
-                self._on_heartbeat_response(reply, began_ms)
-            await self._wait_for_next_heartbeat(reply, began_ms)
+            reply = await self._call("BrokerHeartbeat", request)
+            interval_ms = self._interval_ms
+            if reply is not None and reply.status.error_code != ErrorCode.NONE:
+                _logger.warning("the heartbeat was rejected: %s. Restart this broker", reply.status.error_message)
+            elif reply is not None:
+                self._on_heartbeat_response(reply)
+                if self.state is not BrokerState.RUNNING:
+                    interval_ms = min(_RETRY_MS, interval_ms)
+            await self._wait_for_next_heartbeat(interval_ms)
 
-    def _on_heartbeat_response(self, reply: rpc.BrokerHeartbeatReply, sent_ms: int) -> None:
-        self._session_start_ms = None if reply.is_fenced else sent_ms - reply.doubt_ms
-        if not reply.is_fenced:
-            self._heartbeat_succeeded.notify_all()
+    def _on_heartbeat_response(self, reply: rpc.BrokerHeartbeatReply) -> None:
         if reply.should_shut_down:
             self._shutdown_approved = True
             self._may_stop.set()
@@ -261,14 +247,10 @@ class BrokerLifecycle:
             if self._runtime.tracer.enabled:
                 self._runtime.tracer.emit(NodeReady(self.broker_epoch))
 
-    async def _wait_for_next_heartbeat(self, reply: rpc.BrokerHeartbeatReply, began_ms: int) -> None:
-        """Sleep until the next heartbeat. The interval is shorter while waiting to be unfenced or to shut down."""
+    async def _wait_for_next_heartbeat(self, interval_ms: int) -> None:
         if self._may_stop.is_set():
             return
-        is_waiting = reply.is_fenced or self._wants_shut_down
-        interval_ms = min(_RETRY_MS, self._interval_ms) if is_waiting else self._interval_ms
-        remaining_ms = began_ms + interval_ms - self._runtime.clock.monotonic_ms()
-        timer = asyncio.get_running_loop().call_later(max(remaining_ms, 1) / 1000, self._wake.set)
+        timer = asyncio.get_running_loop().call_later(interval_ms / 1000, self._wake.set)
         try:
             await self._wake.wait()
         finally:

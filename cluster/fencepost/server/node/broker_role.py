@@ -60,8 +60,6 @@ class BrokerRole:
             controller=self.client,
             active_controller=lambda: self.follower.active_controller,
             broker_epoch=lambda: self.lifecycle.broker_epoch,
-            may_be_fenced=self.lifecycle.may_be_fenced,
-            wait_for_heartbeat=self.lifecycle.wait_for_heartbeat,
             flush=self._replication.flush,
             request_faults=runtime.request_faults,
             peers=self._peers,
@@ -75,7 +73,6 @@ class BrokerRole:
         self._listener = KafkaListener(self._context)
         self.follower.listen(self._on_delta, self._replication.prepare)
         self._controlled_shutdown_enabled = configs.flag("controlled.shutdown.enable")
-        self._session_timeout_ms = configs.integer("broker.session.timeout.ms")
         self._run_task: asyncio.Task[None] | None = None
         self._metadata_task: asyncio.Task[None] | None = None
         self.stops_with_cluster = False
@@ -89,13 +86,10 @@ class BrokerRole:
     async def run(self) -> None:
         """Serve until the controller approves a shutdown, or until cancelled."""
         self._run_task = asyncio.current_task()
-        self.replicas.open_logs(self._runtime.clock.wall_ms())
+        self.replicas.open_logs(self._runtime.clock.wall_ms(), self.lifecycle.had_clean_shutdown)
         async with asyncio.TaskGroup() as tasks:
             metadata_task = self._metadata_task = tasks.create_task(self.follower.run(), name="metadata-follower")
             replication_task = tasks.create_task(self._replication.run(), name="replication")
-            while not await self.follower.when(lambda image: image.offset > 0, timeout_ms=self._session_timeout_ms):
-                voters = ",".join(f"{voter.node_id}@{voter.host}:{voter.rpc_port}" for voter in self._config.voters)
-                _logger.warning("%s waits for an active controller; its voters are %s", self._config.name, voters)
             await self.lifecycle.run(self._start_listeners)
             metadata_task.cancel()
             replication_task.cancel()

@@ -10,7 +10,7 @@ import grpc.aio
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.rpc.controller_pb2 import Status
+from fencepost.rpc.controller_pb2 import HandshakeRequest, Status
 from fencepost.rpc.controller_pb2_grpc import ControllerStub
 from fencepost.server.node.config import NodeConfig, Voter
 from fencepost.server.node.runtime import Runtime
@@ -21,8 +21,8 @@ if TYPE_CHECKING:  # the async stub type exists only for type checkers
 _BACKOFF_MS_MIN = 10
 _BACKOFF_MS_MAX = 100
 
-_IDEMPOTENT_METHODS = ("RegisterBroker", "BrokerHeartbeat", "AlterPartition", "DescribeQuorum")
-"""Idempotent methods, which use a shorter timeout per attempt."""
+_CHANNELS = {"RegisterBroker": "heartbeat", "BrokerHeartbeat": "heartbeat", "AlterPartition": "alter-partition"}
+"""The methods for which Kafka has a separate connection to the controller. All others share one."""
 
 
 class ControllerClient:
@@ -32,7 +32,8 @@ class ControllerClient:
         self._runtime = runtime
         self._voters = config.voters
         self._target = config.voters[0].node_id
-        self._fetch_timeout_ms = configs.integer("controller.quorum.fetch.timeout.ms")
+        self._socket_timeout_ms = max(configs.integer("controller.socket.timeout.ms"), 1)
+        self._connected_to: dict[str, NodeId] = {}  # by channel: the voter that completed a handshake
         self._channels: dict[NodeId, grpc.aio.Channel] = {}
         self._stubs: dict[NodeId, ControllerAsyncStub] = {}
 
@@ -75,23 +76,34 @@ class ControllerClient:
         Raises KafkaError(REQUEST_TIMED_OUT) if no active controller responds in time, although the request may have
         been applied. A request whose response was lost is retried, so a retry can find that the first attempt already
         created the topic, as in Kafka.
+
+        Kafka closes the connection after a failure, and sends nothing on the next one until its handshake completes. So
+        once a round trip takes longer than the timeout, no further request reaches the controller.
         """
         deadline_ms = self._runtime.clock.monotonic_ms() + timeout_ms
-        attempt_ms = self._fetch_timeout_ms * (1 if method in _IDEMPOTENT_METHODS else 3)
+        attempt_s = min(timeout_ms, self._socket_timeout_ms) / 1000
+        channel = _CHANNELS.get(method, "forwarding")
         backoff_ms = _BACKOFF_MS_MIN
         while (remaining_ms := deadline_ms - self._runtime.clock.monotonic_ms()) > 0:
             voter_id = self._target
+            stub = self.stub(voter_id)
+            is_connected = self._connected_to.get(channel) == voter_id
             try:
-                reply = await getattr(self.stub(voter_id), method)(
-                    request, timeout=min(remaining_ms, attempt_ms) / 1000
-                )
+                if is_connected:
+                    reply = await getattr(stub, method)(request, timeout=attempt_s)
+                else:
+                    reply = await stub.Handshake(HandshakeRequest(), timeout=min(attempt_s, remaining_ms / 1000))
             except grpc.aio.AioRpcError:
                 self.on_failure(voter_id)
             else:
                 if reply.status.error_code != ErrorCode.NOT_CONTROLLER:
                     self.confirm(voter_id)
-                    return reply
+                    if is_connected:
+                        return reply
+                    self._connected_to[channel] = voter_id
+                    continue
                 self.on_not_controller(voter_id, reply.status)
+            self._connected_to.pop(channel, None)
             await asyncio.sleep(min(backoff_ms, max(remaining_ms, 0)) / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
         raise KafkaError(ErrorCode.REQUEST_TIMED_OUT, f"no active controller responded to {method} in {timeout_ms} ms")

@@ -47,10 +47,13 @@ class ControllerService(ControllerServicer):
         self._runtime = runtime
         self._rng = runtime.rng
         self._voters = config.voters
-        # Two keep-alives per fetch timeout, after which a broker considers the controller lost.
-        self._keep_alive_ms = configs.integer("controller.quorum.fetch.timeout.ms") // 2
+        # At least two keep-alives per request timeout, after which a broker considers the controller lost.
+        self._keep_alive_ms = max(configs.integer("controller.quorum.request.timeout.ms") * 2 // 5, 1)
 
     # --- brokers
+
+    async def Handshake(self, request: rpc.HandshakeRequest, context: _Context) -> rpc.StatusReply:
+        return rpc.StatusReply(status=self._not_controller() if self._controller.term is None else self._status())
 
     async def RegisterBroker(self, request: rpc.RegisterBrokerRequest, context: _Context) -> rpc.RegisterBrokerReply:
         return await self._respond(rpc.RegisterBrokerReply, self._controller.register(request))

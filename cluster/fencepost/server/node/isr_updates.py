@@ -41,7 +41,7 @@ class IsrUpdates:
         self._client = client
         self._broker_epoch = broker_epoch
         self._check_interval_ms = max(1, configs.integer("replica.lag.time.max.ms") // 2)
-        self._timeout_ms = configs.integer("broker.session.timeout.ms")
+        self._timeout_ms = configs.integer("controller.socket.timeout.ms")
         self._has_proposals = asyncio.Event()
         self._unsent: dict[tuple[TopicId, int], _Unsent] = {}
         replicas.on_isr_change = self._has_proposals.set

@@ -13,8 +13,7 @@ from fencepost.server.node.runtime import Runtime
 from fencepost.server.node.shared_future import result_of
 from fencepost.server.replication import Partition, Replicas
 
-INTERVAL_MS_MAX = 1000
-INTERVAL_MS_MIN = 20
+_INTERVAL_S = 1
 
 _logger = logging.getLogger(__name__)
 
@@ -58,7 +57,7 @@ class LogFlusher:
             partition.log.finish_flush(flush, self._runtime.clock.wall_ms())
             if self._runtime.tracer.enabled and partition.log.recovery_point > flushed_before:
                 self._runtime.tracer.emit(LogFlushed(*partition.topic_partition, partition.log.recovery_point))
-            partition.flushed(self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
+            partition.flushed(self._runtime.clock.monotonic_ms())
         except DiskError as error:
             # The error is expected if the log or one of its segments was deleted during the sync.
             if partition.is_online and invalidations == partition.log.cleaning.invalidations:
@@ -66,13 +65,18 @@ class LogFlusher:
                 raise
 
     async def run(self) -> None:
-        """Flush closed segments and records older than `flush.ms`, until cancelled."""
+        """Flush closed segments, and logs that have reached `flush.messages`, until cancelled."""
         while True:
-            await asyncio.sleep(self._interval_ms() / 1000)
-            now_ms = self._runtime.clock.wall_ms()
+            await asyncio.sleep(_INTERVAL_S)
             for partition in self._replicas:
-                if partition.is_online and (partition.log.flush_due(now_ms) or partition.log.has_closed_unflushed):
+                if partition.is_online and (partition.log.flush_due() or partition.log.has_closed_unflushed):
                     await self._flush_or_log(partition)
+
+    async def flush_overdue(self) -> None:
+        """Flush the logs whose last flush is older than `flush.ms`. Called every `log.flush.scheduler.interval.ms`."""
+        for partition in self._replicas:
+            if partition.is_online and partition.log.is_flush_overdue(self._runtime.clock.wall_ms()):
+                await self._flush_or_log(partition)
 
     async def flush_all(self) -> None:
         """Flush every log before a graceful shutdown."""
@@ -85,7 +89,3 @@ class LogFlusher:
             await self.flush(partition)
         except DiskError as error:
             _logger.error("%s could not be synced: %s", partition.topic_partition, error)
-
-    def _interval_ms(self) -> int:
-        shortest = min((partition.log.settings.flush_ms for partition in self._replicas), default=INTERVAL_MS_MAX)
-        return max(INTERVAL_MS_MIN, min(shortest // 2, INTERVAL_MS_MAX))

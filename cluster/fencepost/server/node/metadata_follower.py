@@ -38,6 +38,9 @@ _logger = logging.getLogger(__name__)
 _BACKOFF_MS_MIN = 10
 _BACKOFF_MS_MAX = 100
 
+_TIMEOUTS_PER_STREAM = 2
+"""The lifetime of a metadata stream, in request timeouts."""
+
 
 class MetadataFollower:
     """This broker's view of the cluster. It may be stale, but never moves backwards."""
@@ -60,6 +63,7 @@ class MetadataFollower:
         self._preparations: list[Callable[[MetadataDelta], Awaitable[None]]] = []
         self._progress = Condition()
         # The controller sends two keep-alives in this time, so a longer silence means it is down or unreachable.
+        self._request_timeout_ms = max(configs.integer("controller.quorum.request.timeout.ms"), 1)
         self._fetch_timeout_ms = configs.integer("controller.quorum.fetch.timeout.ms")
 
     def listen(
@@ -81,25 +85,29 @@ class MetadataFollower:
         """
         backoff_ms = _BACKOFF_MS_MIN
         while True:
-            voter_id = self._client.target
-            if await self._follow(voter_id):
+            if await self._follow(self._client.target):
                 backoff_ms = _BACKOFF_MS_MIN
+                continue
             self.active_controller = NO_NODE
             await asyncio.sleep(backoff_ms / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
 
     async def _follow(self, voter_id: NodeId) -> bool:
-        """Fetch from one voter until it resigns or times out. Return whether it was ever active."""
+        """Fetch over one stream. Return True if it is due for renewal, and False if the voter resigns or times out.
+
+        Kafka's brokers get no metadata while a round trip takes longer than the request timeout. A stream would keep
+        delivering it, only later, so it is renewed regularly.
+        """
         known = max(self.checkpoint.end, MetadataEnd(self.image.offset, self.image.epoch))
         request = rpc.FollowMetadataRequest(
             broker_id=self._node_id, next_offset=self.image.offset + 1, known_offset=known.offset
         )
         call = self._client.stub(voter_id).FollowMetadata(request)
-        was_active = False
+        renew_at_ms = self._runtime.clock.monotonic_ms() + _TIMEOUTS_PER_STREAM * self._request_timeout_ms
         is_consistent: bool | None = None  # whether its log extends this broker's; set by the first update
         # A deposed controller may also be behind, but it resigns before this deadline.
         reject_at_ms: int | None = self._runtime.clock.monotonic_ms() + 2 * self._fetch_timeout_ms
-        idle_timeout = IdleTimeout(call, self._fetch_timeout_ms)
+        idle_timeout = IdleTimeout(call, self._request_timeout_ms)
         try:
             while True:
                 idle_timeout.reset()
@@ -107,17 +115,18 @@ class MetadataFollower:
                 idle_timeout.pause()
                 if not isinstance(update, rpc.MetadataUpdate):  # grpc.aio.EOF
                     self._client.on_failure(voter_id)
-                    return was_active
+                    return False
                 if update.status.error_code == ErrorCode.NOT_CONTROLLER:
                     self._client.on_not_controller(voter_id, update.status)
-                    return was_active
-                was_active = True
+                    return False
                 self.active_controller = voter_id
                 self._client.confirm(voter_id)
                 if is_consistent is None:
                     is_consistent = _is_consistent_with(known, update)
                 if is_consistent:
                     await self._apply(update)
+                    if self._runtime.clock.monotonic_ms() >= renew_at_ms:
+                        return True
                 elif reject_at_ms is not None and self._runtime.clock.monotonic_ms() >= reject_at_ms:
                     self._reject_controller(voter_id, known, update)
                     reject_at_ms = None
@@ -125,10 +134,10 @@ class MetadataFollower:
             reason = idle_timeout.cancellation_reason(error)  # re-raises if this task was cancelled
             _logger.debug("stopped fetching metadata from controller %d: %s", voter_id, reason)
             self._client.on_failure(voter_id)
-            return was_active
+            return False
         except grpc.aio.AioRpcError:
             self._client.on_failure(voter_id)
-            return was_active
+            return False
         finally:
             idle_timeout.close()
             call.cancel()

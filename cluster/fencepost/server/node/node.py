@@ -7,6 +7,7 @@ import logging
 
 import grpc.aio
 
+from fencepost.base.config.configs import DEFINITIONS, ignored_configs
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId
 from fencepost.base.trace.events import NodeConfigured, NodeStarted, NodeStopped
 from fencepost.rpc.inspect_pb2_grpc import add_InspectServicer_to_server
@@ -33,6 +34,8 @@ class Node:
     def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
         """Load the state on disk. Raises KafkaError if it is corrupt or another node's, or the config is invalid."""
         configs = config.configs()
+        for warning in ignored_configs(DEFINITIONS, configs.values):
+            _logger.warning("%s", warning)
         check_identity(runtime.disk, config.cluster_id, config.node_id)
         self.config = config
         self._runtime = runtime

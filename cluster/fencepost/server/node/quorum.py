@@ -119,11 +119,6 @@ class Quorum:
         """The index of the last entry in this voter's log."""
         return self._node.last_index
 
-    @property
-    def doubt_ms(self) -> int:
-        """How long another voter may have been the leader without this leader noticing."""
-        return self._node.doubt_ms(self._runtime.clock.monotonic_ms())
-
     def entries(self, first_index: int, max_bytes: int) -> tuple[Entry, ...] | None:
         """Return committed entries from `first_index`; None when a snapshot has replaced them."""
         return self._node.entries(first_index, self._node.applied_index, max_bytes)

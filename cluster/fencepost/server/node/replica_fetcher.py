@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 
 import grpc.aio
 
@@ -20,9 +21,11 @@ from fencepost.rpc.replication_pb2_grpc import ReplicationStub
 from fencepost.server.metadata import Endpoint
 from fencepost.server.node.idle_timeout import IdleTimeout
 from fencepost.server.node.runtime import Runtime
-from fencepost.server.replication import FIRST_BACKOFF_MS, FetcherState, Partition
+from fencepost.server.replication import FetcherState, Partition
 
 FetchCall = grpc.aio.StreamStreamCall[FetchRequest, FetchResponse]
+
+_CONNECTING = (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
 
 _logger = logging.getLogger(__name__)
 
@@ -56,10 +59,11 @@ class ReplicaFetcher:
         self._flush = flush
         self._wait_ms_max = configs.integer("replica.fetch.wait.max.ms")
         self._bytes_max = configs.integer("replica.fetch.response.max.bytes")
-        self._backoff_max_ms = max(FIRST_BACKOFF_MS, configs.integer("replica.fetch.backoff.ms"))
+        self._backoff_ms = max(1, configs.integer("replica.fetch.backoff.ms"))
         # A paused or partitioned leader keeps its connection open, so only a timeout detects it.
-        self._deadline_ms = self._wait_ms_max + configs.integer("broker.session.timeout.ms") // 2
-        self._backoff_ms = FIRST_BACKOFF_MS
+        self._request_timeout_ms = configs.integer("request.timeout.ms")
+        self._socket_timeout_ms = configs.integer("replica.socket.timeout.ms")
+        self._is_failing = False
         self._channel: grpc.aio.Channel | None = None
         self._connected_to: Endpoint | None = None
         self._woken = asyncio.Event()
@@ -77,11 +81,13 @@ class ReplicaFetcher:
                 try:
                     await self._fetch()
                 except FetchFailed as failure:
-                    # A leader that is down is retried ten times a second. Log only the first failure at INFO.
-                    level = logging.INFO if self._backoff_ms == FIRST_BACKOFF_MS else logging.DEBUG
+                    level = logging.DEBUG if self._is_failing else logging.INFO
+                    self._is_failing = True
                     _logger.log(level, "restarting the fetcher for broker %d: %s", self._leader, failure)
-                await asyncio.sleep(self._backoff_ms / 1000)
-                self._backoff_ms = min(2 * self._backoff_ms, self._backoff_max_ms)
+                self._woken.clear()
+                with suppress(TimeoutError):  # as in Kafka, a partition with a new leader epoch ends the backoff
+                    async with asyncio.timeout(self._backoff_ms / 1000):
+                        await self._woken.wait()
         finally:
             await self._disconnect()
 
@@ -91,7 +97,7 @@ class ReplicaFetcher:
         self.state.restart()
         self._in_flight = 0
         wakeup_task = asyncio.ensure_future(self._send_on_wakeup(call))
-        idle_timeout = IdleTimeout(call, self._deadline_ms)
+        idle_timeout = IdleTimeout(call, self._request_timeout_ms)
         try:
             while True:
                 response = await self._exchange(call, idle_timeout)
@@ -129,7 +135,7 @@ class ReplicaFetcher:
         return response
 
     def _handle_response(self, response: FetchResponse) -> None:
-        self._backoff_ms = FIRST_BACKOFF_MS
+        self._is_failing = False
         self.state.receive(response, self._runtime.clock.monotonic_ms(), self._runtime.clock.wall_ms())
 
     async def _sync(self, unsynced: Sequence[Partition]) -> None:
@@ -161,7 +167,7 @@ class ReplicaFetcher:
             await call.write(request)
 
     async def _connect(self) -> grpc.aio.Channel:
-        """Return a channel to the leader's current address. Raises FetchFailed if that is unknown."""
+        """Return a channel to the leader's current address. Raises FetchFailed if that is unknown or unreachable."""
         endpoint = self._endpoint()
         if endpoint is None:
             raise FetchFailed("it is not registered")
@@ -169,7 +175,19 @@ class ReplicaFetcher:
             await self._disconnect()
             self._channel = self._runtime.channel(self._leader, endpoint.host, endpoint.port)
             self._connected_to = endpoint
-        return self._channel
+        channel = self._channel
+        state = channel.get_state(try_to_connect=True)
+        try:
+            async with asyncio.timeout(self._socket_timeout_ms / 1000):
+                while state in _CONNECTING:
+                    await channel.wait_for_state_change(state)
+                    state = channel.get_state(try_to_connect=False)
+                    if state is grpc.ChannelConnectivity.IDLE:
+                        break
+        except TimeoutError:
+            await self._disconnect()
+            raise FetchFailed(f"no connection within {self._socket_timeout_ms} ms") from None
+        return channel
 
     async def _disconnect(self) -> None:
         channel, self._channel = self._channel, None

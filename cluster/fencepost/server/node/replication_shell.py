@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.ids import NO_NODE, NodeId, TopicId, TopicPartition
@@ -22,8 +22,10 @@ from fencepost.server.node.replication_service import ReplicationService
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import FetcherState, Partition, Replicas
 
-CHECKPOINT_INTERVAL_MS = 5000
-"""Kafka's default `replica.high.watermark.checkpoint.interval.ms`."""
+_INITIAL_DELAY = "log.initial.task.delay.ms"
+
+_SLEEP_MS_MAX = 10**12
+"""Longer intervals, such as the default of the flush scheduler, mean never."""
 
 _SIZE_INTERVAL_S = 1
 
@@ -77,7 +79,8 @@ class ReplicationShell:
                 tasks.create_task(self._flusher.run())
                 tasks.create_task(self._cleaner.run())
                 tasks.create_task(self._checkpoint())
-                tasks.create_task(self._enforce_retention())
+                tasks.create_task(self._schedule("log.retention.check.interval.ms", self._enforce_retention))
+                tasks.create_task(self._schedule("log.flush.scheduler.interval.ms", self._flusher.flush_overdue))
                 tasks.create_task(self._delete_files())
                 tasks.create_task(self._trace_sizes())
                 tasks.create_task(self._await_failure(self._failed))
@@ -134,16 +137,28 @@ class ReplicationShell:
         return state is None or self._node_id not in state.replicas
 
     async def _checkpoint(self) -> None:
-        while True:
-            await asyncio.sleep(CHECKPOINT_INTERVAL_MS / 1000)
+        interval_ms = max(self._configs.integer("replica.high.watermark.checkpoint.interval.ms"), 1)
+        while interval_ms < _SLEEP_MS_MAX:
+            await asyncio.sleep(interval_ms / 1000)
             self._metadata_checkpoint.save(self._replicas.image)
             self._replicas.checkpoint_high_watermarks()
 
+    async def _schedule(self, interval_config: str, task: Callable[[], Awaitable[None]]) -> None:
+        """Run a periodic log task, first after `log.initial.task.delay.ms` (Kafka: `LogManager.startup`).
+
+        A cluster is only seconds old when a test begins, so a shorter interval also shortens the default delay.
+        """
+        interval_ms = max(self._configs.integer(interval_config), 1)
+        delay_ms = self._configs.integer(_INITIAL_DELAY)
+        if _INITIAL_DELAY not in self._configs.values:
+            delay_ms = min(delay_ms, interval_ms)
+        while delay_ms < _SLEEP_MS_MAX:
+            await asyncio.sleep(delay_ms / 1000)
+            await task()
+            delay_ms = interval_ms
+
     async def _enforce_retention(self) -> None:
-        interval_ms = self._configs.integer("log.retention.check.interval.ms")
-        while True:
-            await asyncio.sleep(interval_ms / 1000)
-            await run_time_sliced(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))
+        await run_time_sliced(self._replicas.enforce_retention(self._runtime.clock.wall_ms()))
 
     async def _trace_sizes(self) -> None:
         tracer = self._runtime.tracer

@@ -23,7 +23,7 @@ class Follower:
         return self.leader_id != NO_NODE and now_ms - self._contact_ms < self._state.settings.fetch_timeout_ms
 
     def reset_election_timer(self, now_ms: int) -> None:
-        """Reset the election timer after a message from the leader, or after granting a vote."""
+        """Reset the election timer after granting a vote."""
         self.deadline_ms = now_ms + self._state.jitter_ms(self._state.settings.fetch_timeout_ms)
 
     def on_append(self, source: NodeId, append: AppendEntries, now_ms: int) -> None:
@@ -71,7 +71,7 @@ class Follower:
         assert self.leader_id in (NO_NODE, source), "a term has at most one leader"
         self.leader_id = source
         self._contact_ms = now_ms
-        self.reset_election_timer(now_ms)
+        self.deadline_ms = self._state.fetch_deadline_ms(now_ms)
 
     def _acknowledge(self, contact_round: int) -> None:
         """Acknowledge only the entries that both match the leader's log and are durable."""

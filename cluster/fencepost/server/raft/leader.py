@@ -101,13 +101,15 @@ class Leader:
         progress.send_snapshot(snapshot.last_index, now_ms)
         self._state.send(peer, InstallSnapshot(snapshot, self._round))
 
-    def on_reply(self, source: NodeId, reply: AppendEntriesReply) -> None:
+    def on_reply(self, source: NodeId, reply: AppendEntriesReply, now_ms: int) -> None:
         """Update a follower's contact time, and its match index or next probe (paper, section 5.3)."""
         if reply.directory_id in self._lost_disks:
             return  # a delayed response from a disk that has since been replaced
         progress = self.progress[source]
         began_ms = self._round_began_ms.get(reply.round)
-        if began_ms is not None:
+        # A Kafka voter abandons its leader if a fetch, which also waits one heartbeat interval, exceeds the timeout.
+        settings = self._state.settings
+        if began_ms is not None and now_ms - began_ms + settings.heartbeat_interval_ms <= settings.fetch_timeout_ms:
             progress.contact_ms = max(progress.contact_ms, began_ms)
         if not reply.success:
             retry_index, _ = self._state.log.hint(reply.hint_index, reply.hint_term)
@@ -165,10 +167,6 @@ class Leader:
             else:
                 # A plain heartbeat for a follower that awaits a snapshot. The empty prefix matches every log.
                 self._state.send(peer, AppendEntries(0, 0, 0, (), self._round))
-
-    def doubt_ms(self, now_ms: int) -> int:
-        """Return how long ago a majority's election timers may have expired, allowing another leader to be elected."""
-        return max(now_ms - self._quorum_contact_ms(now_ms) - self._state.settings.fetch_timeout_ms, 0)
 
     def _quorum_contact_ms(self, now_ms: int) -> int:
         """Return the send time of the last heartbeat that a majority acknowledged, counting the leader itself."""

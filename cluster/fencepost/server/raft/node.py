@@ -140,10 +140,6 @@ class RaftNode:
         """Return the progress of all voters. Empty unless this voter is the leader."""
         return self._role_state.status(self._now_ms) if isinstance(self._role_state, Leader) else ()
 
-    def doubt_ms(self, now_ms: int) -> int:
-        """Return how long this leader may have had a successor without noticing, or 0 if it cannot have one."""
-        return self._role_state.doubt_ms(now_ms) if isinstance(self._role_state, Leader) else 0
-
     # --- inputs
 
     def tick(self, now_ms: int) -> None:
@@ -266,7 +262,7 @@ class RaftNode:
                 self._follower_of(message.source).on_snapshot(message.source, install, self._now_ms)
             case AppendEntriesReply() as reply:
                 if isinstance(self._role_state, Leader):
-                    self._role_state.on_reply(message.source, reply)
+                    self._role_state.on_reply(message.source, reply, self._now_ms)
             case _:
                 if isinstance(self._role_state, Follower) and not self._state.is_replaced:  # TimeoutNow
                     self._become_candidate(leadership_transfer=True)
@@ -304,7 +300,7 @@ class RaftNode:
         no directory ID is bootstrapping a quorum, which a voter from an existing quorum must not support.
         """
         self._state.record_reported_directory_id(request.directory_id)
-        if request.directory_id is None:
+        if request.directory_id is None or not self.settings.checks_directories:
             return not self._state.is_replaced
         return request.directory_id == self._state.directory_id
 

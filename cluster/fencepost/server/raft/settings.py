@@ -7,7 +7,7 @@ from uuid import UUID
 
 from msgspec import Struct, field
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.ids import NO_NODE, NodeId
 from fencepost.server.raft.messages import Entry, Snapshot
 
@@ -21,7 +21,7 @@ class RaftSettings(Struct, frozen=True):
     """One voter's identity and timeouts in milliseconds.
 
     `voters` is sorted and includes `node_id`. A follower starts an election after `fetch_timeout_ms` without a leader,
-    plus a random delay of up to `election_timeout_ms`. A candidate retries after one to two `election_timeout_ms`.
+    plus a short random delay. A candidate retries after one to two `election_timeout_ms`.
     """
 
     node_id: NodeId
@@ -30,6 +30,8 @@ class RaftSettings(Struct, frozen=True):
     election_timeout_ms: int
     heartbeat_interval_ms: int
     check_quorum_ms: int
+    checks_directories: bool = True
+    """Whether a voter that lost its disk abstains until it has the log again. Kafka's static quorum lets it vote."""
 
     def __post_init__(self) -> None:
         assert self.node_id in self.voters and list(self.voters) == sorted(self.voters)
@@ -54,6 +56,7 @@ class RaftSettings(Struct, frozen=True):
             election_timeout_ms=configs.integer("controller.quorum.election.timeout.ms"),
             heartbeat_interval_ms=max(fetch_timeout_ms // _HEARTBEATS_PER_FETCH_TIMEOUT, _HEARTBEAT_INTERVAL_MS_MIN),
             check_quorum_ms=fetch_timeout_ms * 3 // 2,
+            checks_directories=configs.flag(SAFEGUARDS),
         )
 
 

@@ -65,7 +65,7 @@ class RaftState:
     def is_replaced(self) -> bool:
         """Whether the quorum knows this voter by another directory ID. It may lack entries, so it must not lead."""
         known = self.known_directory_id(self.settings.node_id) or self._reported_directory_id
-        return known not in (None, self.directory_id)
+        return self.settings.checks_directories and known not in (None, self.directory_id)
 
     def known_directory_id(self, voter: NodeId) -> UUID | None:
         """Return a voter's directory ID according to the log, or None if it has none yet."""
@@ -111,6 +111,13 @@ class RaftState:
     def jitter_ms(self, base_ms: int) -> int:
         """Return `base_ms` plus a random delay of up to one election timeout, to avoid split votes."""
         return base_ms + self.rng.randrange(0, max(self.settings.election_timeout_ms, 1))
+
+    def fetch_deadline_ms(self, now_ms: int) -> int:
+        """Return when a follower gives up on the leader that it has just heard from.
+
+        Kafka's wait exactly the fetch timeout, but their fetches end at different times. Pushed heartbeats do not.
+        """
+        return now_ms + self.settings.fetch_timeout_ms + self.rng.randrange(0, self.settings.heartbeat_interval_ms // 2)
 
     def take_ready(self, batch_bytes_max: int) -> Ready:
         """Return and clear the pending effects. Committed entries are limited to about `batch_bytes_max` per call."""

@@ -20,7 +20,7 @@ from fencepost.server.replication.partition import ACKS_ALL, Partition
 from fencepost.server.replication.reads import READ_ALL, READ_COMMITTED
 from fencepost.server.replication.replicas import Replicas
 from fencepost.server.replication.roles import PartitionRole
-from fencepost.server.replication.waiters import Waiter, Watch
+from fencepost.server.replication.waiters import PartitionWatch, Waiter
 
 __all__ = [
     "ACKS_ALL",
@@ -39,8 +39,8 @@ __all__ = [
     "OffsetOutcome",
     "Partition",
     "PartitionRole",
+    "PartitionWatch",
     "ReadOutcome",
     "Replicas",
     "Waiter",
-    "Watch",
 ]

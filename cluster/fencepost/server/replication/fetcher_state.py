@@ -21,7 +21,9 @@ from fencepost.server.replication.throttle import Throttle
 from fencepost.server.storage import EpochEndOffset
 
 FIRST_BACKOFF_MS = 50
-"""The backoff after a first error. It is short because leader and follower learn of an election at similar times."""
+"""The backoff after a first error that only means that the follower learned of a change before the leader."""
+
+_LEADER_IS_BEHIND = (ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 
 THROTTLED_MS = 200
 """How long a throttled replica is omitted from fetches after the replication quota is exceeded."""
@@ -61,11 +63,11 @@ class FetcherState:
     One request is in flight at a time. A second is sent only to complete a delayed fetch when the partitions change.
     """
 
-    def __init__(self, node_id: NodeId, backoff_max_ms: int, throttle: Throttle | None = None) -> None:
+    def __init__(self, node_id: NodeId, backoff_ms: int, throttle: Throttle | None = None) -> None:
         self._node_id = node_id
         self._broker_epoch = -1
         self._throttle = throttle
-        self._backoff_max_ms = max(backoff_max_ms, FIRST_BACKOFF_MS)
+        self._backoff_ms = max(backoff_ms, FIRST_BACKOFF_MS)
         self._followed: dict[PartitionKey, Partition] = {}
         self._sent: dict[PartitionKey, _FetchPosition] = {}  # the positions cached in the leader's session
         self._changed: dict[PartitionKey, Partition] = {}  # partitions to include in the next request
@@ -175,7 +177,7 @@ class FetcherState:
                 else:
                     self._changed[key] = partition
             elif partition.is_online:
-                self._back_off(key, now_ms)
+                self._back_off(key, error, now_ms)
 
     def _apply(self, partition: Partition, data: PartitionData, wall_ms: int) -> ErrorCode:
         """Append or truncate as the response requires. Return the error that calls for a backoff, or NONE."""
@@ -193,10 +195,10 @@ class FetcherState:
             return NO_ERROR if moved else ErrorCode.UNKNOWN_SERVER_ERROR
         return partition.append_fetched(data.records, data.high_watermark, data.log_start_offset, wall_ms)
 
-    def _back_off(self, key: PartitionKey, now_ms: int) -> None:
-        """Delay a partition after an error, with exponential backoff."""
-        last = self._delayed.get(key)
-        backoff_ms = FIRST_BACKOFF_MS if last is None else min(2 * last.backoff_ms, self._backoff_max_ms)
+    def _back_off(self, key: PartitionKey, error: ErrorCode, now_ms: int) -> None:
+        """Delay a partition for `replica.fetch.backoff.ms` after an error."""
+        is_race = key not in self._delayed and error in _LEADER_IS_BEHIND
+        backoff_ms = FIRST_BACKOFF_MS if is_race else self._backoff_ms
         self._delay_partition(key, _Delay(backoff_ms, now_ms + backoff_ms))
 
     def _delay_partition(self, key: PartitionKey, delay: _Delay) -> None:

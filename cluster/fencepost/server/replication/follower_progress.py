@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from fencepost.base.ids import NodeId
 from fencepost.server.replication.isr_membership import NEVER_MS, caught_up_ms, is_caught_up
 
@@ -16,10 +18,19 @@ class LastFetchTime:
     session.
     """
 
-    __slots__ = ("last_fetch_ms",)
+    __slots__ = ("last_fetch_ms", "on_next_fetch")
 
     def __init__(self) -> None:
         self.last_fetch_ms = NEVER_MS
+        self.on_next_fetch: dict[object, Callable[[], None]] = {}
+        """One-time callbacks, by partition, of those whose ISR the follower is not in."""
+
+    def notify(self) -> None:
+        """Run the callbacks that waited for a fetch."""
+        if self.on_next_fetch:
+            callbacks, self.on_next_fetch = self.on_next_fetch, {}
+            for callback in callbacks.values():
+                callback()
 
 
 class FollowerProgress:
@@ -72,7 +83,3 @@ class FollowerProgress:
     def is_caught_up(self, leader_end_offset: int, now_ms: int, lag_time_max_ms: int) -> bool:
         """Whether the follower's lag is within `replica.lag.time.max.ms`."""
         return is_caught_up(self.log_end_offset, leader_end_offset, self.caught_up_ms, now_ms, lag_time_max_ms)
-
-    def is_fetching(self, now_ms: int, lag_time_max_ms: int) -> bool:
-        """Whether the follower's session has fetched within the lag time."""
-        return self.session_fetch_time is not None and now_ms - self.session_fetch_time.last_fetch_ms <= lag_time_max_ms

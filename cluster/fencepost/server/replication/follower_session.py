@@ -99,6 +99,7 @@ class FollowerSession:
             self._remove((name.topic_id, name.partition))
         for row in request.partitions:
             self._update_position(row, now_ms)
+        self._fetch_time.notify()
         waiting = {**self._in_flight, **self._throttled}
         self._in_flight, self._throttled = {}, {}
         for position in waiting.values():  # not in this request, so the position is unchanged

@@ -100,19 +100,15 @@ class LeaderState:
             and is_isr_eligible(follower.node_id, follower.broker_epoch)
         )
 
-    def replica_to_add(self, high_watermark: int, now_ms: int, is_isr_eligible: IsrEligibility) -> NodeId | None:
-        """Return a follower to add to the ISR. None if there is none or a change is pending."""
-        if self.pending is not None:
-            return None
-        for follower in self.followers.values():
-            if (
-                follower.node_id not in self.isr
-                and may_join(follower.log_end_offset, high_watermark, self.epoch_start_offset)
-                and follower.is_fetching(now_ms, self._lag_time_max_ms)
-                and is_isr_eligible(follower.node_id, follower.broker_epoch)
-            ):
-                return follower.node_id
-        return None
+    def may_add(self, follower: FollowerProgress, high_watermark: int, is_isr_eligible: IsrEligibility) -> bool:
+        """Whether a follower outside the ISR can be proposed now. It cannot while another change is pending."""
+        return (
+            self.pending is None
+            and self.followers.get(follower.node_id) is follower
+            and follower.session_fetch_time is not None
+            and may_join(follower.log_end_offset, high_watermark, self.epoch_start_offset)
+            and is_isr_eligible(follower.node_id, follower.broker_epoch)
+        )
 
     def out_of_sync_replicas(self, log_end_offset: int, now_ms: int) -> tuple[NodeId, ...]:
         """Return the ISR members that lag too much. Empty while a change is pending."""

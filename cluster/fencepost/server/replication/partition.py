@@ -18,9 +18,10 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.config.throttles import throttled_partitions
 from fencepost.base.errors import NO_ERROR, ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NO_OFFSET, NodeId, TopicId, TopicPartition
@@ -39,7 +40,7 @@ from fencepost.base.trace.transactions import TransactionEnded, TransactionFound
 from fencepost.protocol.records import EndMarker, iterate_headers
 from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.divergence import truncation_offset
-from fencepost.server.replication.follower_progress import LastFetchTime
+from fencepost.server.replication.follower_progress import FollowerProgress, LastFetchTime
 from fencepost.server.replication.high_watermark import follower_high_watermark, high_watermark_after_truncation
 from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.legacy import Legacy
@@ -91,7 +92,6 @@ class Partition:
         log: Log,
         configs: Configs,
         high_watermark: int,
-        wall_ms: int,
     ) -> None:
         self.topic_partition = topic_partition
         self.topic_id = topic_id
@@ -108,7 +108,7 @@ class Partition:
         self._host = host
         self._leadership: LeaderState | None = None
         self._streams: dict[NodeId, StreamListener] = {}
-        self._flush_needed = log.flush_due(wall_ms)  # a killed process may have left unflushed records
+        self._flush_needed = log.flush_due()  # a killed process may have left unflushed records
         self._validates_epochs = True
         self._apply_configs(configs)
         # The read path is implemented in `Reads`.
@@ -164,16 +164,16 @@ class Partition:
         return self.log.settings.is_compacted and self.is_online
 
     def flush_needed(self) -> bool:
-        """Whether `flush.messages` or `flush.ms` requires a flush before the latest records count as written.
+        """Whether `flush.messages` requires a flush before the latest records count as written.
 
         Until then, a leader does not commit them and a follower does not acknowledge them. The caller that appended, or
         is about to acknowledge, requests the flush from `LogFlusher`. Without a request, it happens within a second.
         """
         return self._flush_needed and self.log.recovery_point < self.log.log_end_offset
 
-    def flushed(self, now_ms: int, wall_ms: int) -> None:
+    def flushed(self, now_ms: int) -> None:
         """Advance the high watermark after a flush. Records appended during the flush may need another one."""
-        self._flush_needed = self.is_online and self.log.flush_due(wall_ms)
+        self._flush_needed = self.is_online and self.log.flush_due()
         if self._leadership is not None:
             self._maybe_advance_high_watermark(self._leadership, now_ms)
 
@@ -185,6 +185,7 @@ class Partition:
     def _apply_configs(self, configs: Configs) -> None:
         self._min_insync_replicas = configs.integer("min.insync.replicas")
         self.legacy = Legacy.of(configs)
+        self._has_safeguards = configs.flag(SAFEGUARDS)
         self._cleanup_policy = configs.text("log.cleanup.policy").split(",")
         number, node_id = self.topic_partition.partition, self._host.node_id
         leaders, followers = (configs.text(f"{role}.replication.throttled.replicas") for role in ("leader", "follower"))
@@ -299,15 +300,13 @@ class Partition:
         """
         epoch = self.leader_epoch
         return self._append(
-            lambda log: log.append_as_leader(batches, epoch, wall_ms, by_coordinator), required_acks, now_ms, wall_ms
+            lambda log: log.append_as_leader(batches, epoch, wall_ms, by_coordinator), required_acks, now_ms
         )
 
     def append_marker(self, marker: EndMarker, is_strict: bool, now_ms: int, wall_ms: int) -> AppendOutcome:
         """Append a transaction marker, like `append` with acks=all."""
         epoch = self.leader_epoch
-        outcome = self._append(
-            lambda log: log.append_marker(marker, epoch, wall_ms, is_strict), ACKS_ALL, now_ms, wall_ms
-        )
+        outcome = self._append(lambda log: log.append_marker(marker, epoch, wall_ms, is_strict), ACKS_ALL, now_ms)
         if outcome.error is NO_ERROR and self._host.tracer.enabled:
             topic, number = self.topic_partition
             self._host.tracer.emit(
@@ -315,7 +314,7 @@ class Partition:
             )
         return outcome
 
-    def _append(self, write: Callable[[Log], Appended], required_acks: int, now_ms: int, wall_ms: int) -> AppendOutcome:
+    def _append(self, write: Callable[[Log], Appended], required_acks: int, now_ms: int) -> AppendOutcome:
         leadership = self._leadership
         if leadership is None:
             return AppendOutcome(self._not_leader_error())
@@ -340,7 +339,7 @@ class Partition:
         if not appended.duplicate:
             self.idle_fetch = None
             self._trace_append(appended)
-            self._flush_needed = self.log.flush_due(wall_ms)
+            self._flush_needed = self.log.flush_due()
             for follower in leadership.followers.values():
                 follower.on_leader_append(end_before)
             appended_bytes = sum(header.size_bytes for header in appended.batches)
@@ -362,19 +361,20 @@ class Partition:
         The result is one of:
 
             NONE                              The high watermark reached the offset.
-            NOT_ENOUGH_REPLICAS_AFTER_APPEND  The ISR is, or falls, below `min.insync.replicas`. The high watermark
-                                              then stops advancing, so waiting would only time out.
+            NOT_ENOUGH_REPLICAS_AFTER_APPEND  It had already done so, but the ISR is now below `min.insync.replicas`.
             NOT_LEADER_OR_FOLLOWER            This replica is no longer the leader.
+
+        While the ISR is below the minimum, the high watermark stops. The caller times out unless the ISR recovers.
 
         Call this right after the append, without yielding: after a truncation the offset may belong to another record.
         """
         leadership = self._leadership
         if leadership is None:
             error = self._not_leader_error()
-        elif leadership.is_under_min_isr(self._min_insync_replicas):
-            error = ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
         elif self.high_watermark < required_offset:
             return leadership.waiters.add(required_offset, callback)
+        elif leadership.is_under_min_isr(self._min_insync_replicas):
+            error = ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
         else:
             error = NO_ERROR
         waiter = Waiter(callback)
@@ -443,7 +443,7 @@ class Partition:
             self._host.tracer.emit(
                 FollowerProgressed(topic, number, fetch.follower, fetch.fetch_offset, self.leader_epoch)
             )
-        self._maybe_expand_isr(leadership, now_ms)
+        self._maybe_expand_isr(leadership, progress)
         if moved:
             self._maybe_advance_high_watermark(leadership, now_ms)
         return VALID_FETCH
@@ -465,21 +465,18 @@ class Partition:
     # --- ISR changes ---------------------------------------------------------------------------------
 
     def check_isr(self, now_ms: int) -> None:
-        """Propose removing lagging members from the ISR, or else adding a caught-up follower. Called periodically."""
+        """Propose removing lagging members from the ISR. Called periodically."""
         leadership = self._leadership
         if leadership is None:
             return
         out_of_sync_replicas = leadership.out_of_sync_replicas(self.log.log_end_offset, now_ms)
         if out_of_sync_replicas:
             self._propose(leadership, tuple(node for node in leadership.isr if node not in out_of_sync_replicas))
-        else:
-            self._maybe_expand_isr(leadership, now_ms)
         self._maybe_advance_high_watermark(leadership, now_ms)  # a follower outside the ISR may no longer be caught up
 
     def brokers_changed(self, now_ms: int) -> None:
-        """Re-evaluate ISR expansion and the high watermark after a broker was fenced, unfenced or re-registered."""
+        """Re-evaluate the high watermark after a broker was fenced, unfenced or re-registered."""
         if self._leadership is not None:
-            self._maybe_expand_isr(self._leadership, now_ms)
             self._maybe_advance_high_watermark(self._leadership, now_ms)
 
     def on_alter_partition_response(self, proposal: IsrProposal, response: IsrResponse, now_ms: int) -> bool:
@@ -496,16 +493,24 @@ class Partition:
                 self._on_isr_committed(leadership, now_ms)
             return True
         if response.error in _NOT_APPLIED_ERRORS:
-            # Do not propose again yet. The rejected replica is reconsidered at its next fetch or the next ISR check.
+            # Do not propose again yet. The rejected replica is reconsidered at its next fetch.
             leadership.withdraw()
             self._maybe_advance_high_watermark(leadership, now_ms)
             return True
         return response.error in _STALE_STATE_ERRORS
 
-    def _maybe_expand_isr(self, leadership: LeaderState, now_ms: int) -> None:
-        replica = leadership.replica_to_add(self.high_watermark, now_ms, self._host.is_isr_eligible)
-        if replica is not None:
-            self._propose(leadership, (*leadership.isr, replica))
+    def _maybe_expand_isr(self, leadership: LeaderState, follower: FollowerProgress) -> None:
+        """Propose adding a follower that has just fetched. As in Kafka, nothing but a fetch expands the ISR."""
+        if leadership is not self._leadership or follower.node_id in leadership.isr:
+            return
+        if leadership.may_add(follower, self.high_watermark, self._host.is_isr_eligible):
+            self._propose(leadership, (*leadership.isr, follower.node_id))
+        self._reconsider_at_next_fetch(leadership, follower)
+
+    def _reconsider_at_next_fetch(self, leadership: LeaderState, follower: FollowerProgress) -> None:
+        """Let the session's next request count as a fetch of this partition, even if it does not list it."""
+        if follower.session_fetch_time is not None and follower.node_id not in leadership.isr:
+            follower.session_fetch_time.on_next_fetch[self] = partial(self._maybe_expand_isr, leadership, follower)
 
     def _propose(self, leadership: LeaderState, isr: tuple[NodeId, ...]) -> None:
         proposal = leadership.propose(isr)
@@ -517,13 +522,12 @@ class Partition:
         self._host.on_isr_change_proposed(self.topic_partition)
 
     def _on_isr_committed(self, leadership: LeaderState, now_ms: int) -> None:
-        """Complete or fail waiting requests after the committed ISR changed."""
+        """Update the high watermark after the committed ISR changed."""
         self.isr = leadership.isr
         self.partition_epoch = leadership.partition_epoch
-        if leadership.is_under_min_isr(self._min_insync_replicas):
-            leadership.waiters.fail(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
         self._maybe_advance_high_watermark(leadership, now_ms)
-        self._maybe_expand_isr(leadership, now_ms)
+        for follower in leadership.followers.values():
+            self._reconsider_at_next_fetch(leadership, follower)
 
     # --- follower role -------------------------------------------------------------------------------
 
@@ -542,7 +546,7 @@ class Partition:
                 self._maybe_restart_at_batch(records)
                 appended = self.log.append_as_follower(records, wall_ms, self.leader_epoch)
                 self._trace_append(appended)
-                self._flush_needed = self.log.flush_due(wall_ms)
+                self._flush_needed = self.log.flush_due()
             high_watermark = follower_high_watermark(
                 self.high_watermark, leader_high_watermark, self.log.log_end_offset
             )
@@ -604,7 +608,8 @@ class Partition:
     def _truncate_to_loss(self) -> None:
         """Truncate at the first lost record, so that everything from there is fetched from the leader again."""
         loss = self.log.data_loss
-        if loss is not None:
+        if loss is not None and self._has_safeguards:
+            _logger.warning("safeguard: %s is fetched again from offset %d", self.topic_partition, loss.offset)
             self._truncate(loss.offset)
             self._accept_data_loss()
 

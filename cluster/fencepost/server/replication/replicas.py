@@ -6,7 +6,7 @@ import errno
 import logging
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from fencepost.base.config.configs import Configs
+from fencepost.base.config.configs import SAFEGUARDS, Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import METADATA_TOPIC, NO_EPOCH, NO_NODE, NodeId, TopicId, TopicPartition, id_text
 from fencepost.base.long_work import LongWork
@@ -18,12 +18,12 @@ from fencepost.server.replication.high_watermark_checkpoint import read_high_wat
 from fencepost.server.replication.partition import Partition
 from fencepost.server.replication.stray_logs import partition_of, remove_expired, rename_to_stray
 from fencepost.server.replication.throttle import Throttle
-from fencepost.server.replication.waiters import Watch, Watches
+from fencepost.server.replication.waiters import PartitionWatch, Watches
 from fencepost.server.storage import DELETED_SUFFIX, Log, read_topic_id
 
 _DATA_LOSS_MESSAGE = (
-    "%s. %s takes no part in elections until it is copied from another replica. If none can lead, restore the file "
-    "while this broker is down, or run an unclean election"
+    "%s. As a safeguard, %s takes no part in elections until it is copied from another replica. If none can lead, "
+    "restore the file while this broker is down, or run an unclean election"
 )
 
 _LOGS_PER_TURN = 10
@@ -60,6 +60,7 @@ class Replicas:
         self._disk = disk
         self._configs = configs
         self.configs = configs
+        self._has_safeguards = configs.flag(SAFEGUARDS)
         self.leader_throttle = Throttle("leader.replication.throttled.rate", configs)
         self.follower_throttle = Throttle("follower.replication.throttled.rate", configs)
         self._partitions: dict[TopicPartition, Partition] = {}
@@ -103,13 +104,13 @@ class Replicas:
         """Return the log directory's path and capacity. Raises DiskError."""
         return self._disk.space()
 
-    def watch(self, topic_partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> Watch:
+    def watch(self, topic_partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> PartitionWatch:
         """Call `on_change` when the high watermark, role or log end of any partition changes, until cancelled."""
         return self.watches.add(topic_partitions, on_change)
 
     # --- startup, before registration -------------------------------------------------------------
 
-    def open_logs(self, wall_ms: int) -> None:
+    def open_logs(self, wall_ms: int, had_clean_shutdown: bool = False) -> None:
         """Open all logs on disk. If one is unreadable, raise KafkaError with the file name and a remedy.
 
         Data loss must be detected before this broker registers, because it can be elected from then on.
@@ -120,6 +121,8 @@ class Replicas:
                 continue
             try:
                 log = Log.open(self._disk, directory, self.configs, wall_ms, self._high_watermarks.get(key, 0))
+                if not self._has_safeguards:
+                    log.recover_like_kafka(had_clean_shutdown)
             except DiskError as error:
                 raise KafkaError(
                     ErrorCode.KAFKA_STORAGE_ERROR,
@@ -133,7 +136,7 @@ class Replicas:
         self._missing = tuple(
             key for key, offset in self._high_watermarks.items() if offset > 0 and str(key) not in directories
         )
-        for key in self._missing:
+        for key in self._missing if self._has_safeguards else ():
             _logger.error(_DATA_LOSS_MESSAGE, f"{key} has no directory any more", key)
 
     def lost_logs(self) -> list[LostLog]:
@@ -253,7 +256,7 @@ class Replicas:
             return
         assert partition.topic_id == state.topic_id, "a topic must be deleted before it is recreated"
         before = (partition.role, partition.leader_epoch)
-        if state.has_leader or state.isr or state.eligible_leader_replicas:
+        if state.has_leader or state.isr or state.eligible_leader_replicas or not self._has_safeguards:
             self._leaderless.pop(topic_partition, None)
         else:
             self._leaderless[topic_partition] = partition
@@ -285,9 +288,7 @@ class Replicas:
             self._failed[topic_partition] = topic_id
             self.on_disk_failure(error)
             return None
-        partition = Partition(
-            self, topic_partition, topic_id, log=log, configs=configs, high_watermark=high_watermark, wall_ms=wall_ms
-        )
+        partition = Partition(self, topic_partition, topic_id, log=log, configs=configs, high_watermark=high_watermark)
         self._partitions[topic_partition] = partition
         self._sorted = None
         for topic in (topic_id, topic_partition.topic):
@@ -362,8 +363,11 @@ class Replicas:
         """Queue a log with an unreadable batch to be reported to the controller."""
         if topic_partition not in self._damaged:
             partition = self._damaged[topic_partition] = self._partitions[topic_partition]
-            _logger.error("%s. Where other replicas are in sync, it is copied from them", partition.log.data_loss)
-            self.on_log_report()
+            if self._has_safeguards:
+                _logger.error("%s. As a safeguard, it is copied from another replica in sync", partition.log.data_loss)
+                self.on_log_report()
+            else:
+                _logger.error("%s. As in Kafka, reads stop there until an operator repairs it", partition.log.data_loss)
 
     def before_truncation(self, topic_partition: TopicPartition, offset: int) -> None:
         """Lower the checkpointed high watermark before committed records are truncated."""

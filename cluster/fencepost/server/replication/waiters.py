@@ -8,10 +8,6 @@ from heapq import heappop, heappush
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import TopicPartition
 
-_WIDE_FROM = 16
-_WIDE_WATCHES_MAX = 8
-"""Up to this many watches of many partitions are scanned on each change, which is cheaper than indexing per fetch."""
-
 
 class Waiter:
     """A callback that waits for an offset. It is invoked once, unless it is cancelled first."""
@@ -67,7 +63,7 @@ class CommitWaiters:
             waiter.call(error)
 
 
-class Watch:
+class PartitionWatch:
     """A subscription to changes of some partitions, active until cancelled."""
 
     __slots__ = ("_number", "_partitions", "_watches")
@@ -88,22 +84,17 @@ class Watches:
 
     def __init__(self) -> None:
         self._by_partition: dict[TopicPartition, dict[int, Callable[[], None]]] = {}
-        self._wide: dict[int, tuple[frozenset[TopicPartition], Callable[[], None]]] = {}
         self._next_number = 0
 
-    def add(self, partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> Watch:
+    def add(self, partitions: Sequence[TopicPartition], on_change: Callable[[], None]) -> PartitionWatch:
         """Call `on_change` whenever any of the partitions changes."""
         number, self._next_number = self._next_number, self._next_number + 1
-        if len(partitions) >= _WIDE_FROM and len(self._wide) < _WIDE_WATCHES_MAX:
-            self._wide[number] = frozenset(partitions), on_change
-            return Watch(self, number, ())
         for partition in partitions:
             self._by_partition.setdefault(partition, {})[number] = on_change
-        return Watch(self, number, tuple(partitions))
+        return PartitionWatch(self, number, tuple(partitions))
 
     def remove(self, number: int, partitions: Sequence[TopicPartition]) -> None:
-        """Remove one watch. Used by `Watch.cancel`."""
-        self._wide.pop(number, None)
+        """Remove one watch. Used by `PartitionWatch.cancel`."""
         for partition in partitions:
             watching = self._by_partition.get(partition)
             if watching is not None and watching.pop(number, None) is not None and not watching:
@@ -112,9 +103,6 @@ class Watches:
     def notify(self, partition: TopicPartition) -> None:
         """Invoke the partition's watches in registration order."""
         watching = self._by_partition.get(partition)
-        if self._wide:
-            wide = [(number, call) for number, (partitions, call) in self._wide.items() if partition in partitions]
-            watching = dict(sorted([*wide, *(watching or {}).items()]))
         if watching:
             for on_change in tuple(watching.values()):  # a callback may cancel its watch
                 on_change()

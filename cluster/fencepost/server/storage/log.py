@@ -258,7 +258,6 @@ class Log:
         end_offset = self.log_end_offset
         if self._epochs.is_deferred:
             self._epochs.persist()
-        self._recovery_point.on_append(end_offset, now_ms)
         active.append(chunk, headers)
         self.log_end_offset = active.next_offset
         for header in headers:
@@ -447,6 +446,20 @@ class Log:
             self.truncate_to(self.data_loss.offset)
             self.accept_loss()
 
+    def recover_like_kafka(self, had_clean_shutdown: bool) -> None:
+        """Handle a `data_loss` found at startup without the safeguards (Kafka: `LogLoader.recoverLog`).
+
+        After an unclean shutdown, Kafka scans the segments from the one that contains the recovery point, and truncates
+        at the first corrupt batch. It does not notice any other damage. Raises DiskError.
+        """
+        loss = self.data_loss
+        if loss is None:
+            return
+        starts = [each.base_offset for each in self._segments.all if each.base_offset <= self.recovery_point]
+        if not had_clean_shutdown and loss.offset >= max(starts, default=0):
+            self.truncate_to(loss.offset)
+        self.accept_loss()
+
     def accept_loss(self) -> None:
         """Clear `data_loss` without truncating, because this replica has become the leader despite the loss."""
         if self.data_loss is not None:
@@ -514,9 +527,14 @@ class Log:
 
     # Flushing
 
-    def flush_due(self, now_ms: int) -> bool:
-        """Whether flush.messages or flush.ms requires a sync now."""
-        return self._recovery_point.is_flush_due(self.log_end_offset, self._settings, now_ms)
+    def flush_due(self) -> bool:
+        """Whether flush.messages requires a sync before the latest records count as written."""
+        return self.log_end_offset - self._recovery_point.offset >= self._settings.flush_messages
+
+    def is_flush_overdue(self, now_ms: int) -> bool:
+        """Whether the log has unsynced records, and flush.ms has passed since its last sync."""
+        is_dirty = self.log_end_offset > self.recovery_point
+        return is_dirty and now_ms - self._recovery_point.flushed_ms >= self._settings.flush_ms
 
     @property
     def has_closed_unflushed(self) -> bool:

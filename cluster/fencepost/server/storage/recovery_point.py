@@ -1,11 +1,9 @@
-"""Tracks how much of a log is synced, and when the configs require the next sync."""
+"""Tracks how much of a log is synced."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from typing import NamedTuple
-
-from fencepost.server.storage.settings import LogSettings
 
 _SAVE_INTERVAL_MS = 60_000
 
@@ -33,20 +31,8 @@ class RecoveryPoint:
         self.offset = offset
         self.written_offset = offset
         self._saved_ms = now_ms
-        self._unflushed_since_ms = now_ms
+        self.flushed_ms = now_ms
         self._truncations = 0
-
-    def is_flush_due(self, log_end_offset: int, settings: LogSettings, now_ms: int) -> bool:
-        """Whether flush.messages or flush.ms requires a sync now."""
-        unflushed = log_end_offset - self.offset
-        if unflushed <= 0:
-            return False
-        return unflushed >= settings.flush_messages or now_ms - self._unflushed_since_ms >= settings.flush_ms
-
-    def on_append(self, offset: int, now_ms: int) -> None:
-        """Start the flush.ms timer if the records appended at `offset` are the first unflushed ones."""
-        if offset == self.offset:
-            self._unflushed_since_ms = now_ms
 
     def begin_flush(self, paths: tuple[str, ...], log_end_offset: int) -> Flush:
         """Capture the offset that a sync of `paths` will make durable."""
@@ -58,7 +44,7 @@ class RecoveryPoint:
             return
         has_new_segment = self.written_offset < active_base_offset <= flush.offset
         self.offset = flush.offset
-        self._unflushed_since_ms = now_ms
+        self.flushed_ms = now_ms
         # The checkpoint only limits the scan at the next startup. Writing it on every flush would double the cost.
         if has_new_segment or now_ms - self._saved_ms >= _SAVE_INTERVAL_MS:
             self._save()

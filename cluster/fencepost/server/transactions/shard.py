@@ -31,16 +31,12 @@ from fencepost.server.transactions.rules import (
 from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import Transaction
 
-RETRIABLE = (ErrorCode.NONE, ErrorCode.CONCURRENT_TRANSACTIONS, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
-"""Results that let the producer continue. Any other error is fatal to the transaction or the producer."""
-
 
 class TransactionShard(Shard):
     """The transaction metadata of each transactional ID.
 
-    A coordinator may not know yet that it has been replaced. Its state then lacks partitions that the new coordinator
-    added, so it would reject valid requests. A fatal error is therefore sent only after a record is committed, which a
-    replaced coordinator cannot do.
+    As in Kafka, errors come from this state alone. A coordinator that has been replaced without knowing it may
+    reject a valid producer.
     """
 
     def __init__(self, settings: TransactionSettings, tracer: Tracer) -> None:
@@ -106,14 +102,7 @@ class TransactionShard(Shard):
     def verify_partitions(self, token: int, request: AddRequest) -> Decision:
         """Handle a verify-only AddPartitionsToTxn. Responds with an ErrorCode per partition."""
         current = self._transactions.get(request.transactional_id)
-        errors = verify_partitions(current, request)
-        answer = Answer(token, errors)
-        is_retriable = all(error in RETRIABLE for error in errors.values())
-        return (
-            Decision(answers=(answer,))
-            if is_retriable
-            else _reject_after_commit(request.transactional_id, current, answer)
-        )
+        return reply_when_committed(token, verify_partitions(current, request))
 
     def complete(self, token: int, ended: Transaction, now: Moment) -> Decision:
         """Complete a transaction after its markers are written. Does nothing if it is already complete."""
@@ -167,8 +156,6 @@ class TransactionShard(Shard):
         current, after = self._transactions.get(transactional_id), result.transaction
         ending = after if after is not None and after.is_ending else None
         answer = Answer(token, TransactionResponse(result.error, result.producer_id, result.epoch, ending))
-        if after is None and result.error not in RETRIABLE:
-            return _reject_after_commit(transactional_id, current, answer)
         if after is None or after is current:
             return Decision(answers=(answer,))
         return Decision((_record(transactional_id, after),), (answer,), ((transactional_id, after),))
@@ -176,8 +163,3 @@ class TransactionShard(Shard):
 
 def _record(transactional_id: str, transaction: Transaction | None) -> LogRecord:
     return write_key(transactional_id), None if transaction is None else write_transaction(transaction)
-
-
-def _reject_after_commit(transactional_id: str, current: Transaction | None, answer: Answer) -> Decision:
-    """Rewrite the current metadata, so that the error is sent only if this coordinator can still commit."""
-    return Decision((_record(transactional_id, current),), (answer,))

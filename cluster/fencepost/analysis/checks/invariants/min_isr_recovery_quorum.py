@@ -2,6 +2,7 @@
 
 MinIsrRecoveryQuorum of the KIP-966 specification asks for as many last known eligible replicas as min.insync.replicas.
 Kafka, and Fencepost with it, keeps one: the last known leader. So the claim here is: without ISR and ELR there is one.
+The exception is a change of min.insync.replicas, which clears both the ELR and the last known leader.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.subjects import METADATA
 from fencepost.base.ids import NO_NODE, TopicPartition
-from fencepost.base.trace.events import PartitionMetadataApplied, Traced
+from fencepost.base.trace.events import BrokerConfigApplied, PartitionMetadataApplied, TopicConfigApplied, Traced
 
 
 class MinIsrRecoveryQuorum(Invariant):
@@ -17,13 +18,26 @@ class MinIsrRecoveryQuorum(Invariant):
 
     name = "min-isr-recovery-quorum"
     subject = METADATA
-    kinds = (PartitionMetadataApplied.kind,)
+    kinds = (BrokerConfigApplied.kind, PartitionMetadataApplied.kind, TopicConfigApplied.kind)
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._config_offsets: set[int] = set()
+        self._cleared: set[tuple[str, int, int]] = set()  # topic, partition and leader epoch
 
     def on_event(self, traced: Traced) -> None:
         """Judge one version."""
         event = traced.event
+        if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
+            self._config_offsets.add(event.metadata_offset)
+            return
         assert isinstance(event, PartitionMetadataApplied)
-        if not event.isr and not event.elr and (event.leader != NO_NODE or not event.last_known_elr):
+        if event.isr or event.elr or (event.leader == NO_NODE and event.last_known_elr):
+            return
+        key = (event.topic, event.partition, event.leader_epoch)
+        if event.leader == NO_NODE and event.metadata_offset in self._config_offsets:
+            self._cleared.add(key)
+        if key not in self._cleared:
             where = TopicPartition(event.topic, event.partition)
             message = f"{where} has neither ISR nor ELR and does not name its last leader"
             self.violated(Violation(traced.time_us, message, where))

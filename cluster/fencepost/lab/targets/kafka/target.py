@@ -317,7 +317,7 @@ def _configs(spec: ClusterSpec) -> dict[str, str]:
     profile = {
         name: _at_least(name, value)
         for name, value in PROFILES[spec.profile].items()
-        if name not in PROFILES["kafka"] and not name.startswith(_QUORUM_TIMEOUTS)
+        if not name.startswith(_QUORUM_TIMEOUTS)
     }
     given = {**profile, **_login_configs(spec), **spec.properties}
     return {name: value for name, value in given.items() if name not in OWN_NAMES}

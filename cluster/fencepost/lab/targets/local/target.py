@@ -509,11 +509,13 @@ class LocalTarget:
 
     async def _terminate(self, name: str, timeout_s: float = _STOP_S) -> None:
         self._expected[name] = None
-        await self._launcher.signal(name, signal.SIGTERM)
-        try:
-            async with asyncio.timeout(timeout_s):
-                await self._launcher.ended(name)
-        except TimeoutError:
+        for wait_s in (timeout_s, _STOP_ALL_S):  # the second signal skips the handoff, and still closes the logs
+            await self._launcher.signal(name, signal.SIGTERM)
+            with suppress(TimeoutError):
+                async with asyncio.timeout(wait_s):
+                    await self._launcher.ended(name)
+                break
+        else:
             await self._launcher.signal(name, signal.SIGKILL)
             await self._launcher.ended(name)
         self._ended(name, "stopped")

@@ -53,7 +53,7 @@ from fencepost.server.broker.partitions import (
 from fencepost.server.broker.quotas import FETCH, QuotaSensor
 from fencepost.server.broker.replica_selector import preferred_replica, selects_by_rack
 from fencepost.server.broker.request import Request, ResponseSlot
-from fencepost.server.replication import Partition, PartitionRole, Watch
+from fencepost.server.replication import Partition, PartitionRole, PartitionWatch
 
 LEADER_HINTS_FROM = 16
 TOPIC_IDS_FROM = 13
@@ -127,7 +127,7 @@ class _DelayedFetch:
         self._topics = message.topics if session is None else session.topics
         self._slot = slot
         self._deadline: Deadline | None = None
-        self._watch: Watch | None = None
+        self._watch: PartitionWatch | None = None
         self._targets: list[ReadTarget] = []
         self._roles: list[tuple[int, PartitionRole]] = []
         self._check_scheduled = False
@@ -231,13 +231,11 @@ class _DelayedFetch:
     def _throttle(self, sensor: QuotaSensor, size_bytes: int) -> int:
         """Charge the bytes read, and return the throttle time. A throttled fetch gets no records.
 
-        A client with no recorded bytes is never throttled. It could otherwise never fetch a batch larger than its
-        quota.
+        As in Kafka, a batch that exceeds the quota of a whole measuring period is therefore never delivered.
         """
         now_ms = self._context.clock.monotonic_ms()
-        is_first = sensor.is_idle(now_ms)
         throttle_ms = sensor.charge(size_bytes, now_ms)
-        if throttle_ms <= 0 or is_first:
+        if throttle_ms <= 0:
             return 0
         sensor.refund(size_bytes, now_ms)
         return throttle_ms

@@ -11,13 +11,8 @@ Versions:
 - 9 adds the member ID and epoch (KIP-848), with the errors UNKNOWN_MEMBER_ID and STALE_MEMBER_EPOCH.
 - 10 adds topic IDs, with the error UNKNOWN_TOPIC_ID.
 
-Differences from Kafka:
-- While a coordinator's writes cannot be committed for lack of in-sync replicas, reads wait too.
-- A coordinator whose heartbeats the controller does not acknowledge may have been replaced. It delays the response
-  until a heartbeat succeeds, and returns NOT_COORDINATOR after `offsets.commit.timeout.ms`. Kafka returns stale offsets
-  until it learns of its successor, so that even a transactional application processes records twice. The delay comes
-  first because the heartbeat may only be late, and librdkafka does not retry a failed OffsetFetch unless it has to
-  rejoin.
+A coordinator that has been replaced without knowing it returns stale offsets, as in Kafka. Unlike in Kafka, a request
+without `require_stable` also waits for pending commits.
 """
 
 from __future__ import annotations
@@ -89,18 +84,12 @@ async def _fetch(
     client: str,
 ) -> FetchedOffsets:
     epoch = context.groups.epoch_of(group_id)
-    timeout_ms = context.configs.integer("offsets.commit.timeout.ms")
-    while True:
-        try:
-            found: FetchedOffsets = await context.groups.submit(
-                group_id, lambda shard, token, now: shard.fetch(token, group_id, partitions, identity, require_stable)
-            )
-        except KafkaError as error:
-            return error.code
-        if not context.may_be_fenced():
-            break
-        if not await context.wait_for_heartbeat(timeout_ms):
-            return ErrorCode.NOT_COORDINATOR
+    try:
+        found: FetchedOffsets = await context.groups.submit(
+            group_id, lambda shard, token, now: shard.fetch(token, group_id, partitions, identity, require_stable)
+        )
+    except KafkaError as error:
+        return error.code
     if context.tracer.enabled and not isinstance(found, ErrorCode):
         for key, commit in ((key, commit) for key, commit in found.items() if commit is not UNSTABLE):
             context.tracer.emit(OffsetFetched(group_id, *key, commit.offset, epoch, client))

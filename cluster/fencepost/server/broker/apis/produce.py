@@ -6,7 +6,7 @@ Behavior:
 - acks=all (-1): the response waits until the high watermark has passed the batches. A small ISR causes
   NOT_ENOUGH_REPLICAS before the append, and NOT_ENOUGH_REPLICAS_AFTER_APPEND after it. REQUEST_TIMED_OUT comes
   `timeout_ms` after the append. In the last two cases, the records stay in the log.
-- A flush that `flush.messages` or `flush.ms` requires precedes the response. acks=1 waits for it directly, and acks=all
+- A flush that `flush.messages` requires precedes the response. acks=1 waits for it directly, and acks=all
   through the high watermark. Kafka instead flushes inside the append.
 - A duplicate idempotent batch gets the original's offset, and a sequence gap gets OUT_OF_ORDER_SEQUENCE_NUMBER.
 - Internal topics get INVALID_TOPIC_EXCEPTION, because their coordinators would not see the records.

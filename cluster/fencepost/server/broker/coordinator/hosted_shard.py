@@ -35,6 +35,7 @@ from fencepost.protocol.records import (
 )
 from fencepost.protocol.wire import MalformedMessage
 from fencepost.server.broker.coordinator.failures import coordinator_error
+from fencepost.server.broker.coordinator.topic import INTERNAL_TOPICS
 from fencepost.server.broker.deadlines import Deadline, Deadlines
 from fencepost.server.replication import ACKS_ALL, AppendOutcome, Partition, Waiter
 
@@ -271,7 +272,8 @@ class HostedShard(Generic[S]):
             return
         waiter: Waiter = self.partition.when_committed(self._written_offset, on_committed)
         if waiter.is_waiting:
-            deadline = self._host.deadlines.set(self._host.configs.integer("offsets.commit.timeout.ms"), timed_out)
+            timeout_config = INTERNAL_TOPICS[self.partition.topic_partition.topic].write_timeout_config
+            deadline = self._host.deadlines.set(self._host.configs.integer(timeout_config), timed_out)
 
     def _respond(self, answers: Sequence[Answer], error: ErrorCode = ErrorCode.NONE) -> None:
         for answer in answers:

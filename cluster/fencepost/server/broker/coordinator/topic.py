@@ -12,27 +12,31 @@ from fencepost.server.metadata import MetadataImage
 
 
 class InternalTopic(Struct, frozen=True):
-    """An internal topic, and the names of the broker configs used to create it."""
+    """An internal topic, and the names of the broker configs that govern it."""
 
     name: str
     partitions_config: str
     replication_factor_config: str
     segment_bytes_config: str
     min_isr_config: str | None = None
+    write_timeout_config: str = "offsets.commit.timeout.ms"
 
     def creation(self, configs: Configs, image: MetadataImage) -> controller_pb2.NewTopic:
         """Return the topic's creation request.
 
-        Unlike Kafka, which fails while there are too few brokers, this caps the replication factor at the broker count.
+        Kafka fails while there are too few brokers. So does this, unless the replication factor is left at its default,
+        which is capped at the broker count.
         """
         replication_factor = configs.integer(self.replication_factor_config)
+        if self.replication_factor_config not in configs.values:
+            replication_factor = max(min(replication_factor, len(image.brokers)), 1)
         settings = {"cleanup.policy": "compact", "segment.bytes": configs.text(self.segment_bytes_config)}
         if self.min_isr_config is not None:
             settings["min.insync.replicas"] = configs.text(self.min_isr_config)
         return controller_pb2.NewTopic(
             name=self.name,
             partitions=configs.integer(self.partitions_config),
-            replication_factor=max(min(replication_factor, len(image.brokers)), 1),
+            replication_factor=replication_factor,
             configs=[controller_pb2.ConfigEntry(name=name, value=value) for name, value in settings.items()],
         )
 
@@ -55,6 +59,7 @@ TRANSACTION_STATE = InternalTopic(
     "transaction.state.log.replication.factor",
     "transaction.state.log.segment.bytes",
     "transaction.state.log.min.isr",
+    "transaction.max.timeout.ms",  # Kafka uses each transaction's own timeout, which this bounds
 )
 
 SHARE_GROUP_STATE = InternalTopic(
@@ -63,6 +68,7 @@ SHARE_GROUP_STATE = InternalTopic(
     "share.coordinator.state.topic.replication.factor",
     "share.coordinator.state.topic.segment.bytes",
     "share.coordinator.state.topic.min.isr",
+    "share.coordinator.write.timeout.ms",
 )
 
 INTERNAL_TOPICS: Mapping[str, InternalTopic] = {

@@ -3,7 +3,8 @@
 As in Kafka, a request begins only when the one before it has finished. The one exception keeps pipelined producers
 fast: a Produce request may begin once the Produce request before it has appended, while that waits for followers. For
 example, of Produce, Produce, ListOffsets on one connection, both batches are appended at once, but ListOffsets begins
-only after both have their responses.
+only after both have their responses. The exception ends while followers are slow, so that they limit a producer as they
+do in Kafka.
 
 The connection stops serving while too many responses or bytes are pending, while the socket is full, and while the
 client is throttled. An idle connection is closed, even in the middle of a request. Only a few requests are served in
@@ -38,6 +39,9 @@ log = logging.getLogger(__name__)
 
 _PRODUCE = b"\0\0"
 """The API key with which a Produce frame starts."""
+
+_PIPELINED_WAIT_S_MAX = 0.1
+"""Produce requests overlap only while responses take less than this."""
 
 _JOINED_BYTES_MAX = 64 * 1024
 """Chunks are joined up to this size, because a copy is cheaper than another packet. Larger ones are not copied."""
@@ -79,6 +83,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
         self._next: memoryview | None = None  # a request that waits for earlier ones to finish
         self._idle_s = context.configs.integer("connections.max.idle.ms") / 1000
         self._last_active_s = 0.0  # the time of the last read or write
+        self._waiting_since_s = 0.0  # when the first pending request began, or the Produce before it finished
+        self._last_wait_s = 0.0
         self._idle_timer: asyncio.TimerHandle | None = None
 
     # --- asyncio callbacks ---------------------------------------------------------------------
@@ -212,9 +218,13 @@ class KafkaConnection(asyncio.BufferedProtocol):
     def _may_begin(self, frame: memoryview) -> bool:
         """Whether a request can begin without overtaking an earlier one."""
         slots = self._slots
-        if slots and slots[-1].is_appended and frame[:2] == _PRODUCE:
+        if slots and slots[-1].is_appended and frame[:2] == _PRODUCE and not self._is_replication_slow():
             return True
         return all(slot.chunks is not None for slot in slots)
+
+    def _is_replication_slow(self) -> bool:
+        """Whether the previous or the current wait for followers is long."""
+        return max(self._last_wait_s, self._loop.time() - self._waiting_since_s) >= _PIPELINED_WAIT_S_MAX
 
     def _serve(self) -> None:
         """Serve buffered requests, up to the limits on pending responses and on requests per loop iteration.
@@ -257,6 +267,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
                     self._next = memoryview(bytearray(frame))  # the receive buffer is reused meanwhile
                     break
                 self.trace.request_began_s = self._loop.time()
+                if not self._slots:
+                    self._waiting_since_s = self.trace.request_began_s
                 self._budget -= 1
                 self._serve_one(frame)
         except MalformedMessage as error:
@@ -325,6 +337,9 @@ class KafkaConnection(asyncio.BufferedProtocol):
             if ready is None:
                 break
             slot = slots.popleft()
+            if slot.is_appended and self._last_active_s > self._waiting_since_s:
+                self._last_wait_s = self._last_active_s - self._waiting_since_s
+                self._waiting_since_s = self._last_active_s
             if slot.trace is not None:
                 slot.trace.finish(self._last_active_s, responded=bool(ready))
             size_bytes = slot.size_bytes

@@ -1,0 +1,83 @@
+"""Finds the ignored configs and the known differences from Apache Kafka that may have affected a run.
+
+Everything is derived from the nodes' trace, so a run on Kafka itself has no notes. docs/kafka.md lists all differences.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from fencepost.base.config.configs import DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, ignored_configs
+from fencepost.base.trace.events import (
+    BrokerConfigApplied,
+    LogStartMoved,
+    NodeConfigured,
+    NodeStarted,
+    StepFired,
+    TopicConfigApplied,
+    Traced,
+)
+from fencepost.base.trace.faults import ClientFaulted
+from fencepost.base.trace.selection import select
+from fencepost.base.trace.shares import ShareRecordsAcquired
+
+_CORRUPTING = frozenset(("damage", "bit-rot", "disk-misread"))
+_DESTROYING = _CORRUPTING | {"wipe", "power-off", "torn-write", "disk-lie"}
+
+_INITIAL_DELAY = "log.initial.task.delay.ms"
+_FLUSH_SCHEDULER = "log.flush.scheduler.interval.ms"
+
+
+def kafka_notes(trace: Sequence[Traced], controllers: Sequence[str], since_us: int = 0) -> tuple[str, ...]:
+    """Return one warning for each ignored config, and for each difference that events since `since_us` touched."""
+    broker: dict[str, str] = {}
+    topic: dict[str, str] = {}
+    events = [one.event for one in select(trace, NodeConfigured, BrokerConfigApplied, TopicConfigApplied)]
+    for event in events:
+        assert isinstance(event, NodeConfigured | BrokerConfigApplied | TopicConfigApplied)
+        values = topic if isinstance(event, TopicConfigApplied) else broker
+        values.update(text.partition("=")[::2] for text in event.configs)
+    if not any(isinstance(event, NodeConfigured) for event in events):
+        return ()
+    notes = [*ignored_configs(DEFINITIONS, broker), *ignored_configs(TOPIC_DEFINITIONS, topic)]
+    if ("flush.ms" in topic or "log.flush.interval.ms" in broker) and _FLUSH_SCHEDULER not in broker:
+        notes.append(f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka")
+    differences = [*_fault_differences(trace, controllers, broker, since_us)]
+    if _INITIAL_DELAY not in broker and _has_early_retention(trace, since_us):
+        differences.append(f"Kafka deletes nothing in a broker's first 30 s; set {_INITIAL_DELAY} to choose the delay")
+    return (*notes, *(f"differs from Kafka: {text}" for text in differences))
+
+
+def _fault_differences(
+    trace: Sequence[Traced], controllers: Sequence[str], configs: Mapping[str, str], since_us: int
+) -> Iterator[str]:
+    targets: dict[str, set[str]] = {}
+    for traced in select(trace, StepFired):
+        if isinstance(traced.event, StepFired) and traced.time_us >= since_us:
+            targets.setdefault(traced.event.action, set()).update(traced.event.targets)
+    if configs.get(SAFEGUARDS) == "true" and not _DESTROYING.isdisjoint(targets):
+        yield f"{SAFEGUARDS} is on, so records may have survived that Kafka loses"
+    if not _CORRUPTING.isdisjoint(targets):
+        yield "Fencepost rebuilds corrupt indexes and checkpoints, and checks batches that Kafka sends unchecked"
+    if not targets.get("disk-slow", set()).isdisjoint(controllers):
+        yield "a slow disk also delays a Kafka controller's Raft messages, which can cost it the leadership"
+    if 2 * len(targets.get("wipe", set()).intersection(controllers)) > len(controllers):
+        yield "most controllers lost the metadata log, of which Kafka's brokers have a copy on disk"
+    has_lost_client = "disconnect" in targets or any(one.time_us >= since_us for one in select(trace, ClientFaulted))
+    if has_lost_client and any(True for _ in select(trace, ShareRecordsAcquired)):
+        yield "Kafka releases a share consumer's records when its connection closes, not when their locks expire"
+
+
+def _has_early_retention(trace: Sequence[Traced], since_us: int) -> bool:
+    """Whether retention deleted records before Kafka's first check would have run."""
+    delay_us = 1000 * int(DEFINITIONS[_INITIAL_DELAY].default)
+    started_us: dict[str, int] = {}
+    for traced in select(trace, NodeStarted, LogStartMoved):
+        if not isinstance(traced.event, LogStartMoved):
+            started_us[traced.node] = traced.time_us
+        elif (
+            traced.event.reason == "retention"
+            and since_us <= traced.time_us < started_us.get(traced.node, 0) + delay_us
+        ):
+            return True
+    return False

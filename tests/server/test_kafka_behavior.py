@@ -1,0 +1,191 @@
+"""Under faults, the cluster keeps and loses what Apache Kafka 4.2 does, and a result names the differences.
+
+Each expectation follows from Kafka's source; the test's docstring or name gives the rule.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from fencepost.analysis.report import RunResult, terminal_text
+from fencepost.scenario import make_plan, read_document, run_in
+
+ORDERS = "{replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}"
+SHORT_SESSIONS = "broker.session.timeout.ms: 3000, broker.heartbeat.interval.ms: 500"
+
+
+def run(
+    body: str, *, duration: str, config: str = "", orders: str = ORDERS, nodes: str = "controllers: 1"
+) -> RunResult:
+    """Run clients, steps and checks on a cluster with Kafka's timeouts, and require the expected verdicts."""
+    cluster = f"{{{nodes}, topics: {{orders: {orders}}}, config: {{{config}}}}}"
+    lines = ["lab: v1", "name: like-kafka", f"duration: {duration}", f"cluster: {cluster}"]
+    lines += [line.removeprefix(" " * 8) for line in body.splitlines()]
+    result = run_in("sim", make_plan(read_document("\n".join(lines))), 1, "").result
+    assert result.verdict == "as-expected", terminal_text(result)
+    return result
+
+
+def differences(result: RunResult) -> str:
+    return " ".join(text for text in result.warnings if text.startswith("differs from Kafka"))
+
+
+@pytest.mark.parametrize(("safeguards", "verdict", "lost"), [("false", "violated", 10), ("true", "holds", 0)])
+def test_last_leader_with_empty_disk_is_elected_unless_safeguarded(safeguards: str, verdict: str, lost: int) -> None:
+    result = run(
+        f"""
+        clients: {{p1: {{produce: orders, rate: 20/s, count: 10}}}}
+        steps:
+          - {{id: crash, when: acked(p1) == 10, kill: "b2,b3"}}
+          - {{id: disk, after: crash, when: isr(orders-0).size == 1, wipe: b1}}
+          - {{id: back, after: disk, when: leader(orders-0) == none, start: "b1,b2,b3"}}
+        expect: [{{id: durable, finally: no-lost-acks, verdict: {verdict}}}]
+        """,
+        duration="12s",
+        config=f"{SHORT_SESSIONS}, fencepost.safeguards.enable: {safeguards}",
+    )
+    assert result.lost == lost
+    assert ("safeguards" in differences(result)) == (safeguards == "true")
+
+
+@pytest.mark.parametrize(("timeout_ms", "verdict"), [(30_000, "holds"), (3_000, "violated")])
+def test_follower_on_thin_link_catches_up_if_a_response_fits_in_request_timeout(timeout_ms: int, verdict: str) -> None:
+    run(
+        f"""
+        steps:
+          - {{id: thin, at: 0s, throttle: b1 -> b3, bandwidth: 32KB/s}}
+          - {{id: move, at: 1s, reassign: {{partition: orders-0, to: [b1, b2, b3]}}}}
+        expect: [{{id: joins, eventually: b3 in isr(orders-0), within: 10s, of: move, verdict: {verdict}}}]
+        """,
+        duration="12s",
+        orders="{replicas: [[b1, b2]], records: 20, record-size: 10KB}",
+        config=f"request.timeout.ms: {timeout_ms}",
+    )
+
+
+@pytest.mark.parametrize(("latency", "verdict"), [("1500ms", "violated"), ("2500ms", "holds")])
+def test_broker_is_fenced_and_gets_no_metadata_once_round_trip_exceeds_timeouts(latency: str, verdict: str) -> None:
+    run(
+        f"""
+        steps: [{{id: slow, at: 1s, slow: b1 -> controllers, latency: {latency}}}]
+        expect:
+          - {{id: moves, sometimes: leader(orders-0) == b2, verdict: {verdict}}}
+          - {{id: unaware, always: view(b1).leader(orders-0) == b1}}
+        """,
+        duration="18s",
+    )
+
+
+def test_broker_exits_if_it_cannot_register_in_time() -> None:
+    run(
+        """
+        steps:
+          - {id: down, at: 1s, kill: c1, for: 6s}
+          - {id: crash, at: 1s, kill: b3, for: 1s}
+        expect: [{id: stays-down, never: b3 in isr(orders-0), between: [down.end + 4s, down.end + 9s]}]
+        """,
+        duration="17s",
+        config=f"{SHORT_SESSIONS}, initial.broker.registration.timeout.ms: 4000",
+    )
+
+
+def test_stopping_broker_keeps_leading_while_there_is_no_controller() -> None:
+    run(
+        """
+        clients: {p1: {produce: orders, rate: 2/s}}
+        steps:
+          - {id: down, at: 1s, kill: c1, for: 14s}
+          - {id: stop, at: 2s, stop: b1}
+        expect: [{id: serves, always: rate(acked(p1)) > 0, between: [down + 2s, down + 13s]}]
+        """,
+        duration="17s",
+        config=SHORT_SESSIONS,
+    )
+
+
+@pytest.mark.parametrize(("latency", "verdict"), [("1s", "violated"), ("1800ms", "holds")])
+def test_controller_loses_leadership_when_voters_cannot_fetch_in_time(latency: str, verdict: str) -> None:
+    run(
+        f"""
+        steps: [{{id: slow, at: 1s, slow: c1 -> controllers, latency: {latency}}}]
+        expect: [{{id: moves, sometimes: controller-epoch > 1, verdict: {verdict}}}]
+        """,
+        duration="10s",
+        nodes="controllers: 3",
+    )
+
+
+@pytest.mark.parametrize(("safeguards", "verdict"), [("false", "holds"), ("true", "violated")])
+def test_controller_with_empty_disk_votes_unless_safeguarded(safeguards: str, verdict: str) -> None:
+    run(
+        f"""
+        steps:
+          - {{id: down, at: 1s, kill: c1}}
+          - {{id: disk, at: 1s, wipe: c2, for: 1s}}
+        expect: [{{id: elects, sometimes: controller-epoch > 1, verdict: {verdict}}}]
+        """,
+        duration="8s",
+        nodes="controllers: 3",
+        config=f"fencepost.safeguards.enable: {safeguards}",
+    )
+
+
+def test_min_isr_change_leaves_leaderless_partition_offline_until_unclean_election() -> None:
+    run(
+        """
+        steps:
+          - {id: crash, at: 1s, kill: "b1,b2,b3"}
+          - {id: offline, after: crash, when: leader(orders-0) == none}
+          - {id: lower, after: offline, config: {topic: orders, set: {min.insync.replicas: 1}}}
+          - {id: back, after: lower + 1s, start: "b1,b2,b3"}
+          - {id: force, after: back + 4s, elect: {unclean: orders-0}}
+        expect: [{id: stays, always: leader(orders-0) == none, between: [lower, back + 3s]}]
+        """,
+        nodes="brokers: 4, controllers: 1",
+        duration="12s",
+        config=SHORT_SESSIONS,
+    )
+
+
+@pytest.mark.parametrize(("config", "lost"), [("", 10), ("log.flush.scheduler.interval.ms: 100", 0)])
+def test_flush_ms_needs_the_flush_scheduler(config: str, lost: int) -> None:
+    result = run(
+        """
+        clients: {p1: {produce: orders, rate: 20/s, count: 10}}
+        steps: [{id: power, at: 3s, power-off: b1}]
+        """,
+        duration="4s",
+        orders="{replicas: [[b1]], config: {flush.ms: 100}}",
+        config=config,
+    )
+    assert (result.lost > 0) == (lost > 0)
+    assert any("flush.ms has no effect" in text for text in result.warnings) == (lost > 0)
+
+
+@pytest.mark.parametrize(
+    ("config", "verdict", "is_noted"),
+    [
+        ("log.retention.check.interval.ms: 1000", "holds", True),
+        ("log.initial.task.delay.ms: 3000", "holds", False),
+        ("log.retention.check.interval.ms: 1000, log.initial.task.delay.ms: 30000", "violated", False),
+    ],
+)
+def test_retention_first_runs_after_initial_task_delay(config: str, verdict: str, is_noted: bool) -> None:
+    result = run(
+        f"expect: [{{id: deletes, sometimes: log-start(orders-0) > 0, verdict: {verdict}}}]",
+        duration="5s",
+        orders="{replicas: [[b1]], records: 5, config: {retention.ms: 500}}",
+        config=config,
+    )
+    assert ("first 30 s" in differences(result)) == is_noted
+
+
+def test_result_reports_ignored_configs_unless_they_have_their_default() -> None:
+    result = run(
+        "",
+        duration="1s",
+        orders="{replicas: [[b1]], config: {segment.jitter.ms: 5}}",
+        config="replica.fetch.min.bytes: 1000, num.io.threads: 8",
+    )
+    ignored = [text.partition(" is ignored")[0] for text in result.warnings]
+    assert ignored == ["replica.fetch.min.bytes=1000", "segment.jitter.ms=5"]
