@@ -50,7 +50,6 @@
 - {tests: tests/server/storage/test_compaction_of_transactions.py, named: [random_compactions], instead: the other tests of that file}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py, named: [next_transaction_can_start, markers_are_written_once], instead: tests/server/broker/test_transaction_apis.py}
 - {tests: tests/server/share/test_shares_in_simulation.py, keeps: '1-kill', instead: one fault and one seed}
-- {tests: tests/server/broker/test_group_apis.py, named: [possibly_fenced], keeps: '\[10\]', instead: the newest version}
 - {tests: tests/server/broker/test_cluster_apis.py, named: [producer_ids_are_unique], keeps: '\[5\]', instead: the newest version}
 - {tests: tests/server/broker/test_connection.py, named: [mutated_requests], instead: the test with random bytes}
 - {tests: tests/server/broker/test_error_responses.py, named: [match_those_of_kafka], instead: the other tests of that file}

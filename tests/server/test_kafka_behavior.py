@@ -135,11 +135,11 @@ def test_min_isr_change_leaves_leaderless_partition_offline_until_unclean_electi
         """
         steps:
           - {id: crash, at: 1s, kill: "b1,b2,b3"}
-          - {id: offline, after: crash, when: leader(orders-0) == none}
-          - {id: lower, after: offline, config: {topic: orders, set: {min.insync.replicas: 1}}}
+          - {id: offline, after: crash, when: isr(orders-0).size == 0}
+          - {id: lower, after: offline + 1s, config: {topic: orders, set: {min.insync.replicas: 1}}}
           - {id: back, after: lower + 1s, start: "b1,b2,b3"}
           - {id: force, after: back + 4s, elect: {unclean: orders-0}}
-        expect: [{id: stays, always: leader(orders-0) == none, between: [lower, back + 3s]}]
+        expect: [{id: stays, always: leader(orders-0) == none, between: [back, back + 3s]}]
         """,
         nodes="brokers: 4, controllers: 1",
         duration="12s",

@@ -53,6 +53,7 @@ async def lose_the_leader(cluster, topic: str, acks: int | str) -> None:
         await cluster.kill(f"leader({topic}-0)")
         await cluster.wait(f"leader({topic}-0) != $victim")
         await sent
+        await producer.send_and_wait(topic, b"coffee")  # until the new leader serves, healing could deliver the record
 
 
 @ACKS

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from fencepost.base.config.configs import DEFINITIONS, OWN_NAMES, TOPIC_DEFINITIONS
+from fencepost.base.config.configs import DEFINITIONS, OWN_NAMES, SAFEGUARDS, TOPIC_DEFINITIONS
 from fencepost.base.config.types import Basis
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -31,7 +31,8 @@ def test_every_config_that_claims_an_effect_is_read_somewhere() -> None:
     in_other_units = {other for each in effective for other, _ in each.otherwise}
     of_groups = {each.name for each in effective if each.group_name is not None}
     laid_over_another = {"internal.segment.bytes"}
-    others = in_other_units | laid_over_another | of_groups | NAMED_IN_PARTS
+    read_by_constant = {SAFEGUARDS}
+    others = in_other_units | laid_over_another | of_groups | read_by_constant | NAMED_IN_PARTS
     assert unread(each.name for each in effective if each.name not in others) == set()
 
 

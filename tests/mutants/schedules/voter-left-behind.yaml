@@ -1,4 +1,4 @@
-# A voter that the active controller cannot reach is the first to campaign when that controller dies.
+# A voter that the active controller cannot reach is the first to campaign when the other two restart.
 lab: v1
 name: voter-left-behind
 duration: 9s
@@ -10,8 +10,8 @@ cluster:
 clients:
   p1: {produce: orders, rate: 10/s, acks: all}
 steps:
-  - {id: cut, at: 1s, partition: {one: [active-controller], other: [one(controllers - active-controller)]}, for: 5s}
+  - {id: cut, at: 1s, partition: {one: [active-controller], other: [one(controllers - active-controller)]}, for: 5s, as: split}
   - {id: changes, at: 2s, restart: one(brokers)}
-  - {id: crash, at: 4s, kill: active-controller, for: 3s}
+  - {id: crash, at: 4s, kill: controllers - $split.other, for: 100ms}
 expect:
   - {id: no-lost-acks, finally: no-lost-acks}

@@ -47,8 +47,8 @@ class ControllerService(ControllerServicer):
         self._runtime = runtime
         self._rng = runtime.rng
         self._voters = config.voters
-        # At least two keep-alives per request timeout, after which a broker considers the controller lost.
-        self._keep_alive_ms = max(configs.integer("controller.quorum.request.timeout.ms") * 2 // 5, 1)
+        # Two keep-alives per request timeout, after which a broker considers the controller lost.
+        self._keep_alive_ms = max(configs.integer("controller.quorum.request.timeout.ms") // 2, 1)
 
     # --- brokers
 
