@@ -8,7 +8,11 @@ SCENARIO = """
 lab: v1
 name: offline
 duration: 4s
-cluster: {brokers: 2, controllers: 1, config: {broker.session.timeout.ms: 3000}, topics: {t: {partitions: 1, replication-factor: 1}}}
+cluster:
+  brokers: 2
+  controllers: 1
+  config: {broker.session.timeout.ms: 3000}
+  topics: {t: {partitions: 1, replication-factor: 1}}
 clients: {p1: {produce: t, rate: 5/s}}
 steps: [{id: down, at: 500ms, stop: leader(t-0), for: 3s}]
 expect: [{id: offline, sometimes: leader(t-0) == none}, {id: all-written, finally: acked == sent}]
