@@ -267,3 +267,9 @@
 - kafka: A follower that learns of an election before its new leader waits `replica.fetch.backoff.ms`
   fencepost: It retries once after 50 ms
   why: In Kafka, this race delays only some elections
+
+- kafka: DescribeConfigs lists only Kafka's configs
+  fencepost: It also lists the `fencepost.*` configs that are set, such as the safeguards of `up`
+  why: They change how a broker behaves
+  seen:
+    - {api: "DescribeConfigs", field: "*[fencepost.*", kafka: "absent"}
