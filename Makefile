@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test thorough check parity bench explore oracle soak lessons format proto coverage lock docs clean
+.PHONY: demo test thorough lowest check parity bench explore oracle soak lessons format proto coverage lock docs clean
 
 demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
 	$(BIN)/fencepost run demo --all-variants
@@ -22,6 +22,16 @@ test: $(READY) ## The quick tests: first in-process tests on all cores, then tho
 thorough: $(READY) ## The rest: more seeds, other clients, real processes after the simulation (tests/thorough.yaml)
 	$(BIN)/python -m pytest -m "thorough and not live" -n auto --dist worksteal
 	$(BIN)/python -m pytest -m "thorough and live" -n 2 --dist loadfile
+
+LOWEST := build/venv-lowest
+TESTS ?= -m "not live and not thorough" -n auto --dist worksteal
+lowest: $(READY) ## The in-process quick tests, with the lowest versions that pyproject.toml allows
+	$(BIN)/uv venv --quiet --clear --python $(BIN)/python $(LOWEST)
+	$(BIN)/uv pip compile --quiet --python $(LOWEST) --resolution lowest-direct --all-extras --no-deps \
+		--output-file $(LOWEST)/lowest.txt pyproject.toml
+	$(BIN)/uv pip install --quiet --python $(LOWEST) --editable . --requirement $(LOWEST)/lowest.txt \
+		pytest pytest-timeout pytest-xdist hypothesis httpx httpx2 'kafka-python[snappy]' 'confluent-kafka[avro,json,protobuf,schemaregistry]' playwright
+	$(LOWEST)/bin/python -m pytest $(TESTS)
 
 check: $(READY)
 	$(BIN)/ruff format --check .

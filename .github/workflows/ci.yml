@@ -32,3 +32,31 @@ jobs:
           cache-dependency-path: tests/requirements.lock
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends kcat prometheus
       - run: make ${{ matrix.targets }}
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    env: # the runner lacks some optional tools, so skips are expected
+      FENCEPOST_JAVA_TESTS: ""
+      FENCEPOST_STRICT_SKIPS: ""
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+          cache: pip
+          cache-dependency-path: tests/requirements.lock
+      - run: make test
+
+  lowest:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      FENCEPOST_JAVA_TESTS: ""
+      FENCEPOST_STRICT_SKIPS: ""
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
+      - run: make lowest
