@@ -4,6 +4,7 @@ site_dir: ../../build/site
 exclude_docs: /site/
 use_directory_urls: false
 strict: true
+hooks: [source_links.py]
 theme: {name: mkdocs, highlightjs: false, color_mode: auto}
 validation: {omitted_files: warn, absolute_links: warn, unrecognized_links: warn, anchors: warn}
 nav:
@@ -39,6 +40,7 @@ nav:
       - glossary.md
   - Project:
       - architecture.md
+      - tour.md
       - contributing.md
       - performance.md
       - parity.md
