@@ -19,7 +19,7 @@
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
-- {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_the_last_value, keeps: '\[1\]', instead: one seed}
+- {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_last_value_of_every_key, keeps: '\[1\]', instead: one seed}
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transaction_results, keeps: leader-kill, instead: one fault}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_response_before_commit, instead: tests/mutants has similar bugs}
@@ -116,7 +116,7 @@
 - {tests: tests/server/groups/test_consumer_protocol_clients.py, instead: tests/server/groups/test_consumer_protocol_in_simulation.py}
 - {tests: tests/server/broker/test_real_clients.py::test_librdkafka_round_trip, keeps: 'False-none|True-zstd', instead: two codecs}
 - {tests: tests/tools/test_console_tools_live.py::test_performance_and_dump, instead: tests/tools checks their output}
-- {tests: tests/runtime/live/test_watched_trace.py::test_a_running_cluster, instead: the other test of that file}
+- {tests: tests/runtime/live/test_watched_trace.py::test_watching_running_cluster, instead: the other test of that file}
 - {tests: tests/tools/test_console_tools_live.py, named: [ctrl_c, an_error_has_a_remedy], keeps: 'words0', instead: the other tests of that file}
 - {tests: tests/clients/test_transactions_tool.py, keeps: 'shut_out', instead: one command}
 - {tests: tests/clients/test_codecs_and_positions.py, named: [in_a_codec, every_kind_of_ack, nulls_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}

@@ -1,4 +1,4 @@
-"""A wrapper that makes a simulated or real disk full, failing, slow, dishonest or unreliable.
+"""A wrapper that makes a simulated or real disk fill up, fail, slow down, skip syncs or corrupt reads.
 
 Without rules, its methods are those of the wrapped disk, so it costs nothing.
 
@@ -40,11 +40,11 @@ class DiskRule:
 
 
 _METHODS = ("append", "read", "replace", "put", "sync")
-"""What rules are about."""
+"""The methods that rules can affect."""
 
 
 class FaultyDisk:
-    """The Disk port, with rules."""
+    """A `Disk` that applies fault rules to another one."""
 
     def __init__(self, bare: Disk, rng: Rng) -> None:
         self._bare = bare
@@ -63,16 +63,16 @@ class FaultyDisk:
         self._used_bytes_max = None
         if not any(rule.kind == "slow" for rule in self._rules):
             self._busy_until_s = 0.0
-        for name in _METHODS:  # into the instance, which Python looks at before the class
+        for name in _METHODS:  # instance attributes take precedence over the class's methods
             bare, faulty = getattr(self._bare, name), getattr(type(self), name).__get__(self)
             self.__dict__[name] = faulty if self._rules else bare
 
     def wait_s(self) -> float:
-        """Return how long the slow reads and writes that have been issued still take."""
+        """Return the time until the pending slow reads and writes complete."""
         return max(0.0, self._busy_until_s - asyncio.get_running_loop().time())
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
-        """Write at the end of the file. Raises DiskError when the disk is full or fails, with a part written."""
+        """Append to a file. Raises DiskError, possibly after a partial write, if the disk is full or fails."""
         try:
             self._reserve(path, sum(map(len, chunks)))
             self._begin("write", path)
@@ -85,12 +85,13 @@ class FaultyDisk:
         self._bare.append(path, chunks)
 
     def read(self, path: str, offset: int, size_bytes: int) -> bytes:
-        """Return a part of a file, perhaps with a wrong bit. Raises DiskError when the disk fails."""
+        """Read from a file, possibly with a flipped bit. Raises DiskError if the disk fails."""
         self._begin("read", path)
         content = self._bare.read(path, offset, size_bytes)
         if content and self._hits("misread", path):
             wrong = bytearray(content)
-            last_quarter = 3 * len(wrong) // 4  # the head of a batch lies outside its checksum: it would be believed
+            # the CRC does not cover a batch's first bytes, so a flip there goes unnoticed
+            last_quarter = 3 * len(wrong) // 4
             wrong[self._rng.randrange(last_quarter, len(wrong))] ^= 1 << self._rng.randrange(0, 8)
             return bytes(wrong)
         return content
@@ -102,13 +103,13 @@ class FaultyDisk:
         self._bare.replace(path, content)
 
     def put(self, path: str, content: bytes) -> None:
-        """Write the whole file, durable or not yet. Raises DiskError when the disk is full or fails."""
+        """Write the whole file without syncing it. Raises DiskError if the disk is full or fails."""
         self._reserve(path, len(content) - self._bare.size(path))
         self._begin("write", path)
         self._bare.put(path, content)
 
     async def sync(self, path: str) -> None:
-        """Make durable what was appended: late, never, or with an error. Raises DiskError when the disk fails."""
+        """Sync a file, unless a rule delays or skips the sync. Raises DiskError if the disk fails."""
         self._begin("sync", path)
         delay_ms = self._delay_ms("sync", path) + 1000 * self.wait_s()
         if delay_ms:
@@ -116,14 +117,14 @@ class FaultyDisk:
         if not self._hits("lie", path):
             await self._bare.sync(path)
 
-    # --- what no fault changes ---
+    # --- not affected by faults ---
 
     def size(self, path: str) -> int:
         """Return the file's length in bytes; 0 when it does not exist."""
         return self._bare.size(path)
 
     def truncate(self, path: str, size_bytes: int) -> None:
-        """Cut the file to `size_bytes`."""
+        """Truncate the file to `size_bytes`."""
         self._bare.truncate(path, size_bytes)
 
     def exists(self, path: str) -> bool:
@@ -131,22 +132,22 @@ class FaultyDisk:
         return self._bare.exists(path)
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file or a directory another name, replacing a file that has it."""
+        """Rename a file or directory, replacing any file at the target."""
         self._bare.rename(source, target)
 
     def delete(self, path: str) -> None:
-        """Remove a file, or a directory with all it holds."""
+        """Remove a file, or a directory and its contents."""
         self._bare.delete(path)
 
     def space(self) -> DiskSpace:
-        """Return where the files lie and how much room there is."""
+        """Return the root path, capacity and free space, as limited by `full` rules."""
         space = self._bare.space()
         capacities = [rule.capacity_bytes for rule in self._rules if rule.capacity_bytes]
         if not capacities:
             return space
         return DiskSpace(space.path, min(capacities), max(0, min(capacities) - self._used_bytes()))
 
-    # --- inside ---
+    # --- internals ---
 
     def _rules_of(self, kind: str, path: str) -> Sequence[DiskRule]:
         return [
@@ -181,7 +182,7 @@ class FaultyDisk:
         raise DiskError(errno.ENOSPC, "no space left on device", path)
 
     def _used_bytes(self) -> int:
-        """Return the size of the partition directories. The node's own log and trace lie beside them."""
+        """Return the size of the partition directories. The node's own log and trace are not counted."""
         bare = self._bare
         folders = [name for name in bare.list("") if name.rpartition("-")[2].isdigit()]
         return sum(bare.size(f"{folder}/{name}") for folder in folders for name in bare.list(folder))
@@ -198,6 +199,6 @@ class FaultyDisk:
             if (not rule.operations or operation in rule.operations) and self._draw(rule):
                 raise DiskError(errno.EIO, f"input/output error during a {operation}", path)
 
-    def list(self, directory: str) -> list[str]:  # last, because it hides the type's name in this class
+    def list(self, directory: str) -> list[str]:  # defined last, because it shadows the built-in `list`
         """Return the names in a directory, sorted; empty when it does not exist."""
         return self._bare.list(directory)

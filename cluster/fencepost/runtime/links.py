@@ -13,7 +13,7 @@ from fencepost.base.ports import Rng
 Effect = Literal["always", "drop", "duplicate", "reorder"]
 
 MESSAGE_APIS = ("Deliver",)
-"""Streams whose messages are independent of one another, as datagrams: Raft's. They may be doubled and overtaken."""
+"""Raft's streams, whose messages are independent like datagrams and may be duplicated or reordered."""
 
 RPC_OF_API = {
     "BrokerRegistration": "RegisterBroker",
@@ -25,17 +25,19 @@ RPC_OF_API = {
 
 @dataclass(frozen=True, slots=True)
 class LinkRule:
-    """One direction of one link. `source` and `target` are node names (`b1`) or client ids (`p1`).
+    """A fault on one direction of one link. `source` and `target` are node names (`b1`) or client IDs (`p1`).
 
-    `apis` names RPC methods (`Fetch`, `Deliver`, `BrokerHeartbeat`, ...); empty means all traffic. A cut link keeps
-    what is sent, as TCP does, and delivers it soon after the heal unless the connection was given up before; one that
-    is only `held` delivers it at once. `drop_rate` is the chance that a message is lost: a retransmission's delay on a
-    stream. One that loses everything is a cut. `duplicate_rate` and `reorder_rate` are about single requests and about
-    the messages of `MESSAGE_APIS`: a byte stream can show neither. `bandwidth` is in bytes per second, 0 for no limit.
+    `apis` names RPC methods (`Fetch`, `Deliver`, `BrokerHeartbeat`, ...); empty means all traffic. A cut link buffers
+    messages, as TCP does, and delivers them soon after the heal unless the connection was closed first. A `held` link
+    delivers them immediately after the heal.
 
-    An end may be ANY_CLIENT, which covers every name except those in `exempt`. Hits are counted under `fault`.
+    `drop_rate` is the probability of a loss, which on a stream is a retransmission delay. A rate of 1 is a cut.
+    `duplicate_rate` and `reorder_rate` apply to unary requests and to `MESSAGE_APIS`, because a byte stream can show
+    neither. `bandwidth` is in bytes per second, 0 for no limit.
+
+    Either end may be ANY_CLIENT, which covers every name except those in `exempt`. Hits are counted under `fault`.
     `blackholes` silences the client connections that are open when the rule arrives. With `waits_for_disk`, a message
-    leaves only when the sender's slow disk has finished.
+    is sent only after the sender's slow disk has finished.
     """
 
     source: str
@@ -63,7 +65,7 @@ class LinkRule:
         return "duplicate" if self.duplicate_rate else "reorder" if self.reorder_rate else "always"
 
     def covers(self, source: str, target: str) -> bool:
-        """Whether this rule is about a link."""
+        """Whether this rule applies to a link."""
         return is_match(self.source, source, self.exempt) and is_match(self.target, target, self.exempt)
 
     def matches(self, source: str, target: str, api: str | None) -> bool:
@@ -73,7 +75,7 @@ class LinkRule:
 
 @dataclass(frozen=True, slots=True)
 class LinkVerdict:
-    """What all matching rules add up to for one message."""
+    """The combined effect of all matching rules on one message."""
 
     cut: bool = False
     latency_ms: float = 0.0
@@ -96,11 +98,11 @@ class LinkVerdict:
 
     @property
     def stops(self) -> bool:
-        """Whether nothing passes."""
+        """Whether the link is blocked."""
         return self.cut or self.held
 
     def delay_ms(self, rng: Rng) -> float:
-        """Draw how much later a message arrives, losses and bandwidth apart."""
+        """Draw a message's added latency, excluding retransmissions and bandwidth limits."""
         delay_ms = self.latency_ms + rng.random() * self.jitter_ms
         if self.tail_ms:
             delay_ms += exponential(self.tail_ms, rng)
@@ -116,9 +118,10 @@ def exponential(mean: float, rng: Rng) -> float:
 
 
 def judge(rules: Iterable[LinkRule], source: str, target: str, api: str | None) -> LinkVerdict:
-    """Add the matching rules up: a cut or a certain loss cuts, latencies add, independent chances combine.
+    """Combine the matching rules into one verdict.
 
-    Of several bandwidths the lowest counts.
+    A cut or a drop rate of 1 cuts the link, latencies add up, probabilities combine as independent events, and the
+    lowest bandwidth applies.
     """
     matching = [rule for rule in rules if rule.matches(source, target, api)]
     if not matching:
@@ -127,10 +130,10 @@ def judge(rules: Iterable[LinkRule], source: str, target: str, api: str | None) 
         cut=any(rule.cut or rule.drop_rate >= 1 for rule in matching),
         latency_ms=sum(rule.latency_ms for rule in matching),
         jitter_ms=sum(rule.jitter_ms for rule in matching if rule.distribution == "uniform"),
-        drop_rate=_either(rule.drop_rate for rule in matching),
+        drop_rate=_any_probability(rule.drop_rate for rule in matching),
         tail_ms=sum(rule.jitter_ms for rule in matching if rule.distribution == "exponential"),
-        duplicate_rate=_either(rule.duplicate_rate for rule in matching),
-        reorder_rate=_either(rule.reorder_rate for rule in matching),
+        duplicate_rate=_any_probability(rule.duplicate_rate for rule in matching),
+        reorder_rate=_any_probability(rule.reorder_rate for rule in matching),
         bandwidth=min((rule.bandwidth for rule in matching if rule.bandwidth), default=0.0),
         held=any(rule.held for rule in matching),
         waits_for_disk=any(rule.waits_for_disk for rule in matching),
@@ -138,8 +141,8 @@ def judge(rules: Iterable[LinkRule], source: str, target: str, api: str | None) 
     )
 
 
-def _either(chances: Iterable[float]) -> float:
-    """The chance that at least one of several independent things happens."""
+def _any_probability(chances: Iterable[float]) -> float:
+    """Return the probability that at least one of several independent events occurs."""
     neither = 1.0
     for chance in chances:
         neither *= 1.0 - chance

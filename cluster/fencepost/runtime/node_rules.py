@@ -1,4 +1,4 @@
-"""The active rules of one node: about its disk, its clock, its certificate and the requests that it receives."""
+"""The active fault rules for one node's disk, clock, certificate and incoming requests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ NodeRule = DiskRule | ClockRule | RequestRule | CertificateRule
 
 
 class NodeFaults:
-    """The rules of one node. They outlast its processes: each attaches the disk and the clock that it was given."""
+    """The fault rules of one node. They survive restarts: each new process attaches its disk and clock."""
 
     def __init__(self, rng: Rng, hits: HitCounter | None = None) -> None:
         self.requests = RequestFaults(rng, hits)
@@ -27,26 +27,26 @@ class NodeFaults:
 
     @property
     def ails_disk(self) -> bool:
-        """Whether its disk does not work as it should: a process may well end."""
+        """Whether a disk fault is active, in which case the process may legitimately exit."""
         return any(isinstance(rule, DiskRule) for rule in self._rules)
 
     @property
     def has_expired_certificate(self) -> bool:
-        """Whether nobody who checks its certificate talks to it."""
+        """Whether peers that verify this node's certificate reject it."""
         return any(isinstance(rule, CertificateRule) for rule in self._rules)
 
     def disk_wait_s(self) -> float:
-        """Return how long the slow reads and writes that have been issued still take."""
+        """Return the time until the pending slow reads and writes complete."""
         return 0.0 if self._disk is None else self._disk.wait_s()
 
     def attach_disk(self, bare: Disk) -> FaultyDisk:
-        """Return a disk that behaves as the rules say, from now on also after they change."""
+        """Wrap a disk so that it follows the current and future rules."""
         self._disk = FaultyDisk(bare, self._rng)
         self._disk.obey((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
         return self._disk
 
     def attach_clock(self, bare: Clock) -> SkewedClock:
-        """Return a clock that goes as the rules say, from now on also after they change."""
+        """Wrap a clock so that it follows the current and future rules."""
         self._clock = SkewedClock(bare)
         self._clock.obey(rule for rule in self._rules if isinstance(rule, ClockRule))
         return self._clock

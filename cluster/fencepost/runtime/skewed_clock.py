@@ -14,10 +14,10 @@ from fencepost.base.ports import Clock
 
 @dataclass(frozen=True, slots=True)
 class ClockRule:
-    """What ails one node's clock.
+    """A fault of one node's clock.
 
-    `offset_ms` moves the wall clock. `drift` makes both clocks run faster (0.1: a tenth) or slower (-0.1). With a
-    `period_ms` the offset comes and goes: a strobe, there for one period and gone for the next.
+    `offset_ms` steps the wall clock. `drift` makes both clocks run faster (0.1 is 10 %) or slower (-0.1). With
+    `period_ms` the offset strobes: it is applied in every other period.
     """
 
     node: str
@@ -27,7 +27,7 @@ class ClockRule:
 
 
 class SkewedClock:
-    """The Clock port, with rules. One that never had any is the bare clock."""
+    """A `Clock` that applies fault rules. Until it has had a rule, it calls the wrapped clock directly."""
 
     def __init__(self, bare: Clock) -> None:
         self._bare = bare
@@ -54,11 +54,11 @@ class SkewedClock:
         self.__dict__.update(monotonic_ms=kind.monotonic_ms.__get__(self), wall_ms=kind.wall_ms.__get__(self))
 
     def monotonic_ms(self) -> int:
-        """Milliseconds that never go back."""
+        """Return the monotonic time in milliseconds, including drift."""
         return int(self._monotonic_then_ms + (self._bare.monotonic_ms() - self._since_ms) * self._rate)
 
     def wall_ms(self) -> int:
-        """Milliseconds since 1970, as this node believes."""
+        """Return this node's skewed wall-clock time, in milliseconds since 1970."""
         passed_ms = self._bare.monotonic_ms() - self._since_ms
         offset_ms = self._drifted_ms(passed_ms)
         for rule in self._rules:
@@ -67,5 +67,5 @@ class SkewedClock:
         return self._bare.wall_ms() + int(offset_ms)
 
     def _drifted_ms(self, passed_ms: int) -> float:
-        """How far the time of day has drifted, so long after the rules last changed."""
+        """Return the wall clock's total drift at `passed_ms` after the last rule change."""
         return self._drifted_then_ms + passed_ms * (self._rate - 1.0)

@@ -1,4 +1,4 @@
-"""Nodes with an identity talk TLS to each other, and to nobody who has another identity or none."""
+"""Nodes with an identity use mutual TLS, and reject peers with another identity or none."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def identity(file: Path) -> str:
 
 
 def answers(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
-    """Tell for each identity of a caller whether the server answers: the lab and a node alike."""
+    """Return, for each caller identity, whether the server responds. The lab and a node must get the same result."""
 
     async def lab_hears(port: int, own: str) -> bool:
         calls = NodeCalls({"b2": NodeAddress("127.0.0.1", port)}, {"b2": NodeId(2)}, own)
@@ -66,7 +66,7 @@ def answers(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
     return asyncio.run(main())
 
 
-def test_only_those_with_the_same_identity_are_answered(tmp_path: Path) -> None:
+def test_server_accepts_only_callers_with_its_identity(tmp_path: Path) -> None:
     own, other = identity(tmp_path / "own.pem"), identity(tmp_path / "other.pem")
     assert answers(tmp_path, own, own, other, "") == [True, False, False]
 
@@ -89,7 +89,7 @@ def test_own_certificates_need_no_library_and_then_links_are_plain(
     assert Path(made).read_bytes() == key, "the nodes of the next start are the same"
 
 
-def test_a_brokers_certificate_follows_its_hosts_and_the_authority_stays(tmp_path: Path) -> None:
+def test_broker_certificate_changes_with_hosts_and_ca_is_kept(tmp_path: Path) -> None:
     def files(*hosts: str) -> tuple[bytes, bytes]:
         access = prepare_access(tmp_path / "security", ["SSL"], users_file=None, given={}, hosts=hosts)
         return Path(access.authority).read_bytes(), Path(access.broker_configs["ssl.keystore.location"]).read_bytes()

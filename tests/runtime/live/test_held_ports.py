@@ -1,4 +1,4 @@
-"""The ports of nodes that are down: their cluster's, and nobody else's."""
+"""The ports of stopped nodes stay reserved for their cluster."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ HOST = "127.0.0.1"
 pytestmark = pytest.mark.skipif(not sys.platform.startswith("linux"), reason="only Linux lets ports be held")
 
 
-def test_a_node_listens_on_its_held_port_again_and_again() -> None:
+def test_node_can_rebind_its_reserved_port_repeatedly() -> None:
     given = assign_addresses(numbered_cluster(1, 1, combined=True), HOST, 0)
     held = HeldPorts(given)
     where = (HOST, given["b1"].kafka_port)
@@ -26,7 +26,7 @@ def test_a_node_listens_on_its_held_port_again_and_again() -> None:
     for _ in range(2):
         with socket.create_server(where) as node, socket.create_connection(where) as client:
             accepted, _ = node.accept()
-            accepted.close()  # first, so that the port is left with a connection that has ended
+            accepted.close()  # close this side first, to leave the port in TIME_WAIT
             assert client.recv(1) == b""
     held.close()
 

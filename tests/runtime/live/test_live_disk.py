@@ -1,4 +1,4 @@
-"""The live disk does to real files what the Disk port says."""
+"""`LiveDisk` implements the `Disk` interface on real files."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fencepost.base.ports import DiskError
 from fencepost.runtime.live.disk import LiveDisk
 
 
-def test_what_is_appended_is_read_back_and_directories_come_by_themselves(tmp_path: Path) -> None:
+def test_append_creates_directories_and_is_read_back(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path / "b1")
     disk.append("orders-0/00.log", [b"ab", memoryview(b"cd"), bytearray(b"e")])
     disk.append("orders-0/00.log", [b"f"])
@@ -40,7 +40,7 @@ def test_an_append_after_a_truncation_goes_to_the_new_end(tmp_path: Path) -> Non
     assert disk.read("log", 0, 100) == b"0123x"
 
 
-def test_a_replaced_file_is_read_anew_even_when_it_was_open(tmp_path: Path) -> None:
+def test_read_after_replace_returns_new_content_of_open_file(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path)
     disk.replace("vote", b"one")
     assert disk.read("vote", 0, 10) == b"one"
@@ -49,7 +49,7 @@ def test_a_replaced_file_is_read_anew_even_when_it_was_open(tmp_path: Path) -> N
     assert disk.list("") == ["vote"], "no temporary file is left"
 
 
-def test_a_renamed_directory_takes_its_files_along(tmp_path: Path) -> None:
+def test_renaming_directory_moves_its_files(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path)
     disk.append("orders-0/log", [b"old"])
     disk.rename("orders-0", "orders-0.deleted")
@@ -58,7 +58,7 @@ def test_a_renamed_directory_takes_its_files_along(tmp_path: Path) -> None:
     assert disk.read("orders-0.deleted/log", 0, 10) == b"old"
 
 
-def test_deleting_takes_files_and_directories_and_minds_nothing_missing(tmp_path: Path) -> None:
+def test_delete_removes_files_and_directories_and_ignores_missing_paths(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path)
     disk.append("orders-0/log", [b"x"])
     disk.delete("orders-0")
@@ -82,7 +82,7 @@ def test_a_sync_outlives_the_closing_of_its_file(tmp_path: Path) -> None:
     assert not disk.exists("log")
 
 
-def test_what_was_created_beside_a_file_is_synced_before_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_sync_first_syncs_files_put_in_same_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     synced: list[str] = []
     monkeypatch.setattr(os, "fsync", lambda descriptor: synced.append(os.readlink(f"/proc/self/fd/{descriptor}")))
     disk = LiveDisk(tmp_path)
@@ -102,7 +102,7 @@ def test_what_was_created_beside_a_file_is_synced_before_it(tmp_path: Path, monk
     assert synced == [str(tmp_path / name) for name in ("orders-0/log", "orders-1/log")]
 
 
-def test_an_error_says_why_and_where(tmp_path: Path) -> None:
+def test_disk_error_has_cause_and_path(tmp_path: Path) -> None:
     disk = LiveDisk(tmp_path)
     with pytest.raises(DiskError) as missing:
         disk.read("nothing", 0, 1)
@@ -118,7 +118,7 @@ def test_a_full_disk_is_an_error_with_a_remedy(tmp_path: Path) -> None:
     assert full.value.errno == errno.ENOSPC
 
 
-def test_a_read_only_disk_leaves_no_trace(tmp_path: Path) -> None:
+def test_read_only_disk_writes_nothing(tmp_path: Path) -> None:
     LiveDisk(tmp_path).append("log", [b"x"])
     disk = LiveDisk(tmp_path, read_only=True)
     assert disk.read("log", 0, 1) == b"x"

@@ -35,7 +35,7 @@ HELD_S = 0.15  # for what must not happen yet
 
 
 class Echo(controller_pb2_grpc.ControllerServicer, replication_pb2_grpc.ReplicationServicer):
-    """Answers what it is asked, with the number that it was asked with."""
+    """Echoes the number in each request."""
 
     async def BrokerHeartbeat(
         self, request: controller_pb2.BrokerHeartbeatRequest, _context: object
@@ -110,7 +110,7 @@ async def is_held(task: asyncio.Task[Any]) -> bool:
     return not done
 
 
-def test_without_rules_a_call_is_the_bare_call(tmp_path: Path) -> None:
+def test_call_without_rules_is_not_wrapped(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         call = two.controller.BrokerHeartbeat(controller_pb2.BrokerHeartbeatRequest())
         assert type(call).__module__.startswith("grpc.aio"), "nothing of ours is in the way"
@@ -153,7 +153,7 @@ def test_a_held_call_can_be_cancelled(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
-def test_a_rule_for_one_rpc_leaves_the_others_alone(tmp_path: Path) -> None:
+def test_rule_for_one_rpc_does_not_affect_others(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True, apis=("Fetch",)))
         assert (await heartbeat(two, deadline_s=SOON_S)).is_caught_up
@@ -183,7 +183,7 @@ def test_a_slow_link_delays_and_latencies_add_up(tmp_path: Path) -> None:
     with_pair(tmp_path, claim)
 
 
-def test_a_stream_that_was_open_before_is_held_in_order_and_writing_does_not_wait(tmp_path: Path) -> None:
+def test_cut_delays_open_stream_in_order_without_blocking_writes(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         stream = two.replication.Fetch()
         await stream.write(replication_pb2.FetchRequest(max_bytes=1))
@@ -222,7 +222,7 @@ def test_replies_of_an_open_stream_are_held_by_the_server(tmp_path: Path) -> Non
     with_pair(tmp_path, claim)
 
 
-def test_a_stream_of_replies_goes_by_the_rules_and_ends_after_the_last(tmp_path: Path) -> None:
+def test_response_stream_applies_rules_and_ends_after_last_response(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b2", "b1", latency_ms=20), LinkRule("b1", "b2", latency_ms=1))
         call = two.controller.FollowMetadata(controller_pb2.FollowMetadataRequest(next_offset=7))
@@ -271,16 +271,16 @@ def test_a_taken_address_is_an_error_with_its_name_and_a_remedy(tmp_path: Path) 
     with_pair(tmp_path, claim)
 
 
-def test_an_address_of_another_machine_is_not_said_to_be_taken(tmp_path: Path) -> None:
+def test_non_local_address_is_not_reported_as_in_use(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
-        elsewhere = "192.0.2.1"  # kept for documentation: nobody has it
+        elsewhere = "192.0.2.1"  # reserved for documentation, so never a local address
         with pytest.raises(OSError, match=r"192\.0\.2\.1:\d+: Cannot assign requested address"):
             await two.caller.serve_rpc(elsewhere, two.port, lambda _server: None)
 
     with_pair(tmp_path, claim)
 
 
-def test_a_message_that_a_fault_takes_is_told_once() -> None:
+def test_lost_message_is_traced_once() -> None:
     async def main() -> None:
         told: list[object] = []
         table = LinkTable("b1", random.Random(1), SimpleNamespace(enabled=True, emit=told.append))

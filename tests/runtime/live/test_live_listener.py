@@ -1,4 +1,4 @@
-"""Kafka connections are held by client id, both ways, and are left alone when no rule is about their client."""
+"""Link rules delay Kafka connections by client ID in both directions, and do not affect other clients."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ HELD_S = 0.15
 
 
 class EchoServer(asyncio.BufferedProtocol):
-    """Answers with the bytes it got, from a buffer that it uses again, as the broker does."""
+    """Echoes bytes from a reused buffer, as the broker does."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport | None = None
@@ -123,7 +123,7 @@ def test_a_cut_holds_an_open_connection_in_either_direction(source: str, target:
     with_client(claim)
 
 
-def test_a_rule_about_another_client_leaves_a_connection_alone() -> None:
+def test_rule_for_another_client_does_not_affect_connection() -> None:
     async def claim(client: Client) -> None:
         client.table.replace([LinkRule("p2", "b1", cut=True), LinkRule("b1", "p2", cut=True)])
         await client.connect("p1")
@@ -159,7 +159,7 @@ def test_a_slow_client_gets_everything_in_order() -> None:
     with_client(claim)
 
 
-def test_a_client_that_leaves_while_it_is_cut_off_is_forgotten() -> None:
+def test_disconnect_of_cut_off_client_closes_its_connection() -> None:
     async def claim(client: Client) -> None:
         await client.connect("p1")
         client.table.replace([LinkRule("p1", "b1", cut=True)])

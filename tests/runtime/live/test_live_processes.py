@@ -1,4 +1,4 @@
-"""Node processes start, break and end as told, and none outlives the cluster, whatever ends it."""
+"""Node processes start, fail and stop on request, and none outlives its cluster."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ async def answered_by(target: LocalTarget, names: list[str]) -> None:
 
 
 def is_alive(pid: int) -> bool:
-    """Whether a process runs; one that ended and that nobody has waited for does not."""
+    """Whether a process is running. A zombie is not."""
     try:
         state = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0]
     except FileNotFoundError:
@@ -71,14 +71,14 @@ def is_alive(pid: int) -> bool:
 
 
 def await_end(pids: list[int]) -> list[int]:
-    """Return which of the processes still run after a while; none, if all is well."""
+    """Wait for the processes to exit, and return those that are still running."""
     deadline_s = time.monotonic() + SOON_S
     while any(is_alive(pid) for pid in pids) and time.monotonic() < deadline_s:
         time.sleep(0.02)
     return [pid for pid in pids if is_alive(pid)]
 
 
-def test_every_fault_of_a_process_does_what_it_says_and_is_traced(tmp_path: Path) -> None:
+def test_process_faults_take_effect_and_are_traced(tmp_path: Path) -> None:
     async def claim(target: LocalTarget) -> None:
         seen: list[Traced] = []
         target.subscribe(seen.append)
@@ -105,7 +105,7 @@ def test_every_fault_of_a_process_does_what_it_says_and_is_traced(tmp_path: Path
     with_toys(tmp_path / "data", claim)
 
 
-def test_what_cannot_be_done_is_refused_with_a_remedy(tmp_path: Path) -> None:
+def test_impossible_fault_is_rejected_with_remedy(tmp_path: Path) -> None:
     async def claim(target: LocalTarget) -> None:
         with pytest.raises(LabError, match="b1 is running"):
             await target.start_node("b1")
@@ -134,7 +134,7 @@ def test_rules_reach_running_nodes_and_those_that_start_or_resume_later(tmp_path
     with_toys(tmp_path / "data", claim)
 
 
-def test_who_did_not_hear_that_a_rule_is_gone_is_told_again_and_holds_up_no_other_heal(tmp_path: Path) -> None:
+def test_failed_rule_update_is_retried_without_blocking_other_heals(tmp_path: Path) -> None:
     async def claim(target: LocalTarget) -> None:
         faults = ManualFaults(target)
         await faults.break_(BreakRequest("slow", ("b1", "b2"), {"latency": 1000}))
@@ -159,7 +159,7 @@ def test_who_did_not_hear_that_a_rule_is_gone_is_told_again_and_holds_up_no_othe
     with_toys(tmp_path / "data", claim)
 
 
-def test_a_stop_that_takes_its_time_is_listed_and_can_be_healed(tmp_path: Path) -> None:
+def test_slow_stop_is_listed_and_can_be_healed(tmp_path: Path) -> None:
     async def claim(target: LocalTarget) -> None:
         faults, first = ManualFaults(target), target.pid("b1")
         stop, began = target.stop, asyncio.Event()
@@ -179,14 +179,14 @@ def test_a_stop_that_takes_its_time_is_listed_and_can_be_healed(tmp_path: Path) 
     with_toys(tmp_path / "data", claim)
 
 
-def test_a_node_that_ends_by_itself_is_noticed(tmp_path: Path) -> None:
+def test_unexpected_node_exit_is_detected(tmp_path: Path) -> None:
     async def claim(target: LocalTarget) -> None:
         victim = target.pid("b1")
         assert victim is not None
         noticed: asyncio.Future[NodeExit] = asyncio.get_running_loop().create_future()
         target.on_crash = noticed.set_result
         os.kill(victim, signal.SIGKILL)
-        # Its parent's word, not its silence: a process is silent some time before its parent has buried it.
+        # Wait for the exit event, because a process stops responding some time before it is reaped.
         end = await asyncio.wait_for(noticed, SOON_S)
         assert (end.name, end.pid, end.status) == ("b1", victim, -signal.SIGKILL)
         assert target.crashes == {"b1": end}
@@ -220,7 +220,7 @@ def test_two_clusters_do_not_share_a_data_directory(tmp_path: Path) -> None:
     with_toys(tmp_path / "data", claim)
 
 
-def test_a_directory_of_a_stranger_or_of_another_cluster_is_refused(tmp_path: Path) -> None:
+def test_foreign_data_directory_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "letters").mkdir()
     (tmp_path / "letters" / "dear.txt").write_text("x")
     with pytest.raises(LabError, match=r"no Fencepost cluster: dear\.txt"):
@@ -256,7 +256,7 @@ asyncio.run(main())
 
 @pytest.mark.parametrize("victim", ["supervisor", "zygote"])
 def test_no_process_outlives_a_killed_parent(tmp_path: Path, victim: str) -> None:
-    """Paused nodes included: the kernel's SIGKILL does not ask."""
+    """This includes paused nodes, because SIGKILL also ends a stopped process."""
     root = str(HERE.parents[2] / "cluster")
     environment = {**os.environ, "PYTHONPATH": f"{root}{os.pathsep}{HERE}"}
     command = [sys.executable, "-c", KEEPER, str(tmp_path / "data")]
@@ -271,7 +271,7 @@ def test_no_process_outlives_a_killed_parent(tmp_path: Path, victim: str) -> Non
 
 
 @pytest.mark.parametrize("has_memory_files", [True, False], ids=["memfd", "none"])
-def test_what_a_zygote_died_of_is_known_in_every_python(
+def test_zygote_error_output_is_captured_with_or_without_memfd(
     monkeypatch: pytest.MonkeyPatch, has_memory_files: bool
 ) -> None:
     if not has_memory_files:

@@ -1,4 +1,4 @@
-"""What one voter tells another over real gRPC arrives, also when the other begins to listen later."""
+"""Messages between voters arrive over real gRPC, even if the receiver starts listening later."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ STALE_AFTER_MS = 20_000
 
 
 def test_a_message_that_was_sent_before_a_voter_listened_is_not_lost(tmp_path: Path) -> None:
-    """Above all not to the stream of a call that has failed already, which would still take it away."""
+    """In particular, it must not be consumed by the request stream of a call that has already failed."""
     terms = list(range(1, 21))
 
     async def main() -> list[int]:

@@ -1,4 +1,4 @@
-"""Nodes on a starved machine connect however long a handshake takes: gRPC's pause between attempts is no deadline."""
+"""Nodes on an overloaded machine connect despite slow handshakes: gRPC's backoff must not act as a timeout."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fencepost.runtime.live.runtime import LiveRuntime
 pytestmark = pytest.mark.live
 
 NAMES = {NodeId(1): "b1", NodeId(2): "b2"}
-HANDSHAKE_S = 0.7  # longer than any pause between two attempts
+HANDSHAKE_S = 0.7  # longer than the maximum reconnect backoff
 
 
 class Inspected(inspect_pb2_grpc.InspectServicer):
@@ -29,7 +29,7 @@ class Inspected(inspect_pb2_grpc.InspectServicer):
 
 @asynccontextmanager
 async def slow_server(directory: Path) -> AsyncIterator[int]:
-    """A node behind a relay that lets the first bytes of each connection wait, as a process without a turn does."""
+    """A node behind a relay that delays the first bytes of each connection, like a process that is starved of CPU."""
     runtime = LiveRuntime("b2", directory, names=NAMES)
     port, slow_port = free_port(), free_port()
     listening = await runtime.serve_rpc(
@@ -59,7 +59,7 @@ def with_slow_server(directory: Path, claim: Callable[[int], Awaitable[None]]) -
     asyncio.run(main())
 
 
-def test_a_node_reaches_a_peer_that_takes_its_time(tmp_path: Path) -> None:
+def test_node_connects_to_peer_with_slow_handshake(tmp_path: Path) -> None:
     async def claim(port: int) -> None:
         async with LiveRuntime("b1", tmp_path / "b1", names=NAMES).channel(NodeId(2), "127.0.0.1", port) as channel:
             stub = inspect_pb2_grpc.InspectStub(channel)
@@ -69,7 +69,7 @@ def test_a_node_reaches_a_peer_that_takes_its_time(tmp_path: Path) -> None:
     with_slow_server(tmp_path / "b2", claim)
 
 
-def test_the_lab_reaches_a_node_that_takes_its_time(tmp_path: Path) -> None:
+def test_lab_connects_to_node_with_slow_handshake(tmp_path: Path) -> None:
     async def claim(port: int) -> None:
         calls = NodeCalls({"b2": NodeAddress("127.0.0.1", port)}, {"b2": NodeId(2)})
         reply = await calls.describe("b2", timeout_s=10)

@@ -1,4 +1,4 @@
-"""Text is read as editors, Windows and spreadsheets save it, and refused with its line where it would be garbled."""
+"""Text files from editors, Windows and spreadsheets are decoded. Undecodable ones are rejected with a line number."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ TEXT = "first\nGröße\n\nlast"
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 @pytest.mark.parametrize("end", ["\n", "\r\n", "\r"])
-def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, encoding: str, end: str) -> None:
+def test_text_is_independent_of_encoding_and_line_endings(tmp_path: Path, encoding: str, end: str) -> None:
     path = tmp_path / "file"
     path.write_bytes(TEXT.replace("\n", end).encode(encoding))
     assert read_text(path) == TEXT
@@ -32,7 +32,7 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, encoding: str, 
         (b"x" * (FILE_BYTES_MAX + 1), "is larger than 16 MiB"),
     ],
 )
-def test_what_would_be_garbled_is_refused_with_its_line(tmp_path: Path, content: bytes, cause: str) -> None:
+def test_undecodable_text_is_rejected_with_line_number(tmp_path: Path, content: bytes, cause: str) -> None:
     path = tmp_path / "file"
     path.write_bytes(content)
     with pytest.raises(LabError) as refused:
@@ -50,7 +50,7 @@ def test_only_properties_may_be_in_latin_1(tmp_path: Path) -> None:
         read_text(path, bytes_max=LIST_BYTES_MAX)
 
 
-def test_the_lines_before_one_that_is_no_text_are_given_first() -> None:
+def test_lines_before_undecodable_line_are_yielded_first() -> None:
     lines = text_lines(io.BufferedReader(io.BytesIO(b"one\ntwo\nthr\xffee\nfour\n")), "Standard input")
     assert [next(lines), next(lines)] == ["one", "two"]
     with pytest.raises(LabError, match="Standard input, line 3, is not UTF-8"):

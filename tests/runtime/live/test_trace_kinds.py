@@ -1,4 +1,4 @@
-"""Whoever reads the traces of processes knows every kind of event, whatever else it has imported, and says when not."""
+"""A trace reader decodes every event kind regardless of what was imported, and reports lines that it cannot decode."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_every_kind_of_event_can_be_read_back() -> None:
 
 
 @pytest.mark.parametrize("line", ['{"t": 1, "no', json.dumps({"t": 2**62, "node": "b1", "kind": "Unheard"})])
-def test_a_trace_that_cannot_be_read_is_no_reason_to_wait_for_ever(tmp_path: Path, line: str) -> None:
+def test_unreadable_trace_does_not_hang_reader(tmp_path: Path, line: str) -> None:
     path = tmp_path / "trace.jsonl"
     path.write_text(f"{line}\n")
 

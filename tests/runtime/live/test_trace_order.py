@@ -1,4 +1,4 @@
-"""The lab tells of what nodes did in the order of cause and effect, also when a node had no turn for a while."""
+"""The merged trace keeps causal order, even if a node was not scheduled for a while."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from fencepost.runtime.live.trace_file import TraceFile, TraceFileReader
 APPENDED = BatchAppended("orders", 0, "follower", 5, 5, 1)
 COUNTED = FollowerProgressed("orders", 0, 2, 6, 1)
 COMMITTED = HighWatermarkAdvanced("orders", 0, "leader", 6, 1)
-WITHOUT_A_TURN_S = 0.2  # longer than the lab waits for what is late
+WITHOUT_A_TURN_S = 0.2  # longer than the lab waits for late events
 
 
 def test_a_leader_never_counts_what_its_follower_has_not_appended_yet(tmp_path: Path) -> None:
-    """The follower's fetch is on its way, and then its process is not scheduled: it cannot even end this turn."""
+    """The follower's process is descheduled right after sending its fetch, before its loop iteration ends."""
     fetched = threading.Event()
 
     def follow() -> None:
@@ -117,7 +117,7 @@ def test_events_that_a_node_never_wrote_leave_a_gap_and_later_events_are_read(tm
 
 
 class FullDisk:
-    """os.write where there is only so much room."""
+    """An `os.write` with limited disk space."""
 
     def __init__(self, room_bytes: int) -> None:
         self.room_bytes = room_bytes

@@ -1,4 +1,4 @@
-"""A file of users is read as people save it; what would lock them out is refused without showing a password."""
+"""User files are read in common encodings. One that would lock users out is rejected without showing a password."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def users_of(folder: Path, content: bytes) -> dict[str, str]:
     prepare_access(data / "security", ["SASL_PLAINTEXT"], users_file=file, given={})
     return dict(
         prepare_access(data / "security", ["SASL_PLAINTEXT"], users_file=None, given={}).users
-    )  # as the next start has them
+    )  # as loaded by the next start
 
 
 @pytest.mark.parametrize(
@@ -44,14 +44,14 @@ def test_users_are_the_same_however_the_file_was_saved(tmp_path: Path, content: 
         ("admin=Größe\n".encode("latin-1"), "people.txt, line 1, is not UTF-8"),
     ],
 )
-def test_a_file_that_would_lock_people_out_is_refused(tmp_path: Path, content: bytes, cause: str) -> None:
+def test_user_file_that_would_lock_users_out_is_rejected(tmp_path: Path, content: bytes, cause: str) -> None:
     with pytest.raises(LabError) as refusal:
         users_of(tmp_path, content)
     assert cause in refusal.value.cause
     assert "secret" not in str(refusal.value) and "hunter2" not in str(refusal.value)
 
 
-def test_a_config_may_lie_in_a_file(tmp_path: Path) -> None:
+def test_config_can_be_read_from_file(tmp_path: Path) -> None:
     file = tmp_path / "secrets.properties"
     file.write_text("key=a=b\\u0021\n")
     assert node_configs([f"ssl.key.password=${{file:{file}:key}}", "log.dir=${file}"]) == {
@@ -62,7 +62,7 @@ def test_a_config_may_lie_in_a_file(tmp_path: Path) -> None:
         node_configs([f"ssl.key.password=${{file:{file}:kye}}"])
 
 
-def test_nobody_else_reads_how_a_cluster_was_started(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_cluster_start_settings_are_readable_only_by_owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     (tmp_path / "shop").mkdir()
     note_start("shop", "fencepost up --config ssl.key.password=a", {"b1": 9092})

@@ -1,4 +1,4 @@
-"""A cluster that a page watches tells what the page shows, from the first page on, and nothing once all are closed."""
+"""A cluster traces the events that the web UI shows from the first viewer until the last one disconnects."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def told(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
 
 
-def test_few_events_are_told_as_they_come_and_many_together(tmp_path: Path) -> None:
+def test_first_events_are_written_immediately_and_later_ones_merged(tmp_path: Path) -> None:
     path = tmp_path / "trace.jsonl"
 
     async def main() -> None:
@@ -85,7 +85,7 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-def test_a_running_cluster_is_watched_from_how_it_stands(tmp_path: Path) -> None:
+def test_watching_running_cluster_starts_from_its_current_state(tmp_path: Path) -> None:
     """Nodes of a cluster that was started without a trace."""
     events = tmp_path / TRACE_DIRECTORY
     steps = Frames()
@@ -118,7 +118,7 @@ def test_a_running_cluster_is_watched_from_how_it_stands(tmp_path: Path) -> None
             await target.kill(leader)
             await state_when(batches, f"node/{leader}/state", "killed")
             await target.start_node(leader)
-            await state_when(batches, f"node/{leader}/ready", True)  # it traces as the others do
+            await state_when(batches, f"node/{leader}/ready", True)  # the restarted node is traced too
 
             await watching.end()
             assert not any(events.iterdir())

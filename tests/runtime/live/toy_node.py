@@ -1,4 +1,4 @@
-"""A node that is no cluster: it answers the lab and does nothing else. The processes around it are the real ones."""
+"""A stub node that only responds to the lab. It runs in the real process machinery."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fencepost.server.node.runtime import Runtime
 
 
 class ToyNode(inspect_pb2_grpc.InspectServicer):
-    """Says that it is ready as soon as it listens."""
+    """Reports that it is ready as soon as it listens."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
         self._config = config

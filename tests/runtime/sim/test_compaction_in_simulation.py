@@ -56,7 +56,7 @@ class Ledger:
         del sent[: len(sent) - 1 - sent[::-1].index(value)]
 
     def wrong(self, found: Mapping[bytes, Value]) -> list[str]:
-        """Return what contradicts the ledger in the last values that somebody found."""
+        """Return the last values that contradict the ledger."""
         return [
             f"{key.decode()} is {found.get(key)!r}, not one of {values}"
             for key, values in sorted(self.possible.items())
@@ -101,7 +101,7 @@ async def read(target: SimTarget, found: dict[bytes, Value], offsets: list[int])
 
 
 def last_values(simulation: Simulation, name: str) -> dict[bytes, Value]:
-    """The last value of every key on a node's disk, read without asking the node."""
+    """Return the last value of every key, read directly from a node's disk."""
     disk = simulation.machine(name).disk
     found: dict[bytes, Value] = {}
     for file in [file for file in disk.list(str(PRICES)) if file.endswith(".log")]:
@@ -153,7 +153,7 @@ async def story(
 
 
 @pytest.mark.parametrize("seed", [1, 2, 3])
-def test_the_last_value_of_every_key_survives_kills_and_losses_of_power(seed: int) -> None:
+def test_last_value_of_every_key_survives_kills_and_power_losses(seed: int) -> None:
     wrong, compactions = simulate(lambda simulation: story(simulation, ["kill", "power_off", "kill"], seed), seed=seed)
     assert wrong == []
     events = [event for made in compactions.values() for event in made]
@@ -167,7 +167,7 @@ def test_the_last_value_of_every_key_survives_kills_and_losses_of_power(seed: in
     assert sum(goes_on == ended for ended, goes_on in steps) > 10
 
 
-def test_a_compaction_that_drops_last_values_is_seen(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_compaction_that_drops_last_values_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         "fencepost.server.storage.compaction._OffsetMap.is_superseded", lambda self, key, offset: offset % 2 == 0
     )

@@ -1,6 +1,6 @@
-"""One broker of a stopped or killed cluster finds less in its log than it had: another replica leads, and has it all.
+"""If one broker's log is damaged while the cluster is down, another replica leads with all the records.
 
-Acknowledged records survive one damaged disk, whichever broker's it is.
+Acknowledged records survive one damaged disk, on any broker.
 """
 
 from __future__ import annotations

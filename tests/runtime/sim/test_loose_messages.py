@@ -1,4 +1,4 @@
-"""Single requests may arrive twice or be overtaken when rules say so; streams keep their order and number."""
+"""Rules can duplicate and reorder unary requests, but not the messages of an ordered stream."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ NUMBERS = range(10, 20)
 
 
 def begun(rule: LinkRule) -> list[str]:
-    """In which order the handlers of ten requests began, sent one after the other."""
+    """Send ten requests in sequence, and return the order in which their handlers started."""
 
     async def main(simulation: Simulation) -> list[str]:
         services = start_services(simulation, "a")
@@ -37,19 +37,19 @@ def begun(rule: LinkRule) -> list[str]:
     return simulate(main)
 
 
-def test_a_doubled_request_is_carried_out_twice_and_answered_once() -> None:
+def test_duplicated_request_is_handled_twice_with_one_response() -> None:
     once = [f"begin {number}" for number in NUMBERS]
     assert begun(LinkRule("b", "a", duplicate_rate=1.0)) == [event for event in once for _ in range(2)]
     assert begun(LinkRule("b", "a", latency_ms=1.0)) == once
 
 
-def test_requests_overtake_one_another() -> None:
+def test_unary_requests_are_reordered() -> None:
     told = begun(LinkRule("b", "a", reorder_rate=0.5))
     assert sorted(told) == [f"begin {number}" for number in NUMBERS]
     assert told != sorted(told)
 
 
-def test_what_is_overtaken_has_left_and_arrives_whatever_befalls_its_sender() -> None:
+def test_reordered_request_arrives_despite_fault_of_its_sender() -> None:
     async def main(simulation: Simulation) -> list[str]:
         services = start_services(simulation, "a")
         simulation.network.set_rules("loose", [LinkRule("b", "a", reorder_rate=1.0)])
@@ -68,7 +68,7 @@ def test_what_is_overtaken_has_left_and_arrives_whatever_befalls_its_sender() ->
     assert simulate(main) == ["begin 7", "end 7"]
 
 
-def test_a_stream_keeps_order_and_number_whatever_the_rules_say() -> None:
+def test_stream_is_neither_reordered_nor_duplicated() -> None:
     async def main(simulation: Simulation) -> list[int]:
         start_services(simulation, "a")
         simulation.network.set_rules("loose", [LinkRule("b", "a", duplicate_rate=1.0, reorder_rate=1.0)])

@@ -1,4 +1,4 @@
-"""Controllers that lost their metadata, or were given an old copy: the brokers keep what they hold and say so."""
+"""When controllers lose their metadata or restore an old copy, brokers keep their data and report the mismatch."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ async def stop_all(target: SimTarget) -> None:
 
 
 def cause_after(change: Callable[[SimTarget], Awaitable[None]], *, old_copy: bool) -> str:
-    """Stop a cluster with records, take its controller's disk or put an old copy there; return why the broker ends."""
+    """Stop a cluster with records, wipe or roll back its controller's disk, and return why the broker exits."""
 
     async def main(simulation: Simulation, target: SimTarget) -> None:
         before = deepcopy(dict(simulation.machine("c1").disk._files))
@@ -52,23 +52,23 @@ def cause_after(change: Callable[[SimTarget], Awaitable[None]], *, old_copy: boo
 
 
 async def change_nothing(target: SimTarget) -> None:
-    """Let the controllers lose what there is."""
+    """Leave the metadata unchanged."""
 
 
 async def create_topics(target: SimTarget) -> None:
-    """Let there be topics that the old copy does not have."""
+    """Create topics that the old copy does not have."""
     await target._create_topics([TopicSpec(f"t{number}", 1, 1) for number in range(3)])
 
 
-def test_a_broker_refuses_controllers_that_have_forgotten_its_topics_and_keeps_them() -> None:
+def test_broker_rejects_controllers_that_lost_its_topics_and_keeps_its_logs() -> None:
     assert REFUSAL in cause_after(change_nothing, old_copy=False)
 
 
-def test_a_broker_refuses_controllers_with_an_old_copy_of_their_metadata() -> None:
+def test_broker_rejects_controllers_with_stale_metadata() -> None:
     assert REFUSAL in cause_after(create_topics, old_copy=True)
 
 
-def test_a_broker_that_is_told_to_takes_what_the_controllers_have_and_sets_its_logs_aside() -> None:
+def test_broker_with_override_accepts_controller_metadata_and_sets_logs_aside() -> None:
     async def main(simulation: Simulation, target: SimTarget) -> list[str]:
         load = Load(target)
         await asyncio.sleep(3)
@@ -89,7 +89,7 @@ def test_a_broker_that_is_told_to_takes_what_the_controllers_have_and_sets_its_l
     assert name.endswith("-stray")
 
 
-def test_controllers_that_have_written_more_since_they_lost_it_are_refused_all_the_same() -> None:
+def test_broker_rejects_controllers_whose_new_log_has_caught_up_in_length() -> None:
     """Its log is as long as the one that was lost, and holds something else."""
 
     async def main(simulation: Simulation, target: SimTarget) -> None:

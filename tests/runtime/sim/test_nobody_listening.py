@@ -1,4 +1,4 @@
-"""When nobody listens any more, nodes are told so: they do not even make their events."""
+"""After tracing stops, nodes no longer construct events."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.runtime.sim.machines import Process
 
 
-def test_tracers_are_off_once_nobody_listens() -> None:
+def test_stop_tracing_disables_tracers() -> None:
     async def main(simulation: Simulation) -> list[bool]:
         before = simulation.runtime(simulation.run_process("b1", idle)).tracer
         was_on = before.enabled

@@ -1,4 +1,4 @@
-"""Disks: what a kill keeps, what a loss of power takes, and how they fail."""
+"""What simulated disks keep after a kill or a power loss, and how they fail."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_a_kill_keeps_what_was_written() -> None:
     assert simulate(main) == 2 * SIZE_BYTES
 
 
-def test_a_loss_of_power_keeps_what_was_synced_and_tears_the_rest_anywhere() -> None:
+def test_power_loss_keeps_synced_bytes_and_truncates_rest_at_any_byte() -> None:
     async def main(simulation: Simulation) -> bytes:
         machine = await run_on(simulation, write_two_halves)
         machine.power_off()
@@ -61,7 +61,7 @@ def test_a_loss_of_power_keeps_what_was_synced_and_tears_the_rest_anywhere() -> 
     assert 0 < sum(content.endswith(b"\0") for content in contents) < 20, "sometimes a tail of zeros stays"
 
 
-def test_old_writes_reach_the_disk_by_themselves() -> None:
+def test_old_writes_become_durable_through_writeback() -> None:
     async def main(simulation: Simulation) -> int:
         async def write(disk: Disk) -> None:
             disk.append("old", [b"x" * SIZE_BYTES])
@@ -95,7 +95,7 @@ def test_a_sync_covers_what_was_written_before_it_began() -> None:
     assert all(size >= SIZE_BYTES for size in sizes)
 
 
-def test_a_sync_does_not_make_durable_what_was_cut_and_written_again_meanwhile() -> None:
+def test_sync_does_not_cover_bytes_truncated_and_rewritten_meanwhile() -> None:
     async def main(simulation: Simulation) -> int:
         async def write(disk: Disk) -> None:
             disk.append("a", [b"x" * SIZE_BYTES])
@@ -168,7 +168,7 @@ def test_replacing_a_file_is_durable_at_once() -> None:
     assert simulate(main) == b"term 2"
 
 
-def test_a_full_disk_takes_what_fits_and_says_so() -> None:
+def test_full_disk_writes_what_fits_and_raises() -> None:
     async def main(simulation: Simulation) -> None:
         async def write(disk: Disk) -> None:
             simulation.machine("b1").disk.capacity_bytes = 1500
@@ -188,7 +188,7 @@ def test_a_full_disk_takes_what_fits_and_says_so() -> None:
 
 
 @pytest.mark.parametrize("rule", [DiskRule("b1", "full"), DiskRule("b1", "error", ("write",))], ids=["full", "error"])
-def test_a_write_that_is_made_to_fail_may_leave_a_part(rule: DiskRule) -> None:
+def test_injected_write_error_may_leave_partial_write(rule: DiskRule) -> None:
     async def main(simulation: Simulation) -> set[int]:
         left: set[int] = set()
 
@@ -206,7 +206,7 @@ def test_a_write_that_is_made_to_fail_may_leave_a_part(rule: DiskRule) -> None:
     assert simulate(main) == {0, 1, 2, 3}
 
 
-def test_names_are_files_and_directories() -> None:
+def test_file_and_directory_operations() -> None:
     async def main(simulation: Simulation) -> None:
         async def write(disk: Disk) -> None:
             disk.append("orders-0/0.log", [b"abc", b"def"])
@@ -233,7 +233,7 @@ def test_names_are_files_and_directories() -> None:
     simulate(main)
 
 
-def test_a_loss_of_power_may_take_back_a_file_that_was_put_in_place_until_something_beside_it_is_synced() -> None:
+def test_power_loss_may_revert_put_until_directory_is_synced() -> None:
     def contents(is_synced: bool) -> set[tuple[bytes, bool]]:
         async def write(disk: Disk) -> None:
             disk.replace("log/epochs", b"old")
@@ -254,7 +254,7 @@ def test_a_loss_of_power_may_take_back_a_file_that_was_put_in_place_until_someth
     assert contents(is_synced=False) == {(b"old", True), (b"old", False), (b"new", True), (b"new", False)}
 
 
-def test_a_kill_takes_no_file_back() -> None:
+def test_kill_does_not_revert_put() -> None:
     async def write(disk: Disk) -> None:
         disk.replace("log/epochs", b"old")
         disk.put("log/epochs", b"new")

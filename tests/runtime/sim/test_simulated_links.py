@@ -55,7 +55,7 @@ def test_lines_come_back_in_order_however_they_are_split() -> None:
 
 
 @pytest.mark.parametrize(("source", "target"), [("p", "a"), ("a", "p")])
-def test_a_cut_of_either_direction_stops_the_conversation_and_a_heal_delivers_it(source: str, target: str) -> None:
+def test_cut_in_either_direction_blocks_stream_until_healed(source: str, target: str) -> None:
     async def main(simulation: Simulation) -> tuple[bytes | None, ...]:
         streams = await connected(simulation)
         first = await answer(streams, b"one\n")
@@ -112,7 +112,7 @@ def test_a_rule_for_an_rpc_method_leaves_byte_streams_alone() -> None:
     assert simulate(main) == b"X\n"
 
 
-def test_latency_and_loss_make_answers_late_but_lose_none() -> None:
+def test_latency_and_packet_loss_delay_responses_without_losing_any() -> None:
     async def main(simulation: Simulation) -> tuple[float, float, int]:
         streams = await connected(simulation)
         loop = asyncio.get_running_loop()
@@ -131,7 +131,7 @@ def test_latency_and_loss_make_answers_late_but_lose_none() -> None:
     assert lossy_s > 2.0  # 50 messages, half of them lost at least once: 0.2 s each
 
 
-def test_what_was_lost_on_a_bad_link_comes_soon_after_it_is_good_again() -> None:
+def test_lost_messages_arrive_soon_after_link_is_healed() -> None:
     async def main(simulation: Simulation) -> tuple[float, bytes | None, bytes | None]:
         streams = await connected(simulation)
         loop = asyncio.get_running_loop()
@@ -148,7 +148,7 @@ def test_what_was_lost_on_a_bad_link_comes_soon_after_it_is_good_again() -> None
     assert late_s < 6.5, "the retransmission after the fifth second, at 6.2 s, is the first that the good link carries"
 
 
-def test_nobody_listening_refuses_and_no_power_hangs() -> None:
+def test_connect_is_refused_without_listener_and_hangs_without_power() -> None:
     async def main(simulation: Simulation) -> str:
         simulation.machine("a").start()
 
@@ -179,7 +179,7 @@ def test_a_kill_resets_its_peers() -> None:
 
 
 @pytest.mark.parametrize("ends", [["kill"], ["power_off"], ["kill", "power_off"]], ids=" and ".join)
-def test_a_cut_link_delivers_what_the_dead_have_sent_unless_the_power_went(ends: list[str]) -> None:
+def test_healed_link_delivers_messages_of_killed_sender_unless_it_lost_power(ends: list[str]) -> None:
     async def main(simulation: Simulation) -> list[bytes]:
         got: list[bytes] = []
 
@@ -211,7 +211,7 @@ def test_a_cut_link_delivers_what_the_dead_have_sent_unless_the_power_went(ends:
     assert simulate(main) == ([b"last words\n"] if ends == ["kill"] else [])
 
 
-def test_a_loss_of_power_is_silence_until_the_rebooted_machine_resets_what_it_does_not_know() -> None:
+def test_power_loss_is_silent_until_rebooted_machine_resets_connection() -> None:
     async def main(simulation: Simulation) -> None:
         streams = await connected(simulation)
         simulation.machine("a").power_off()
@@ -223,7 +223,7 @@ def test_a_loss_of_power_is_silence_until_the_rebooted_machine_resets_what_it_do
     simulate(main)
 
 
-def test_an_idle_peer_learns_nothing_of_a_reboot_until_it_speaks() -> None:
+def test_idle_peer_detects_reboot_only_when_it_writes() -> None:
     async def main(simulation: Simulation) -> None:
         streams = await connected(simulation)
         simulation.machine("a").power_off()
@@ -235,7 +235,7 @@ def test_an_idle_peer_learns_nothing_of_a_reboot_until_it_speaks() -> None:
     simulate(main)
 
 
-def test_a_paused_machine_takes_bytes_and_answers_after_it_is_resumed() -> None:
+def test_paused_machine_buffers_bytes_and_responds_after_resume() -> None:
     async def main(simulation: Simulation) -> tuple[bytes | None, bytes | None]:
         streams = await connected(simulation)
         process = simulation.machine("a").process

@@ -1,4 +1,4 @@
-"""Machines that are paused, killed and without power: who runs, and what nobody runs any more."""
+"""Which code runs on machines that are paused, killed or powered off."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fencepost.runtime.sim import Process, ProcessState, Simulation
 
 
 async def tick(process: Process, ticks: list[float]) -> None:
-    """Note the time each second; note the end, if the end is run."""
+    """Record the time every second, and record whether the `finally` block runs."""
     try:
         while True:
             ticks.append(round(asyncio.get_running_loop().time() - 1024, 2))
@@ -21,7 +21,7 @@ async def tick(process: Process, ticks: list[float]) -> None:
 
 
 @pytest.mark.parametrize("end", ["kill", "power_off"])
-def test_the_dead_run_nothing_not_even_finally_blocks(end: str) -> None:
+def test_dead_process_does_not_run_finally_blocks(end: str) -> None:
     async def main(simulation: Simulation) -> list[float]:
         ticks: list[float] = []
         simulation.run_process("b1", lambda process: tick(process, ticks))
@@ -33,7 +33,7 @@ def test_the_dead_run_nothing_not_even_finally_blocks(end: str) -> None:
     assert simulate(main) == [0, 1, 2]
 
 
-def test_the_paused_run_nothing_until_they_are_resumed() -> None:
+def test_paused_process_does_not_run_until_resumed() -> None:
     async def main(simulation: Simulation) -> list[float]:
         ticks: list[float] = []
         process = simulation.run_process("b1", lambda process: tick(process, ticks))
@@ -90,8 +90,8 @@ def test_a_process_that_returns_leaves_its_machine_free() -> None:
     assert simulate(main) == (True, False)
 
 
-def test_siblings_are_cancelled_in_an_order_that_repeats() -> None:
-    """A task group keeps its tasks in a set, and sets go by hashes, which are addresses elsewhere."""
+def test_sibling_tasks_are_cancelled_in_deterministic_order() -> None:
+    """A task group keeps its tasks in a set, whose order would otherwise depend on memory addresses."""
 
     async def main(simulation: Simulation) -> list[int]:
         order: list[int] = []

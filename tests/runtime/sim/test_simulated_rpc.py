@@ -94,7 +94,7 @@ def test_requests_may_come_from_an_iterator() -> None:
     assert simulate(with_channel(main)) == [4, 5]
 
 
-def test_an_abort_and_a_bug_reach_the_client_as_statuses() -> None:
+def test_abort_and_handler_exception_reach_client_as_status_codes() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, object]:
         return await code_of(ask(channel, 1)), await code_of(ask(channel, 2))
 
@@ -223,7 +223,7 @@ def test_a_cut_hangs_a_call_and_a_heal_lets_it_end(source: str, target: str) -> 
     assert simulate(with_channel(main)) == (Code.DEADLINE_EXCEEDED, False, 8)
 
 
-def test_a_cut_of_one_method_leaves_the_others_alone() -> None:
+def test_cut_of_one_method_does_not_affect_others() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, int]:
         simulation.network.set_rules("cut", [cut("a", "p", "Fetch")])
         fetches = replication_pb2_grpc.ReplicationStub(channel).Fetch(timeout=5)

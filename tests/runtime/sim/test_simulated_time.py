@@ -1,4 +1,4 @@
-"""Virtual time: it passes, it jumps, it repeats, and a run that hangs says where."""
+"""Virtual time is deterministic and skips idle periods, and a run that hangs reports where."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_timers_of_one_instant_fire_in_the_order_in_which_they_were_set() -> Non
     assert simulate(main) == [3, 1, 2]
 
 
-def test_thousands_of_cancelled_timers_disturb_no_other() -> None:
+def test_cancelled_timers_do_not_affect_others() -> None:
     async def main(simulation: Simulation) -> float:
         loop = asyncio.get_running_loop()
         kept = loop.create_future()
@@ -106,7 +106,7 @@ def test_a_livelock_is_noticed() -> None:
 
 
 @pytest.mark.parametrize("budget", [{"virtual_time_limit_s": 10.0}, {"steps_limit": 50}])
-def test_an_exhausted_budget_reports_who_was_still_at_work(budget: Any) -> None:
+def test_exhausted_budget_reports_running_tasks(budget: Any) -> None:
     async def main(simulation: Simulation) -> None:
         while True:  # noqa: ASYNC110  # a service without end
             await asyncio.sleep(1)
@@ -115,7 +115,7 @@ def test_an_exhausted_budget_reports_who_was_still_at_work(budget: Any) -> None:
         run_simulation(main, 1, **budget)
 
 
-def test_a_process_that_the_run_depends_on_may_not_fail() -> None:
+def test_failure_of_critical_process_fails_run() -> None:
     async def fails() -> None:
         await asyncio.sleep(1)
         raise ValueError("broken")
@@ -130,8 +130,8 @@ def test_a_process_that_the_run_depends_on_may_not_fail() -> None:
 
 
 @pytest.mark.parametrize("is_failed", [True, False])
-def test_an_ended_run_is_cleared_up_whatever_its_processes_say(is_failed: bool) -> None:
-    """What is left of a run would end in the middle of a later one, by its destructors."""
+def test_finished_run_is_torn_down_despite_errors_in_its_processes(is_failed: bool) -> None:
+    """Otherwise the destructors of its tasks would run during a later simulation."""
     ended: list[str] = []
 
     async def works(name: str) -> None:
@@ -159,7 +159,7 @@ def test_an_ended_run_is_cleared_up_whatever_its_processes_say(is_failed: bool) 
     assert sorted(ended) == ["b1", "b2", "b3"]
 
 
-def test_reaching_for_the_real_world_is_refused() -> None:
+def test_unsimulated_operations_raise_sim_escape() -> None:
     async def main(simulation: Simulation) -> None:
         with pytest.raises(SimEscape):
             time.sleep(0.001)  # noqa: ASYNC251  # it must not block
@@ -181,7 +181,7 @@ def test_reaching_for_the_real_world_is_refused() -> None:
     simulate(main)
 
 
-def test_chance_and_clocks_come_from_the_seed_and_go_back_afterwards() -> None:
+def test_randomness_and_clocks_are_seeded_and_restored_afterwards() -> None:
     async def main(simulation: Simulation) -> tuple[object, ...]:
         return time.time(), random.random(), os.urandom(4), uuid.uuid4(), uuid.uuid1(), socket.gethostname()
 
@@ -192,7 +192,7 @@ def test_chance_and_clocks_come_from_the_seed_and_go_back_afterwards() -> None:
     assert before == (time.time, time.monotonic, os.urandom, os.getpid, socket.getaddrinfo, random.getstate())
 
 
-def test_a_pool_runs_functions_inline_after_a_while() -> None:
+def test_executor_runs_functions_inline_after_delay() -> None:
     async def main(simulation: Simulation) -> tuple[str, bool]:
         begin = time.monotonic()
         name = await asyncio.to_thread(lambda: threading.current_thread().name)

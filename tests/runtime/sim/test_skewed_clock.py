@@ -1,4 +1,4 @@
-"""A clock that is wrong as it is told to be: steps move the time of day only, drift moves both clocks."""
+"""Clock faults: a step moves only the wall clock, and drift moves both clocks."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ AHEAD = ClockRule("b1", offset_ms=60_000)
 
 
 class HandClock:
-    """A clock that a test turns."""
+    """A clock that the test advances manually."""
 
     def __init__(self) -> None:
         self.now_ms = 5_000
@@ -22,7 +22,7 @@ class HandClock:
 
 
 def errors_ms(*steps: tuple[ClockRule, ...]) -> list[tuple[int, int]]:
-    """How wrong both clocks are after ten seconds under each set of rules."""
+    """Return the error of both clocks after ten seconds under each set of rules."""
     bare = HandClock()
     clock = SkewedClock(bare)
     errors = []
@@ -33,13 +33,13 @@ def errors_ms(*steps: tuple[ClockRule, ...]) -> list[tuple[int, int]]:
     return errors
 
 
-def test_a_step_moves_the_time_of_day_until_it_is_healed() -> None:
+def test_step_moves_wall_clock_until_healed() -> None:
     assert errors_ms((AHEAD,), ()) == [(0, 60_000), (0, 0)]
 
 
-def test_a_drift_moves_both_clocks_and_the_monotonic_one_goes_on_from_where_it_was() -> None:
+def test_drift_moves_both_clocks_and_monotonic_clock_stays_continuous() -> None:
     assert errors_ms((SLOW,), (SLOW,), ()) == [(-5_000, -5_000), (-10_000, -10_000), (-10_000, 0)]
 
 
-def test_a_drift_goes_on_when_another_fault_comes_and_goes() -> None:
+def test_drift_continues_when_another_fault_starts_and_ends() -> None:
     assert errors_ms((SLOW,), (SLOW, AHEAD), (SLOW,)) == [(-5_000, -5_000), (-10_000, 50_000), (-15_000, -15_000)]

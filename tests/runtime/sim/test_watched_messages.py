@@ -1,4 +1,4 @@
-"""Messages are told to whoever listens, and the run is the same as without a listener."""
+"""Message tracing reports each message and does not change the run."""
 
 from itertools import pairwise
 
@@ -27,7 +27,7 @@ def watched():
     return run_in_simulation(plan, 1, "", on_message=messages.append), messages, run_in_simulation(plan, 1, "")
 
 
-def test_listening_changes_nothing(watched):
+def test_message_tracing_does_not_change_run(watched):
     run, messages, unwatched = watched
     assert messages
     assert run.result.trace_hash == unwatched.result.trace_hash
@@ -45,7 +45,7 @@ def test_a_request_and_its_reply_cross_the_link(watched):
     assert all(traced.event.sent_us < traced.time_us for traced in produced)
 
 
-def test_what_a_cut_link_takes_is_lost_and_arrives_when_it_is_sent_again(watched):
+def test_message_on_cut_link_is_traced_as_lost_and_arrives_when_retransmitted(watched):
     run, messages, _ = watched
     (fired,) = [one for one in run.trace if one.event.kind == "StepFired" and one.event.step == "cut"]
     lost = next(one for one in messages if isinstance(one.event, MessageLost) and one.time_us > fired.time_us)

@@ -58,7 +58,7 @@ async def echo(process: Process) -> None:
 class ToyServices(
     controller_pb2_grpc.ControllerServicer, raft_pb2_grpc.RaftServicer, replication_pb2_grpc.ReplicationServicer
 ):
-    """One method of each kind. `events` tells how handlers began and ended."""
+    """One method of each kind. `events` records how handlers began and ended."""
 
     def __init__(self) -> None:
         self.events: list[str] = []
@@ -95,7 +95,7 @@ class ToyServices(
         return raft_pb2.DeliverReply()
 
     async def Fetch(self, request_iterator: Any, context: Any) -> AsyncIterator[Any]:
-        """Both ways: answers with the number it was asked with."""
+        """Bidirectional: echoes the number in each request."""
         self.events.append("fetch began")
         try:
             async for request in request_iterator:

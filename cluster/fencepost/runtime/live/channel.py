@@ -15,7 +15,7 @@ from fencepost.runtime.live.link_table import LinkTable, Outbox
 from fencepost.server.node.shared_future import result_of
 
 USER_AGENT = "fencepost/"
-"""A client's user agent is this and its node's name: how a server knows who asks, at no cost per call."""
+"""Prefix of a client's user agent. The node's name follows, which identifies the caller at no cost per call."""
 
 SIZE_OPTIONS = (
     ("grpc.max_receive_message_length", RPC_MESSAGE_SIZE_BYTES_MAX),
@@ -27,10 +27,10 @@ _CONNECT_MS = 10_000
 
 
 def connecting_options(first_pause_ms: int, longest_pause_ms: int) -> tuple[tuple[str, int], ...]:
-    """Return gRPC's options for the pauses between attempts to connect.
+    """Return gRPC's reconnect backoff options.
 
-    What gRPC calls the minimum of that pause is no pause: it is the deadline of an attempt. A machine under load needs
-    more than a pause for a handshake, and an attempt that is refused ends at once in any case.
+    Despite its name, `min_reconnect_backoff_ms` is the timeout of a connection attempt. A handshake on a loaded machine
+    takes longer than a backoff, and a refused attempt fails immediately anyway.
     """
     return (
         ("grpc.initial_reconnect_backoff_ms", first_pause_ms),
@@ -40,10 +40,10 @@ def connecting_options(first_pause_ms: int, longest_pause_ms: int) -> tuple[tupl
 
 
 def open_channel(table: LinkTable, peer: str, host: str, port: int, identity: str = "") -> grpc.aio.Channel:
-    """Open a channel to a peer by name; nothing is sent yet."""
+    """Open a channel to a named peer. It connects on first use."""
     options = (
         *SIZE_OPTIONS,
-        *connecting_options(50, 500),  # measured: with gRPC's own the first acks=all answer takes a second longer
+        *connecting_options(50, 500),  # gRPC's defaults delay the first acks=all response by a second (measured)
         ("grpc.primary_user_agent", USER_AGENT + table.name),
         ("grpc.enable_http_proxy", 0),
     )
@@ -61,12 +61,12 @@ class LinkedChannel(grpc.aio.Channel):
     def unary_unary(self, method: str, *args: Any, **kwargs: Any) -> Any:
         """Make a callable for one request and one reply."""
         bare = self._channel.unary_unary(method, *args, **kwargs)
-        return _SingleRequest(self._table, self._peer, _api(method), bare, is_loose=True)
+        return _SingleRequest(self._table, self._peer, _api(method), bare, is_independent=True)
 
     def unary_stream(self, method: str, *args: Any, **kwargs: Any) -> Any:
         """Make a callable for one request and a stream of replies."""
         bare = self._channel.unary_stream(method, *args, **kwargs)
-        return _SingleRequest(self._table, self._peer, _api(method), bare, is_loose=False)
+        return _SingleRequest(self._table, self._peer, _api(method), bare, is_independent=False)
 
     def stream_unary(self, method: str, *args: Any, **kwargs: Any) -> Any:
         """Make a callable for a stream of requests and one reply."""
@@ -83,11 +83,11 @@ class LinkedChannel(grpc.aio.Channel):
         await self._channel.close(grace)
 
     def get_state(self, try_to_connect: bool = False) -> grpc.ChannelConnectivity:
-        """Tell whether it is connected."""
+        """Return the connectivity state."""
         return self._channel.get_state(try_to_connect)
 
     async def wait_for_state_change(self, last_observed_state: grpc.ChannelConnectivity) -> None:
-        """Wait until the state is another."""
+        """Wait until the state differs from `last_observed_state`."""
         await self._channel.wait_for_state_change(last_observed_state)
 
     async def channel_ready(self) -> None:
@@ -106,10 +106,10 @@ def _api(method: str) -> str:
 
 
 class _SingleRequest:
-    """Calls with one request: unary and server-streaming. Only the former are `loose`: independent of all others."""
+    """Unary and server-streaming calls. Only unary calls are independent, and can be duplicated or reordered."""
 
-    def __init__(self, table: LinkTable, peer: str, api: str, bare: Any, *, is_loose: bool) -> None:
-        self._is_loose = is_loose
+    def __init__(self, table: LinkTable, peer: str, api: str, bare: Any, *, is_independent: bool) -> None:
+        self._is_independent = is_independent
         self._table = table
         self._route = (table.name, peer, api)
         self._bare = bare
@@ -123,21 +123,21 @@ class _SingleRequest:
             deadline_s = None if timeout is None else loop.time() + timeout
             try:
                 async with asyncio.timeout_at(deadline_s):
-                    await asyncio.sleep(self._table.overtaken_s(*self._route) if self._is_loose else 0.0)
+                    await asyncio.sleep(self._table.overtaken_s(*self._route) if self._is_independent else 0.0)
                     await self._table.carry(*self._route, request.ByteSize())
             except TimeoutError:
                 raise _deadline_exceeded(self._route) from None
             left_s = None if deadline_s is None else max(0.0, deadline_s - loop.time())
-            if self._is_loose and self._table.is_doubled(*self._route):
-                _forget(self._bare(request, timeout=left_s, **kwargs))
+            if self._is_independent and self._table.is_doubled(*self._route):
+                _discard_response(self._bare(request, timeout=left_s, **kwargs))
             return self._bare(request, timeout=left_s, **kwargs)
 
         return HeldCall(asyncio.get_running_loop().create_task(carried()))
 
 
-def _forget(call: Any) -> None:
-    """Let a doubled request run, and its answer go, whatever it is. A call that nobody holds would be cancelled."""
-    call.add_done_callback(lambda _done: None)  # this holds it
+def _discard_response(call: Any) -> None:
+    """Let a duplicate request run and discard its response. An unreferenced call would be cancelled."""
+    call.add_done_callback(lambda _done: None)  # keeps a reference to the call
 
 
 def _deadline_exceeded(route: tuple[str, str, str]) -> grpc.aio.AioRpcError:
@@ -148,11 +148,11 @@ def _deadline_exceeded(route: tuple[str, str, str]) -> grpc.aio.AioRpcError:
 
 
 class HeldCall:
-    """A call whose request is still on its way: it awaits, iterates and cancels like the call it becomes."""
+    """A call whose request is delayed by a link rule. It can be awaited, iterated and cancelled like the real call."""
 
     def __init__(self, carried: asyncio.Task[Any]) -> None:
         self._carried = carried
-        carried.add_done_callback(_retrieve)
+        carried.add_done_callback(_retrieve_exception)
 
     def __await__(self) -> Generator[Any, None, Any]:
         return self._reply().__await__()
@@ -166,7 +166,7 @@ class HeldCall:
         return await (await self._carried).read()
 
     async def code(self) -> grpc.StatusCode:
-        """Wait for the end and tell how it was."""
+        """Wait for the call to finish and return its status code."""
         try:
             call = await result_of(self._carried)
         except grpc.aio.AioRpcError as error:
@@ -177,7 +177,7 @@ class HeldCall:
         return status
 
     def cancel(self) -> bool:
-        """Give the call up. Returns whether it was still under way."""
+        """Cancel the call, and return whether it was still in progress."""
         if not self._carried.done():
             return self._carried.cancel()
         if self._carried.cancelled() or self._carried.exception() is not None:
@@ -195,14 +195,14 @@ class HeldCall:
         return await (await self._carried)
 
 
-def _retrieve(task: asyncio.Task[Any]) -> None:
-    """Look at the outcome, lest asyncio complain about a call that nobody awaited."""
+def _retrieve_exception(task: asyncio.Task[Any]) -> None:
+    """Retrieve the exception, so that asyncio does not log it for a call that was never awaited."""
     if not task.cancelled():
         task.exception()
 
 
 class _RequestStream:
-    """Calls with a stream of requests: client-streaming and both ways."""
+    """Client-streaming and bidirectional calls."""
 
     def __init__(self, table: LinkTable, peer: str, api: str, bare: Any) -> None:
         self._table = table
@@ -224,22 +224,22 @@ class _RequestStream:
 
 
 class LinkedStream:
-    """A call with a stream of requests, of which only `write` and `done_writing` differ from the bare call."""
+    """A streaming call that applies link rules in `write` and `done_writing`, and delegates everything else."""
 
     def __init__(self, call: Any, outbox: Outbox) -> None:
         self._call = call
         self._outbox = outbox
-        self.read = getattr(call, "read", None)  # bound here: reading takes no detour at all
+        self.read = getattr(call, "read", None)  # bound directly, so that reads have no overhead
         call.add_done_callback(self._ended)
 
     def write(self, request: Any) -> Any:
-        """Send one message; to be awaited."""
+        """Send one message. Returns an awaitable."""
         if self._outbox.must_wait:
             return self._post(lambda: self._call.write(request), request.ByteSize())
         return self._call.write(request)
 
     def done_writing(self) -> Any:
-        """Say that no message follows; to be awaited."""
+        """Half-close the stream. Returns an awaitable."""
         if self._outbox.must_wait:
             return self._post(self._call.done_writing)
         return self._call.done_writing()
@@ -256,7 +256,7 @@ class LinkedStream:
 
     async def _post(self, deliver: Callable[[], Any], size_bytes: int = 0) -> None:
         if self._call.done():
-            await deliver()  # raises what a write on an ended call raises
+            await deliver()  # raises gRPC's error for a write on a finished call
             return
         self._outbox.post(deliver, size_bytes)
         await self._outbox.room()

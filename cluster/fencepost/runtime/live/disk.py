@@ -15,7 +15,7 @@ from pathlib import Path
 from fencepost.base.ports import Buffer, DiskError, DiskSpace
 
 UNSYNCED_FILE = ".unsynced.json"
-"""What a process that is to lose its power leaves: how many bytes of which files were synced."""
+"""The synced size of each file, which a process writes just before an injected power loss."""
 
 _OPEN_FILES_MAX = 1024
 _CHUNKS_PER_WRITE_MAX = 512  # IOV_MAX is 1024 on Linux
@@ -27,14 +27,14 @@ class LiveDisk:
     def __init__(self, root: Path, *, read_only: bool = False) -> None:
         self._root = str(root)
         self._read_only = read_only
-        self._synced: dict[str, int] = {}  # of files that were opened: so many bytes survive a power loss
+        self._synced: dict[str, int] = {}  # by opened file: the bytes that survive a power loss
         self._below: dict[str, dict[str, None]] = {}  # by directory: the files of `_synced` below it
         self._put: dict[str, dict[str, None]] = {}  # by directory: files that the next sync there makes durable
         self._descriptors: OrderedDict[str, int] = OrderedDict()
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
         """Write all chunks at the end of the file, creating it and its directories when missing."""
-        try:  # spelt out here and in `read`: a context manager is a tenth of a small append
+        try:  # inlined here and in `read`: a context manager costs a tenth of a small append
             descriptor = self._descriptor(path, create=True)
             for first in range(0, len(chunks), _CHUNKS_PER_WRITE_MAX):
                 _write_all(descriptor, chunks[first : first + _CHUNKS_PER_WRITE_MAX])
@@ -65,7 +65,7 @@ class LiveDisk:
                 return 0
 
     def truncate(self, path: str, size_bytes: int) -> None:
-        """Cut the file to `size_bytes`."""
+        """Truncate the file to `size_bytes`."""
         with self._errors(path):
             os.ftruncate(self._descriptor(path), size_bytes)
             self._synced[path] = min(self._synced.get(path, 0), size_bytes)
@@ -94,9 +94,9 @@ class LiveDisk:
             finally:
                 os.close(descriptor)
             if path in self._descriptors:
-                os.close(self._descriptors.pop(path))  # its name is about to mean another file
+                os.close(self._descriptors.pop(path))  # the rename replaces this file
             os.rename(scratch, full)
-            self._note_synced(path, len(content))
+            self._set_synced(path, len(content))
 
     def exists(self, path: str) -> bool:
         """Whether a file or a directory of that name exists."""
@@ -111,41 +111,41 @@ class LiveDisk:
                 return []
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file or a directory another name, replacing a file that has it."""
+        """Rename a file or directory, replacing any file at the target."""
         with self._errors(source):
-            self._forget(source)
-            self._forget(target)
+            self._close_descriptors(source)
+            self._close_descriptors(target)
             self._put.pop(source, None)  # it is set aside, or about to be deleted
             os.rename(self._full(source), self._full(target))
-            for name, synced_bytes in self._take_synced(source).items():
-                self._note_synced(target + name[len(source) :], synced_bytes)
+            for name, synced_bytes in self._pop_synced(source).items():
+                self._set_synced(target + name[len(source) :], synced_bytes)
 
     def delete(self, path: str) -> None:
-        """Remove a file, or a directory with all it holds; nothing happens when it is missing."""
+        """Remove a file, or a directory and its contents. Does nothing if it is missing."""
         full = self._full(path)
         with self._errors(path):
-            self._forget(path)
+            self._close_descriptors(path)
             self._put.pop(path, None)
-            self._take_synced(path)
+            self._pop_synced(path)
             try:
                 os.unlink(full)
             except FileNotFoundError:
                 return
-            except OSError as error:  # Linux answers EISDIR, others EPERM
+            except OSError as error:  # EISDIR on Linux, EPERM elsewhere
                 if error.errno not in (errno.EISDIR, errno.EPERM):
                     raise
                 shutil.rmtree(full)
 
     def space(self) -> DiskSpace:
-        """Return where the files lie and how much room there is."""
+        """Return the root path, capacity and free space."""
         with self._errors(""):
             usage = os.statvfs(self._root)
         return DiskSpace(self._root, usage.f_blocks * usage.f_frsize, usage.f_bavail * usage.f_frsize)
 
     async def sync(self, path: str) -> None:
-        """Return when all that was appended to the file before the call survives a power loss."""
+        """Make everything that was appended to the file before this call durable."""
         with self._errors(path):
-            # A copy of the descriptor: the cache may close its own while a thread waits for the disk.
+            # Duplicate the descriptor, because the cache may close its own while the thread is in fsync.
             descriptor = os.dup(self._descriptor(path))
             size_bytes = os.fstat(descriptor).st_size
             directory = os.path.dirname(path)
@@ -156,20 +156,20 @@ class LiveDisk:
             except OSError:
                 self._put[directory] = {**put, **self._put.get(directory, {})}
                 raise
-            if path in self._synced:  # or it was deleted meanwhile
+            if path in self._synced:  # unless it was deleted meanwhile
                 self._synced[path] = max(self._synced[path], min(size_bytes, self.size(path)))
 
     def note_unsynced(self) -> None:
-        """Write down which files are longer than what was synced of them, for who plays a power loss.
+        """Record the files that have unsynced data, so that the lab can truncate them to simulate a power loss.
 
-        What a process found when it started counts as synced; what the kernel wrote back by itself does not.
+        Data that existed when the process started counts as synced. The kernel's own writeback does not.
         """
         rows = {path: synced for path, synced in self._synced.items() if self.size(path) > synced}
         with open(self._full(UNSYNCED_FILE), "w") as file:
             json.dump(rows, file)
 
     def close(self) -> None:
-        """Close what is open."""
+        """Close all cached descriptors."""
         while self._descriptors:
             os.close(self._descriptors.popitem()[1])
 
@@ -188,25 +188,25 @@ class LiveDisk:
             descriptor = _opened(self._full(path), flags, create=create)
         self._descriptors[path] = descriptor
         if path not in self._synced:
-            self._note_synced(path, os.fstat(descriptor).st_size)
+            self._set_synced(path, os.fstat(descriptor).st_size)
         if len(self._descriptors) > _OPEN_FILES_MAX:
             os.close(self._descriptors.popitem(last=False)[1])
         return descriptor
 
-    def _forget(self, path: str) -> None:
-        """Close the file of that name and all below it: their names are about to mean something else."""
+    def _close_descriptors(self, path: str) -> None:
+        """Close the cached descriptors at or below a path that is about to be renamed or deleted."""
         for name in (path, *self._below.get(path, ())):
             if name in self._descriptors:
                 os.close(self._descriptors.pop(name))
 
-    def _note_synced(self, path: str, synced_bytes: int) -> None:
+    def _set_synced(self, path: str, synced_bytes: int) -> None:
         if path not in self._synced:
             for directory in _directories_of(path):
                 self._below.setdefault(directory, {})[path] = None
         self._synced[path] = synced_bytes
 
-    def _take_synced(self, path: str) -> dict[str, int]:
-        """Forget how much is synced of a file, or of all below a directory, and return it."""
+    def _pop_synced(self, path: str) -> dict[str, int]:
+        """Remove and return the synced sizes of the files at or below a path."""
         names = (path, *self._below.get(path, ()))
         forgotten = {name: self._synced.pop(name) for name in names if name in self._synced}
         for name in forgotten:
@@ -248,7 +248,7 @@ def _write_all(descriptor: int, chunks: Sequence[Buffer]) -> None:
 
 
 def _after(chunks: Sequence[Buffer], size_bytes: int) -> list[Buffer]:
-    """Return what is left of the chunks after their first bytes."""
+    """Return the chunks without their first `size_bytes` bytes."""
     remaining: list[Buffer] = []
     for chunk in chunks:
         if size_bytes >= len(chunk):
@@ -270,7 +270,7 @@ def _opened(full: str, flags: int, *, create: bool) -> int:
 
 
 def _sync_and_close(descriptor: int, put: Sequence[str]) -> None:
-    """Sync a file, and first those that were put beside it."""
+    """Sync the files written with `put` and their directories, then sync and close the descriptor."""
     try:
         for full in put:
             with suppress(FileNotFoundError):  # deleted meanwhile
@@ -290,7 +290,7 @@ def _sync_and_close(descriptor: int, put: Sequence[str]) -> None:
 def _sync_directory(full: str) -> None:
     descriptor = os.open(full, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        with suppress(OSError):  # some file systems cannot; the rename is then as durable as they make it
+        with suppress(OSError):  # some file systems cannot sync a directory
             os.fsync(descriptor)
     finally:
         os.close(descriptor)

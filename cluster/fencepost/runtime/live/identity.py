@@ -13,7 +13,7 @@ from fencepost.base.security.tls import NODES_NAME
 
 
 def open_port(server: grpc.aio.Server, address: str, identity: str) -> None:
-    """Have a server listen, for those with the same identity if there is one. Raises RuntimeError, OSError."""
+    """Bind a server, requiring the same identity from clients if one is given. Raises RuntimeError, OSError."""
     if not identity:
         server.add_insecure_port(address)
         return

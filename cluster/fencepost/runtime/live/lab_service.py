@@ -21,9 +21,9 @@ _Rule = TypeVar("_Rule", LinkRule, DiskRule, ClockRule, RequestRule, Certificate
 
 
 class LabService(lab_pb2_grpc.LabServicer):
-    """Takes rules from the lab. `note_unsynced` writes down what a power loss would take.
+    """Receives fault rules from the lab.
 
-    `watch` begins a trace for a page, or ends it.
+    `note_unsynced` records the data that a power loss would discard. `watch` starts or stops tracing for the web UI.
     """
 
     def __init__(
@@ -62,29 +62,29 @@ class LabService(lab_pb2_grpc.LabServicer):
         return lab_pb2.ReadHitsReply(faults=rows)
 
     async def LosePower(self, request: lab_pb2.LosePowerRequest, _context: object) -> lab_pb2.LosePowerReply:
-        """Never answers: between the note and the end nothing may be synced and acknowledged."""
+        """Record the unsynced data and exit without responding, so nothing is synced or acknowledged in between."""
         self._note_unsynced()
         os.kill(os.getpid(), signal.SIGKILL)
         return lab_pb2.LosePowerReply()
 
     async def Watch(self, request: lab_pb2.WatchRequest, _context: object) -> lab_pb2.WatchReply:
-        """Trace, or trace no more, before the reply is sent."""
+        """Start or stop tracing before responding."""
         self._watch(request.is_watched)
         return lab_pb2.WatchReply()
 
 
 def rule_from_message(message: lab_pb2.LinkRule) -> LinkRule:
-    """Read a link rule."""
+    """Decode a link rule."""
     return _read(LinkRule, message)
 
 
 def rule_to_message(rule: LinkRule) -> lab_pb2.LinkRule:
-    """Write a link rule."""
+    """Encode a link rule."""
     return lab_pb2.LinkRule(**_written(rule))
 
 
 def node_rules_from_message(message: lab_pb2.SetNodeRulesRequest) -> list[NodeRule]:
-    """Read the rules of a node."""
+    """Decode a node's rules."""
     return [
         *(_read(DiskRule, rule) for rule in message.disk),
         *(_read(ClockRule, rule) for rule in message.clock),
@@ -94,7 +94,7 @@ def node_rules_from_message(message: lab_pb2.SetNodeRulesRequest) -> list[NodeRu
 
 
 def node_rules_to_message(rules: Sequence[NodeRule]) -> lab_pb2.SetNodeRulesRequest:
-    """Write the rules of a node."""
+    """Encode a node's rules."""
     return lab_pb2.SetNodeRulesRequest(
         disk=[lab_pb2.DiskRule(**_written(rule)) for rule in rules if isinstance(rule, DiskRule)],
         clock=[lab_pb2.ClockRule(**_written(rule)) for rule in rules if isinstance(rule, ClockRule)],
@@ -104,7 +104,7 @@ def node_rules_to_message(rules: Sequence[NodeRule]) -> lab_pb2.SetNodeRulesRequ
 
 
 def _written(rule: Any) -> dict[str, Any]:
-    """The messages have the fields of the facts, name by name."""
+    """Return a rule's fields, which have the same names in its protobuf message."""
     return {field.name: getattr(rule, field.name) for field in fields(rule)}
 
 

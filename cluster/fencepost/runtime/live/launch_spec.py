@@ -12,15 +12,15 @@ from fencepost.server.node.config import NodeConfig
 
 LOG_FILE = "node.log"
 ORDER = "FENCEPOST_ORDER"
-"""The environment variable with the order of a lone node, as JSON: lists of processes do not show it."""
+"""The environment variable with a standalone node's launch spec as JSON. Unlike an argument, `ps` does not show it."""
 
 
 @dataclass(frozen=True, slots=True)
 class LaunchSpec:
-    """One node's process. `rules` are in effect before its first message; `names` are those of all nodes.
+    """The settings of one node process. `rules` apply before its first message; `names` covers all nodes.
 
-    With `trace` it writes all that it does, with `is_watched` what the UI shows of it.
-    `identity` is the file by which the nodes know each other; without one their links are not encrypted.
+    With `trace` it traces every event, and with `is_watched` only those that the UI shows. `identity` is the key file
+    with which nodes authenticate each other; without one their links are not encrypted.
     """
 
     config: NodeConfig
@@ -33,14 +33,14 @@ class LaunchSpec:
     identity: str = ""
 
     def to_json(self) -> dict[str, Any]:
-        """Return the form that travels."""
+        """Serialize the spec."""
         names = {str(node_id): name for node_id, name in self.names.items()}
         rules = [asdict(rule) for rule in self.rules]
         return {**asdict(self), "config": self.config.to_json(), "names": names, "rules": rules}
 
     @classmethod
     def from_json(cls, row: dict[str, Any]) -> LaunchSpec:
-        """Read that form back."""
+        """Parse the output of `to_json`."""
         names = {NodeId(int(node_id)): name for node_id, name in row["names"].items()}
         rules = tuple(
             LinkRule(**{**rule, "apis": tuple(rule["apis"]), "exempt": tuple(rule["exempt"])}) for rule in row["rules"]

@@ -18,7 +18,7 @@ _LINE_BYTES_MAX = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class NodeExit:
-    """How a node's process ended: `status` is its exit code, or minus the signal; `cause` is what it said last."""
+    """A node process's exit. `status` is the exit code or the negated signal; `cause` is the error it reported."""
 
     name: str
     pid: int
@@ -36,16 +36,16 @@ class ZygoteGone(Exception):
 
 
 class NodeLauncher(Protocol):
-    """What starts the nodes of one cluster, tells of their ends, and takes all of them with it when it goes."""
+    """Starts the nodes of one cluster, reports their exits, and terminates them when it closes."""
 
     on_exit: Callable[[NodeExit], None]
     on_gone: Callable[[], None]
 
     async def connect(self) -> None:
-        """Get ready to start nodes."""
+        """Prepare to start nodes."""
 
     def pid(self, name: str) -> int | None:
-        """Return the process id of a node that runs."""
+        """Return the process ID of a running node."""
 
     async def spawn(self, order: LaunchSpec) -> int:
         """Start a node and return its process id."""
@@ -54,13 +54,13 @@ class NodeLauncher(Protocol):
         """Send a signal to a node, if it runs."""
 
     async def ended(self, name: str) -> NodeExit:
-        """Wait for the end of a node that was started."""
+        """Wait for a started node to exit."""
 
     async def close(self) -> None:
-        """End what still runs; nothing is left behind."""
+        """Terminate the remaining nodes and release all resources."""
 
     def last_words(self) -> str:
-        """Return what was said when all nodes were lost."""
+        """Return the launcher's error output after it has failed."""
 
 
 class Launcher:
@@ -77,12 +77,12 @@ class Launcher:
         self.on_gone: Callable[[], None] = lambda: None
 
     async def connect(self) -> None:
-        """Begin to talk with the zygote; it may still be loading."""
+        """Connect to the zygote, which may still be loading."""
         reader, self._writer = await asyncio.open_connection(sock=self._zygote.orders, limit=_LINE_BYTES_MAX)
         self._reading = asyncio.create_task(self._read(reader))
 
     def pid(self, name: str) -> int | None:
-        """Return the process id of a node that runs."""
+        """Return the process ID of a running node."""
         return self._pids.get(name)
 
     async def spawn(self, order: LaunchSpec) -> int:
@@ -93,19 +93,19 @@ class Launcher:
         self._ending[name] = loop.create_future()
         spawned: asyncio.Future[int] = loop.create_future()
         self._spawning[name] = spawned
-        self._order({"do": "spawn", "name": name, "order": order.to_json()})
+        self._send_command({"do": "spawn", "name": name, "order": order.to_json()})
         return await spawned
 
     async def signal(self, name: str, number: int) -> None:
         """Send a signal to a node, if it runs."""
-        self._order({"do": "signal", "name": name, "signal": int(number)})
+        self._send_command({"do": "signal", "name": name, "signal": int(number)})
 
     async def ended(self, name: str) -> NodeExit:
-        """Wait for the end of a node that was started. Raises ZygoteGone."""
+        """Wait for a started node to exit. Raises ZygoteGone."""
         return await result_of(self._ending[name])
 
     async def close(self) -> None:
-        """Kill what still runs and wait until the zygote is gone."""
+        """Kill the remaining nodes and wait for the zygote to exit."""
         if self._writer is not None:
             self._writer.close()
         if self._reading is not None:
@@ -113,10 +113,10 @@ class Launcher:
         await asyncio.get_running_loop().run_in_executor(None, self._zygote.abandon)
 
     def last_words(self) -> str:
-        """Return what the zygote printed when it died of an error."""
+        """Return the zygote's error output."""
         return self._zygote.said()
 
-    def _order(self, row: dict[str, Any]) -> None:
+    def _send_command(self, row: dict[str, Any]) -> None:
         if self._writer is None or self._writer.is_closing():
             raise ZygoteGone
         self._writer.write(json.dumps(row).encode() + b"\n")
@@ -125,15 +125,15 @@ class Launcher:
         try:
             with suppress(ConnectionResetError, BrokenPipeError):
                 while line := await reader.readline():
-                    self._take(json.loads(line))
+                    self._on_event(json.loads(line))
         finally:
-            self._lose_everything()
+            self._on_zygote_exit()
 
-    def _take(self, row: dict[str, Any]) -> None:
+    def _on_event(self, row: dict[str, Any]) -> None:
         if row["event"] == "spawned":
             self._pids[row["name"]] = row["pid"]
             spawned = self._spawning.pop(row["name"])
-            if not spawned.done():  # whoever asked for it was interrupted
+            if not spawned.done():  # the caller may have been cancelled
                 spawned.set_result(row["pid"])
         elif row["event"] == "exited":
             del self._pids[row["name"]]
@@ -141,12 +141,12 @@ class Launcher:
             self._ending[row["name"]].set_result(end)
             self.on_exit(end)
 
-    def _lose_everything(self) -> None:
+    def _on_zygote_exit(self) -> None:
         self._pids.clear()
         futures: list[asyncio.Future[Any]] = [*self._spawning.values(), *self._ending.values()]
         for future in futures:
             if not future.done():
                 future.set_exception(ZygoteGone())
-                future.exception()  # nobody may be waiting
+                future.exception()  # mark it as retrieved, in case it is never awaited
         self._spawning.clear()
         self.on_gone()

@@ -2,7 +2,7 @@
 
 Each process delays what it sends; what it receives was delayed by the sender.
 
-A cut link keeps messages, as TCP does, and delivers them when it is mended. A lost message is sent again after a
+A cut link buffers messages, as TCP does, and delivers them when it is healed. A lost message is sent again after a
 retransmission timeout, so that on a stream a loss is a delay.
 """
 
@@ -23,19 +23,19 @@ from fencepost.runtime.links import MESSAGE_APIS, LinkRule, LinkVerdict, judge
 _RETRANSMISSION_S = 0.2  # Linux's TCP_RTO_MIN; it doubles with every further loss
 _RETRANSMISSIONS_MAX = 6
 _QUEUE_LENGTH_MAX = 1000
-_OVERTAKEN_S = 0.05  # how long a message that is overtaken waits at most
+_REORDER_DELAY_S_MAX = 0.05  # the maximum delay of a reordered message
 _HEADER_BYTES = 66  # what Ethernet, IP and TCP add to a message; it counts against a bandwidth
 
 
 class Watcher(Protocol):
-    """What wants to hear of every change of the rules."""
+    """A listener for rule changes."""
 
     def rules_changed(self) -> None:
-        """Look at the rules again."""
+        """Re-evaluate the rules."""
 
 
 class LinkTable:
-    """The rules that this process knows. `active` is False when there are none: look there first, it is free."""
+    """The link rules of this process. Check `active` first on hot paths: it is False when there are none."""
 
     def __init__(self, name: str, rng: Rng, tracer: Tracer | None = None, hits: HitCounter | None = None) -> None:
         self.hits = hits or HitCounter()
@@ -47,7 +47,7 @@ class LinkTable:
         self._rules: tuple[LinkRule, ...] = ()
         self._waiting: dict[asyncio.Future[None], None] = {}
         self._busy_until_s: dict[tuple[str, str], float] = {}
-        # Weak: a connection that is gone must not be kept alive by the table.
+        # Weak, so that the table does not keep closed connections alive.
         self._watchers: WeakKeyDictionary[Watcher, None] = WeakKeyDictionary()
 
     def replace(self, rules: Iterable[LinkRule]) -> None:
@@ -64,11 +64,11 @@ class LinkTable:
             watcher.rules_changed()
 
     def watch(self, watcher: Watcher) -> None:
-        """Tell it of every change of the rules, for as long as it lives."""
+        """Notify a watcher of every rule change until it is garbage collected."""
         self._watchers[watcher] = None
 
     def names(self, peer: str) -> bool:
-        """Whether any rule is about this peer."""
+        """Whether any rule applies to this peer."""
         return any(rule.covers(peer, self.name) or rule.covers(self.name, peer) for rule in self._rules)
 
     def blackholes(self, client: str, node: str) -> list[str]:
@@ -76,7 +76,7 @@ class LinkTable:
         return [rule.fault for rule in self._rules if rule.blackholes and rule.covers(client, node)]
 
     def verdict(self, source: str, target: str, api: str | None) -> LinkVerdict:
-        """What all rules add up to for one message."""
+        """Return the combined effect of all rules on one message."""
         return judge(self._rules, source, target, api)
 
     def due_s(self, source: str, target: str, api: str | None, size_bytes: int = 0, *, is_reply: bool = False) -> float:
@@ -104,7 +104,7 @@ class LinkTable:
         return now_s + delay_s
 
     def is_doubled(self, source: str, target: str, api: str | None) -> bool:
-        """Draw whether a message that is independent of all others arrives twice."""
+        """Decide at random whether an independent message is duplicated."""
         verdict = self.verdict(source, target, api)
         if self._rng.random() >= verdict.duplicate_rate:
             return False
@@ -112,12 +112,12 @@ class LinkTable:
         return True
 
     def overtaken_s(self, source: str, target: str, api: str | None) -> float:
-        """Draw how long a message that is independent of all others is held back, for later ones to overtake it."""
+        """Draw the delay that lets later messages overtake an independent message."""
         verdict = self.verdict(source, target, api)
         if self._rng.random() >= verdict.reorder_rate:
             return 0.0
         verdict.count(self.hits, source, target, "reorder")
-        return _OVERTAKEN_S * self._rng.random()
+        return _REORDER_DELAY_S_MAX * self._rng.random()
 
     async def arrive(self, source: str, target: str, api: str | None, due_s: float) -> None:
         """Return at `due_s`, later if the link is blocked then, or as soon as no rule covers the link."""
@@ -165,20 +165,20 @@ class ClientConnection:
             self._reset()
 
     def drops_message(self) -> bool:
-        """Whether a message vanishes. It is counted as a hit."""
+        """Whether a blackhole drops the next message, which counts as a hit."""
         for fault in self.silenced_by:
             self._table.hits.add(fault, self._ends)
         return bool(self.silenced_by)
 
 
 class Outbox:
-    """Messages of one stream on their way, in order. Sending does not wait for arrival, as with a socket."""
+    """The in-flight messages of one stream, in order. As with a socket, sending does not wait for delivery."""
 
     def __init__(self, table: LinkTable, source: str, target: str, api: str | None, *, is_reply: bool = False) -> None:
         self._table = table
         self._is_reply = is_reply
         self._route = (source, target, api)
-        self._is_loose = api in MESSAGE_APIS
+        self._is_independent = api in MESSAGE_APIS
         self._queue: deque[tuple[float, Callable[[], Awaitable[None]]]] = deque()
         self._task: asyncio.Task[None] | None = None
         self._moved = asyncio.Event()
@@ -186,19 +186,19 @@ class Outbox:
 
     @property
     def must_wait(self) -> bool:
-        """Whether a message sent now has to go through `post`: there are rules, or messages before it."""
+        """Whether a new message must go through `post`, because rules are active or earlier messages are queued."""
         return self._table.active or bool(self._queue)
 
     @property
     def is_empty(self) -> bool:
-        """Whether nothing is on its way."""
+        """Whether no message is in flight."""
         return not self._queue
 
     def post(self, deliver: Callable[[], Awaitable[None]], size_bytes: int = 0) -> None:
         """Send one message: `deliver` is awaited when it arrives. Raises what an earlier delivery raised."""
         if self._failure is not None:
             raise self._failure
-        if not self._is_loose:
+        if not self._is_independent:
             self._enqueue(deliver, size_bytes)
             return
         for _ in range(2 if self._table.is_doubled(*self._route) else 1):
@@ -215,19 +215,19 @@ class Outbox:
             self._task = asyncio.get_running_loop().create_task(self._pump())
 
     async def room(self) -> None:
-        """Wait while too many messages are on their way."""
+        """Wait until the queue is within its limit."""
         while len(self._queue) > _QUEUE_LENGTH_MAX and self._failure is None:
             self._moved.clear()
             await self._moved.wait()
 
     async def drained(self) -> None:
-        """Wait until nothing is on its way."""
+        """Wait until all queued messages are delivered."""
         while self._queue and self._failure is None:
             self._moved.clear()
             await self._moved.wait()
 
     def close(self) -> None:
-        """Forget what is on its way."""
+        """Discard the queued messages."""
         self._queue.clear()
         if self._task is not None:
             self._task.cancel()

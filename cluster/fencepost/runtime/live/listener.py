@@ -20,12 +20,12 @@ _HEADER = struct.Struct(">ihhih")  # size, API key, API version, correlation id,
 def linked_factory(
     table: LinkTable, protocol_factory: Callable[[], asyncio.BaseProtocol]
 ) -> Callable[[], asyncio.BaseProtocol]:
-    """Return a factory of protocols that go by the rules."""
+    """Wrap a protocol factory so that its connections apply link rules."""
     return lambda: UnidentifiedConnection(table, protocol_factory())
 
 
 class UnidentifiedConnection(asyncio.Protocol):
-    """The protocol of a new connection until its client has said who it is."""
+    """The protocol of a new connection until its client ID is known."""
 
     def __init__(self, table: LinkTable, inner: asyncio.BaseProtocol) -> None:
         self._table = table
@@ -35,14 +35,14 @@ class UnidentifiedConnection(asyncio.Protocol):
         self._linked: LinkedTransport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Hand the broker a transport that can be held."""
+        """Give the broker a transport whose writes can be intercepted."""
         transport = cast(asyncio.Transport, transport)
         self._transport = transport
         self._linked = LinkedTransport(transport)
         self._inner.connection_made(self._linked)
 
     def data_received(self, data: bytes) -> None:
-        """Pass the bytes on, and step aside when they hold the client's name."""
+        """Forward the bytes, and hand the connection to a `LinkFilter` once the client ID has arrived."""
         assert self._transport is not None and self._linked is not None
         self._first += data
         client_id = _client_id(self._first)
@@ -56,24 +56,24 @@ class UnidentifiedConnection(asyncio.Protocol):
             feed(self._inner, data)
 
     def eof_received(self) -> bool | None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         return _eof(self._inner)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         self._inner.connection_lost(exc)
 
     def pause_writing(self) -> None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         self._inner.pause_writing()
 
     def resume_writing(self) -> None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         self._inner.resume_writing()
 
 
 def _client_id(first: bytearray) -> str | None:
-    """Return the client id of the first request; None while it has not arrived. Nonsense makes it empty."""
+    """Return the client ID of the first request: None until it has arrived, and empty if its length is invalid."""
     if len(first) < _HEADER.size:
         return None
     length = _HEADER.unpack_from(first)[4]
@@ -84,7 +84,7 @@ def _client_id(first: bytearray) -> str | None:
 
 
 def feed(protocol: asyncio.BaseProtocol, data: bytes) -> None:
-    """Give bytes to a protocol of either kind, as its transport would."""
+    """Deliver bytes to a plain or buffered protocol, as its transport would."""
     if not isinstance(protocol, asyncio.BufferedProtocol):
         assert isinstance(protocol, asyncio.Protocol)
         protocol.data_received(data)
@@ -105,7 +105,7 @@ def _eof(protocol: asyncio.BaseProtocol) -> bool | None:
 
 
 class LinkedTransport(asyncio.Transport):
-    """A transport whose `write` is the bare transport's own, until a gate puts another in its place."""
+    """A transport that writes directly to the socket until a `LinkFilter` intercepts its writes."""
 
     def __init__(self, bare: asyncio.Transport) -> None:
         super().__init__()
@@ -115,16 +115,16 @@ class LinkedTransport(asyncio.Transport):
         self.open()
 
     def open(self) -> None:
-        """Let bytes through: no call comes between the broker and the socket."""
-        # Into the instance, which Python looks at before the class: no detour at all.
+        """Send writes directly to the socket."""
+        # Instance attributes take precedence over the class's methods, so this adds no call.
         self.__dict__.update(write=self.bare.write, writelines=self.bare.writelines)
 
     def hold(self, write: Callable[[Any], None]) -> None:
-        """Have every write go elsewhere."""
+        """Redirect all writes to `write`."""
         self.__dict__.update(write=write, writelines=lambda chunks: write(b"".join(chunks)))
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """Tell of the socket."""
+        """Return information about the socket."""
         return self.bare.get_extra_info(name, default)
 
     def is_closing(self) -> bool:
@@ -132,7 +132,7 @@ class LinkedTransport(asyncio.Transport):
         return self.bare.is_closing()
 
     def close(self) -> None:
-        """Close when what is held has been sent."""
+        """Close after the delayed bytes have been sent."""
         if self.gate is None or not self.gate.close_later():
             self.bare.close()
 
@@ -145,7 +145,7 @@ class LinkedTransport(asyncio.Transport):
         return self.bare.is_reading()
 
     def pause_reading(self) -> None:
-        """Receive no more for now."""
+        """Stop reading from the socket."""
         self.reading_paused = True
         self.bare.pause_reading()
 
@@ -172,7 +172,7 @@ class LinkedTransport(asyncio.Transport):
 
 
 class LinkFilter(asyncio.Protocol):
-    """Stands between the socket and the broker while there are rules about the client."""
+    """Sits between the socket and the broker while a rule applies to the client."""
 
     def __init__(
         self,
@@ -194,14 +194,14 @@ class LinkFilter(asyncio.Protocol):
         self._closing = False
 
     def attach(self) -> bool:
-        """Take over from the introduction. Returns whether bytes must pass through here."""
+        """Take over from `UnidentifiedConnection`, and return whether bytes must pass through this filter."""
         self._linked.gate = self
         self._table.watch(self)
         self.rules_changed()
         return self._bare.get_protocol() is self
 
     def rules_changed(self) -> None:
-        """Close the gate when a rule is about this client; open it when none is and nothing is held."""
+        """Intercept traffic if a rule applies to this client. Stop once none does and the queues are empty."""
         if self._bare.is_closing():
             return
         if self._table.names(self._client_id):
@@ -212,7 +212,7 @@ class LinkFilter(asyncio.Protocol):
             self._linked.open()
 
     def data_received(self, data: bytes) -> None:
-        """Hold what the client sent for as long as the rules say."""
+        """Delay or drop the client's bytes according to the rules."""
         if self._connection.drops_message():
             return
         self._held_bytes += len(data)
@@ -223,7 +223,7 @@ class LinkFilter(asyncio.Protocol):
     def _write(self, data: Any) -> None:
         if self._connection.drops_message():
             return
-        content = bytes(data)  # the broker may use its buffer again
+        content = bytes(data)  # the broker may reuse its buffer
         self._outward.post(lambda: self._deliver_outward(content), len(content))
 
     async def _deliver_inward(self, data: bytes) -> None:
@@ -231,15 +231,15 @@ class LinkFilter(asyncio.Protocol):
         if self._held_bytes <= _HELD_BYTES_MAX and not self._linked.reading_paused:
             self._bare.resume_reading()
         feed(self._inner, data)
-        self._look_again()
+        self._schedule_recheck()
 
     async def _deliver_outward(self, content: bytes) -> None:
         if not self._bare.is_closing():
             self._bare.write(content)
-        self._look_again()
+        self._schedule_recheck()
 
-    def _look_again(self) -> None:
-        """After the last held message the gate may open; the message leaves its queue after this call."""
+    def _schedule_recheck(self) -> None:
+        """Re-evaluate the rules in the next loop iteration, once the delivered message has left its queue."""
         asyncio.get_running_loop().call_soon(self._after_delivery)
 
     def _after_delivery(self) -> None:
@@ -249,26 +249,26 @@ class LinkFilter(asyncio.Protocol):
             self.rules_changed()
 
     def close_later(self) -> bool:
-        """Ask to close after the last held byte. Returns whether any is held."""
+        """Schedule a close after the last delayed byte, and return whether the close is deferred."""
         if self._connection.silenced_by:  # the client must not see the close either
             return True
         self._closing = not self._outward.is_empty and not self._bare.is_closing()
         return self._closing
 
     def eof_received(self) -> bool | None:
-        """Pass it on: a client that left is gone whatever the rules say."""
+        """Forward the EOF immediately, regardless of the rules."""
         return _eof(self._inner)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Forget what is held and pass it on."""
+        """Discard the delayed bytes and notify the broker's protocol."""
         self._inward.close()
         self._outward.close()
         self._inner.connection_lost(exc)
 
     def pause_writing(self) -> None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         self._inner.pause_writing()
 
     def resume_writing(self) -> None:
-        """Pass it on."""
+        """Forward to the wrapped protocol."""
         self._inner.resume_writing()

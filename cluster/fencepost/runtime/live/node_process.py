@@ -22,17 +22,17 @@ from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.runtime import Runtime
 
 COULD_NOT_START = 4
-CRASHED = 70  # EX_SOFTWARE: a bug of ours, with its traceback in the log
+CRASHED = 70  # EX_SOFTWARE: an internal error, with its traceback in the log
 
 
 class RunningNode(Protocol):
-    """The part of a node that its process sees."""
+    """The interface that a node offers to its process."""
 
     async def run(self) -> None:
         """Serve until a stop is requested, and stop gracefully."""
 
     def request_stop(self) -> None:
-        """Ask for that stop."""
+        """Request a graceful stop."""
 
     def expect_cluster_stop(self) -> None:
         """Note that all brokers are about to stop."""
@@ -44,39 +44,39 @@ _MESSAGE_LENGTH_MAX = 4_000
 NodeFactory = Callable[[NodeConfig, Runtime], RunningNode]
 
 
-def run_node(order: LaunchSpec, factory: NodeFactory, say_cause: Callable[[str], None]) -> int:
-    """Run a node to its end and return the exit code. `say_cause` is told why, when it ends by an error."""
+def run_node(order: LaunchSpec, factory: NodeFactory, report_cause: Callable[[str], None]) -> int:
+    """Run a node until it stops and return the exit code. If it fails, `report_cause` receives the reason."""
     handler = logging.StreamHandler()
     handler.addFilter(on_one_line)
     form = "%(asctime)s %(levelname)s %(name)s: %(message)s"
     logging.basicConfig(level=logging.INFO, format=form, handlers=[handler], force=True)
-    logging.getLogger("grpc._cython.cygrpc").addFilter(_is_no_cancellation)
+    logging.getLogger("grpc._cython.cygrpc").addFilter(_is_not_cancellation)
     try:
         with asyncio.Runner(loop_factory=NodeLoop) as runner:
             runner.run(_serve(order, factory))
     except KeyboardInterrupt:
-        raise  # before it could stop gracefully: it had not begun
+        raise  # interrupted before the signal handlers were installed
     except BaseException as error:  # noqa: BLE001 - the last frame of a process: nobody else would tell
         first = _first(error)
         if not isinstance(first, KafkaError | OSError):
             traceback.print_exc()
-            say_cause(f"a bug in Fencepost: {first!r}")
+            report_cause(f"a bug in Fencepost: {first!r}")
             return CRASHED
         cause = _cause(first)
         logging.getLogger(__name__).error("%s", cause)
-        say_cause(cause)
+        report_cause(cause)
         return COULD_NOT_START
     return 0
 
 
 def on_one_line(record: logging.LogRecord) -> bool:
-    """Make a message one line, whatever names of clients, groups and topics it has; a traceback follows as it is."""
+    """Escape a log message onto one line, whatever client, group or topic names it contains. Tracebacks are kept."""
     record.msg, record.args = shown(record.getMessage(), _MESSAGE_LENGTH_MAX), None
     return True
 
 
-def _is_no_cancellation(record: logging.LogRecord) -> bool:
-    """Drop gRPC's tracebacks of calls that a stopping server cancels: that is how they are meant to end."""
+def _is_not_cancellation(record: logging.LogRecord) -> bool:
+    """Filter out gRPC's tracebacks for calls that a stopping server cancels, which is expected."""
     return not (record.exc_info and isinstance(record.exc_info[1], asyncio.CancelledError))
 
 
@@ -88,7 +88,7 @@ def _cause(error: KafkaError | OSError) -> str:
 
 
 def _first(error: BaseException) -> BaseException:
-    """Return the first error within the groups that task groups make."""
+    """Return the first leaf of nested exception groups."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return error
@@ -114,13 +114,13 @@ async def _serve(order: LaunchSpec, factory: NodeFactory) -> None:
             loop.add_signal_handler(number, node.request_stop)
         loop.add_signal_handler(signal.SIGUSR1, node.expect_cluster_stop)
         await node.run()
-        await _let_calls_end()
+        await _wait_for_cancelled_calls()
     finally:
         runtime.close()
 
 
-async def _let_calls_end() -> None:
-    """Let calls that the stopped server has cancelled end: when the loop's end cuts them, gRPC prints tracebacks."""
+async def _wait_for_cancelled_calls() -> None:
+    """Wait for cancelled calls to finish. gRPC prints tracebacks if the loop closes first."""
     calls = [task for task in asyncio.all_tasks() if task is not asyncio.current_task()]
     if calls:
         await asyncio.wait(calls, timeout=_CALLS_END_S)

@@ -18,18 +18,18 @@ _M_MMAP_THRESHOLD = -3
 _OPEN_FILES_WANTED = 65_536
 
 _COLLECTOR_THRESHOLD = 10_000
-"""Objects made between two collections (Python: 700).
+"""Allocations between two garbage collections (Python's default: 700).
 
-What a broker makes for a request dies by its reference count; to look for cycles among what happens to be alive took a
-tenth of its time under 16 KiB batches.
+Reference counting frees a broker's per-request objects. Scanning the live objects for cycles took a tenth of its time
+with 16 KiB batches.
 """
 
 _GRPC_EXPERIMENTS = "-event_engine_client"
-"""Have gRPC's poller thread read and write a client's sockets itself instead of handing messages to a pool of threads.
+"""Makes gRPC's poller thread do a client's socket I/O itself instead of handing messages to a thread pool.
 
-An acks=all request of three replicas is four messages, one after the other: with fewer threads to wake for each, the
-nodes' time for it falls by a fifth. A gRPC that no longer knows this name says so in the node's log and does as it
-always does. What the user's environment says goes first.
+An acks=all request with three replicas takes four sequential messages. Waking fewer threads for each cuts the nodes'
+time per request by a fifth. A gRPC version without this experiment logs that and keeps its default. A value in the
+user's environment takes precedence.
 """
 
 
@@ -49,7 +49,7 @@ def name_process(name: str) -> None:
 
 
 def prepare_for_nodes() -> None:
-    """Set what a node's process wants set; forked processes inherit it. gRPC must not be loaded yet."""
+    """Tune this process for running nodes. Forked processes inherit the settings. Call before importing gRPC."""
     assert "grpc" not in sys.modules, "gRPC looks at its settings when it is loaded"
     _keep_large_buffers()
     _allow_many_files()

@@ -30,7 +30,7 @@ class LiveClock:
     """The machine's clocks."""
 
     def monotonic_ms(self) -> int:
-        """Milliseconds that never go back."""
+        """Return the monotonic time in milliseconds."""
         return time.monotonic_ns() // 1_000_000
 
     def wall_ms(self) -> int:
@@ -39,11 +39,10 @@ class LiveClock:
 
 
 class LiveRuntime:
-    """The outside of one node in a process of its own.
+    """The clock, disk and network of a node that runs in its own process.
 
-    `names` gives the peers' names, which link rules go by. Where `host`, by which others reach the node, is no address
-    of this machine, as in a container, it listens on `bind_host`. With an `identity`, a file, it talks TLS, to
-    nodes that have the same.
+    `names` maps peers to the names that link rules use. If the advertised `host` is not a local address, as in a
+    container, the node listens on `bind_host`. With an `identity` file, it uses mutual TLS with nodes that share it.
     """
 
     def __init__(
@@ -76,12 +75,12 @@ class LiveRuntime:
         self._bind_hosts = {host: bind_host} if bind_host else {}
 
     def close(self) -> None:
-        """Write what is still to be traced and close the files."""
+        """Flush the trace and close the files."""
         self._trace.flush()
         self._files.close()
 
     def watch(self, is_watched: bool) -> None:
-        """Trace what the UI shows from now on, or no more. A node that traces everything goes on."""
+        """Start or stop tracing for the web UI. Has no effect on a node that traces every event."""
         if isinstance(self._trace, TraceFile):
             return
         self._trace.close()
@@ -89,7 +88,7 @@ class LiveRuntime:
             self._trace.begin()
 
     def channel(self, peer: NodeId, host: str, port: int) -> grpc.aio.Channel:
-        """Open a channel to a peer; nothing is sent yet."""
+        """Open a channel to a peer. It connects on first use."""
         return open_channel(self.links, self._names.get(peer, f"b{peer}"), host, port, self._identity)
 
     async def serve_rpc(self, host: str, port: int, register: Callable[[grpc.aio.Server], None]) -> grpc.aio.Server:

@@ -27,14 +27,14 @@ async def start_server(
     *,
     identity: str = "",
 ) -> grpc.aio.Server:
-    """Listen for peers and the lab. Raises OSError, naming the address, when nobody can listen there."""
+    """Listen for peers and the lab. Raises OSError, naming the address, if it cannot be bound."""
     # Without so_reuseport=0 a second process may listen on the same port, and gets half of the connections.
     server = grpc.aio.server(options=(*SIZE_OPTIONS, ("grpc.so_reuseport", 0)))
     register(cast(grpc.aio.Server, LinkedServer(table, server)))
     lab_pb2_grpc.add_LabServicer_to_server(lab, server)
     try:
         open_port(server, f"{host}:{port}", identity)
-    except RuntimeError as error:  # which does not say why
+    except RuntimeError as error:  # gRPC does not report the cause
         reason = OSError(errno.EADDRINUSE, "taken")
         try:
             socket.create_server((host, port)).close()
@@ -61,10 +61,10 @@ class LinkedServer:
         self._server = server
 
     def add_generic_rpc_handlers(self, generic_rpc_handlers: Any) -> None:
-        """Leave these out: the registered handlers below are the same methods, and hold their responses."""
+        """Ignore these: `add_registered_method_handlers` receives the same methods and applies the rules to them."""
 
     def add_registered_method_handlers(self, service_name: str, method_handlers: Mapping[str, Any]) -> None:
-        """Register each method behind the rules."""
+        """Register each method, wrapped so that link rules apply to its responses."""
         linked = {name: _linked_handler(self._table, name, handler) for name, handler in method_handlers.items()}
         generic = grpc.method_handlers_generic_handler(service_name, linked)
         self._server.add_generic_rpc_handlers((generic,))
@@ -91,10 +91,10 @@ def _single_reply(table: LinkTable, api: str, behaviour: Any) -> Any:
         except Exception:
             # An error is a response too.
             if table.active:
-                await table.carry(table.name, _asker(context), api, is_reply=True)
+                await table.carry(table.name, _caller_name(context), api, is_reply=True)
             raise
         if table.active:
-            await table.carry(table.name, _asker(context), api, reply.ByteSize(), is_reply=True)
+            await table.carry(table.name, _caller_name(context), api, reply.ByteSize(), is_reply=True)
         return reply
 
     return linked
@@ -118,7 +118,7 @@ def _reply_stream(table: LinkTable, api: str, behaviour: Any) -> Any:
     return linked
 
 
-def _asker(context: Any) -> str:
+def _caller_name(context: Any) -> str:
     """Return the name of the node that made a call; any other caller is the lab."""
     for key, value in context.invocation_metadata() or ():
         if key == "user-agent":
@@ -128,17 +128,17 @@ def _asker(context: Any) -> str:
 
 
 class _LinkedContext:
-    """A servicer's context, of which only `write` differs."""
+    """A servicer context that applies link rules in `write`, and delegates everything else."""
 
     def __init__(self, table: LinkTable, api: str, context: Any) -> None:
         self._table = table
         self._api = api
         self._context = context
         self.outbox: Outbox | None = None
-        self.read = context.read  # bound here: reading takes no detour at all
+        self.read = context.read  # bound directly, so that reads have no overhead
 
     def write(self, message: Any) -> Any:
-        """Send one message; to be awaited."""
+        """Send one message. Returns an awaitable."""
         if not self._table.active and (self.outbox is None or not self.outbox.must_wait):
             return self._context.write(message)
         return self._post(message)
@@ -148,6 +148,6 @@ class _LinkedContext:
 
     async def _post(self, message: Any) -> None:
         if self.outbox is None:
-            self.outbox = Outbox(self._table, self._table.name, _asker(self._context), self._api, is_reply=True)
+            self.outbox = Outbox(self._table, self._table.name, _caller_name(self._context), self._api, is_reply=True)
         self.outbox.post(lambda: self._context.write(message), message.ByteSize())
         await self.outbox.room()

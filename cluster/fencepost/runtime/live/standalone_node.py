@@ -1,6 +1,6 @@
 """One node as a process of its own, without a zygote: what a container runs when the lab starts it.
 
-FENCEPOST_ORDER=... python -m fencepost.runtime.live.standalone_node        the order as JSON
+FENCEPOST_ORDER=... python -m fencepost.runtime.live.standalone_node        the launch spec as JSON
 """
 
 from __future__ import annotations
@@ -13,8 +13,8 @@ from fencepost.runtime.live.process import prepare_for_nodes
 
 
 def main() -> int:
-    """Run the node that the order describes and return its exit code; its log says why it ended."""
-    prepare_for_nodes()  # before what follows loads gRPC
+    """Run the node that the launch spec describes and return its exit code. The cause of a failure is in its log."""
+    prepare_for_nodes()  # before the imports below load gRPC
     from fencepost.runtime.live.launch_spec import ORDER, LaunchSpec
     from fencepost.runtime.live.node_process import run_node
     from fencepost.server.node.node import Node

@@ -18,17 +18,17 @@ _VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_
 _AUTH = {"none": ssl.CERT_NONE, "requested": ssl.CERT_OPTIONAL, "required": ssl.CERT_REQUIRED}
 
 _NO_TLS = ("HTTP_REQUEST", "WRONG_VERSION_NUMBER", "UNSUPPORTED_PROTOCOL", "PACKET_LENGTH_TOO_LONG", "UNKNOWN_PROTOCOL")
-"""What OpenSSL says of bytes that are no TLS."""
+"""OpenSSL's error reasons for input that is not TLS."""
 
 
 def server_context(settings: TlsSettings, tracer: Tracer | None = None) -> ssl.SSLContext:
-    """Return what a listener encrypts with. Raises KafkaError(INVALID_CONFIG), naming the file that cannot be used."""
+    """Return a listener's SSL context. Raises KafkaError(INVALID_CONFIG), naming the file that cannot be used."""
     context = _Context(ssl.PROTOCOL_TLS_SERVER)
     context.settings, context.others, context.tracer = settings, {}, tracer
     versions = sorted(_VERSIONS[name] for name in settings.protocols)
     context.minimum_version, context.maximum_version = versions[0], versions[-1]
     try:
-        # A function, because OpenSSL asks at the terminal for a password that it is not given.
+        # A callback, because OpenSSL prompts on the terminal when it is given no password.
         context.load_cert_chain(settings.keystore, password=lambda: settings.key_password)
     except (OSError, ValueError) as error:
         raise _unusable("ssl.keystore.location", settings.keystore, "a key with its certificates", error) from error
@@ -43,9 +43,9 @@ def server_context(settings: TlsSettings, tracer: Tracer | None = None) -> ssl.S
 
 
 class _Context(ssl.SSLContext):
-    """Encrypts with one keystore, and new connections with another while a fault says so.
+    """An SSL context that serves new connections from another keystore while a certificate fault is active.
 
-    Each has its own context: a client that resumes a session of this one would not look at the other's certificate.
+    Each keystore has its own context, because a client that resumed a session would not check the other certificate.
     """
 
     settings: TlsSettings
@@ -60,7 +60,7 @@ class _Context(ssl.SSLContext):
         server_hostname: str | bytes | None = None,
         session: ssl.SSLSession | None = None,
     ) -> ssl.SSLObject:
-        """Begin the TLS of a connection; asyncio asks for each."""
+        """Create the TLS state of a connection. asyncio calls this for each one."""
         keystore = self.settings.shown_instead()
         if not keystore:
             return super().wrap_bio(incoming, outgoing, server_side, server_hostname, session)
@@ -76,10 +76,10 @@ def _unusable(config: str, path: str, wanted: str, error: Exception) -> KafkaErr
 
 
 class _Handshake(ssl.SSLObject):
-    """A connection's TLS. asyncio closes it without a word when the handshake fails."""
+    """Logs handshake failures, after which asyncio closes the connection silently."""
 
     def do_handshake(self) -> None:
-        """Go on with the handshake; the log says why one has failed."""
+        """Continue the handshake, and log the cause if it fails."""
         try:
             super().do_handshake()
         except (ssl.SSLWantReadError, ssl.SSLWantWriteError):

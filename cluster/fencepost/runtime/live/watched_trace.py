@@ -1,7 +1,7 @@
 """The tracer of a live node that the web UI watches from time to time.
 
-A partition may take thousands of batches a second, which no viewer can follow. Beyond the first few, the events of the
-data path are merged and written ten times a second. Checks need every event, so they use a `TraceFile`.
+A partition may take thousands of batches a second, which is too many to display. Beyond the first few, the events of
+the data path are merged and written ten times a second. Checks need every event, so they use a `TraceFile`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from fencepost.runtime.live.trace_file import TraceFile, monotonic_us
 
 _INTERVAL_S = 0.1
 _UNMERGED_MAX = 9
-"""Events per interval that are written at once: enough for one record's way through its leader."""
+"""Events per interval that are written at once: enough for one record's path through its leader."""
 
 
 class WatchedTrace:
@@ -44,7 +44,7 @@ class WatchedTrace:
         self.enabled = True
 
     def close(self) -> None:
-        """Write what is held back, and stop tracing."""
+        """Flush the buffered events and stop tracing."""
         self.enabled = False
         self.flush()
         if self._file is not None:
@@ -52,7 +52,7 @@ class WatchedTrace:
             self._file = None
 
     def flush(self) -> None:
-        """Write what is held back."""
+        """Merge and write the buffered events."""
         if self._file is not None and self._held:
             self._file.emit_at(sorted(map(_merged, self._held.values()), key=lambda held: held[0]))
             self._held.clear()
@@ -81,7 +81,7 @@ class WatchedTrace:
 
 
 def _stream_of(event: TraceEvent) -> tuple[object, ...] | None:
-    """Return what the events that can be merged with this one have in common; None if it stands alone."""
+    """Return the key shared by the events that can be merged with this one, or None if it cannot be merged."""
     match event:
         case BatchAppended() | HighWatermarkAdvanced() | LogFlushed():
             return event.kind, event.topic, event.partition
@@ -106,7 +106,7 @@ def _continues(before: Any, event: TraceEvent) -> bool:
 
 
 def _merged(held: list[tuple[int, Any]]) -> tuple[int, TraceEvent]:
-    """Appends get the time of the first and all else that of the last, so that effects stay after their causes."""
+    """Merge events. Appends keep the first timestamp and other events the last, so that effects follow causes."""
     (first_us, first), (last_us, last) = held[0], held[-1]
 
     def total(name: str) -> int:

@@ -31,18 +31,18 @@ _CAUSE_BYTES_MAX = 4096
 @dataclass(slots=True)
 class _Child:
     name: str
-    cause: int  # the read end of a pipe on which the node says why it ends
+    cause: int  # the read end of a pipe on which the node reports why it failed
 
 
 class Zygote:
-    """Forks, signals and buries nodes."""
+    """Forks, signals and reaps nodes."""
 
     def __init__(self, orders: socket.socket, factory: str) -> None:
         self._orders = orders
         self._received = b""
         self._children: dict[int, _Child] = {}
         module, _, attribute = factory.partition(":")
-        # kio registers strategies with Hypothesis wherever that is installed: half of a cluster's time to start.
+        # kio registers Hypothesis strategies if that is installed, which takes half of a cluster's startup time.
         sys.modules.setdefault("hypothesis", cast(ModuleType, None))
         gc.disable()  # imports create many objects and little garbage
         self._factory = getattr(importlib.import_module(module), attribute)
@@ -52,7 +52,7 @@ class Zygote:
         os.set_blocking(wake, False)
         signal.set_wakeup_fd(wake, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda *_: None)
-        gc.freeze()  # what is loaded now stays shared: the collector touches no page of it in the children
+        gc.freeze()  # keeps loaded pages shared: the collector does not touch them in the children
         gc.enable()
 
     def run(self) -> None:
@@ -63,20 +63,20 @@ class Zygote:
             readable, _, _ = select.select([orders, self._woken], [], [])
             if self._woken in readable:
                 os.read(self._woken, 512)
-                self._bury()
-            if orders in readable and not self._obey():
+                self._reap()
+            if orders in readable and not self._handle_commands():
                 break
-        self._end_all()
+        self._kill_all()
 
-    def _end_all(self) -> None:
-        """Kill the nodes and wait for their ends: who waits for the zygote's end has waited for theirs."""
+    def _kill_all(self) -> None:
+        """Kill and reap all nodes, so that none is running once the zygote has exited."""
         for pid in self._children:
             os.kill(pid, signal.SIGKILL)
         for pid in self._children:
             os.waitpid(pid, 0)
 
-    def _obey(self) -> bool:
-        """Take what the launcher has sent. Returns False when it has closed."""
+    def _handle_commands(self) -> bool:
+        """Execute the launcher's commands. Returns False once it has closed the socket."""
         content = self._orders.recv(1 << 16)
         *lines, self._received = (self._received + content).split(b"\n")
         for line in lines:
@@ -96,7 +96,7 @@ class Zygote:
             try:
                 code = self._become_node(parent, order, cause_in)
             finally:
-                os._exit(code)  # nothing of the zygote may run in the child
+                os._exit(code)  # the child must not return into the zygote's code
         os.close(cause_in)
         self._children[pid] = _Child(name, cause_out)
         self._tell({"event": "spawned", "name": name, "pid": pid})
@@ -120,10 +120,10 @@ class Zygote:
         os.dup2(log, 2)
         os.close(log)
 
-        def say_cause(text: str) -> None:
+        def report_cause(text: str) -> None:
             os.write(cause_in, text.encode()[:_CAUSE_BYTES_MAX])
 
-        code: int = self._node_process.run_node(order, self._factory, say_cause)
+        code: int = self._node_process.run_node(order, self._factory, report_cause)
         sys.stdout.flush()
         sys.stderr.flush()
         return code
@@ -133,7 +133,7 @@ class Zygote:
             if child.name == name:
                 os.kill(pid, number)
 
-    def _bury(self) -> None:
+    def _reap(self) -> None:
         while self._children:
             pid, status = os.waitpid(-1, os.WNOHANG)
             if pid == 0:
@@ -152,10 +152,10 @@ def main() -> None:
     """Run as `python -m fencepost.runtime.live.zygote SOCKET PARENT FACTORY`."""
     descriptor, parent, factory = sys.argv[1:]
     die_with_parent(int(parent))
-    os.setsid()  # Ctrl-C at the terminal is the launcher's business
+    os.setsid()  # the launcher handles Ctrl-C at the terminal
     name_process("fencepost-nodes")
     prepare_for_nodes()
-    # The launcher may go at any time; the kernel ends the nodes with this process.
+    # The launcher may exit at any time. The kernel kills the nodes when this process exits.
     with socket.socket(fileno=int(descriptor)) as orders, suppress(BrokenPipeError, ConnectionResetError):
         Zygote(orders, factory).run()
     os._exit(0)  # `down` waits for this process, and unloading its modules is slow

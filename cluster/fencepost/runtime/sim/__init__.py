@@ -1,6 +1,6 @@
-"""The simulated runtime: one process, virtual time, machines that die, one seed.
+"""The simulated runtime: killable machines in one process, with virtual time and a single seed.
 
-The face: `run_simulation` runs a coroutine in it; `Simulation` is what that coroutine works with.
+`run_simulation` runs a coroutine, which controls the run through its `Simulation` argument.
 """
 
 from fencepost.runtime.sim.errors import (

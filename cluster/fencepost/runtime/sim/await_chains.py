@@ -9,7 +9,7 @@ from typing import Any
 from fencepost.runtime.sim.tasks import label_of, origin_of
 
 CHAIN_LENGTH_MAX = 40
-"""Awaits of one task that are printed."""
+"""The maximum number of frames printed per task."""
 
 
 def describe_tasks(tasks: Iterable[asyncio.Task[Any]]) -> str:

@@ -20,20 +20,20 @@ from fencepost.base.ports import Buffer, DiskError, DiskSpace
 SYNC_MS_MIN = 0.2
 SYNC_MS_MAX = 2.0
 UNLIMITED_BYTES = 2**40
-"""What a disk without a capacity says of itself."""
+"""The capacity that an unlimited disk reports."""
 
 WRITEBACK_MARKS_MAX = 16
-"""How finely the age of dirty bytes is kept: this many marks in one writeback time."""
+"""The resolution at which the age of dirty bytes is tracked, in marks per writeback period."""
 
 OLD_NAME_CHANCE = 0.5
-"""How often a power loss takes back a file that was put in place of another, and not synced."""
+"""The probability that a power loss reverts an unsynced `put`."""
 
 ZEROED_TAIL_CHANCE = 0.1
 ZEROED_TAIL_BYTES_MAX = 512
 
 
 class SimFile:
-    """One file's bytes, and how many of them from the start are durable."""
+    """A file's content and the length of its durable prefix."""
 
     __slots__ = ("content", "durable_bytes", "marks", "syncs")
 
@@ -44,7 +44,7 @@ class SimFile:
         self.syncs: list[list[int]] = []  # sizes that running syncs will make durable
 
     def truncate(self, size_bytes: int) -> None:
-        """Cut, and let nothing that was cut become durable later."""
+        """Truncate the file, and keep pending syncs and writebacks from covering the removed range."""
         del self.content[size_bytes:]
         self.durable_bytes = min(self.durable_bytes, size_bytes)
         for mark in self.marks:
@@ -53,7 +53,7 @@ class SimFile:
             sync[0] = min(sync[0], size_bytes)
 
     def written(self, now: float, writeback_s: float) -> None:
-        """Note that bytes were added just now, and now and then that old ones have been written back."""
+        """Record a write. Each new mark also writes back the bytes that are old enough."""
         marks = self.marks
         if marks and now - marks[-1][0] < writeback_s / WRITEBACK_MARKS_MAX:
             marks[-1][1] = len(self.content)
@@ -62,7 +62,7 @@ class SimFile:
             marks.append([now, len(self.content)])
 
     def write_back(self, now: float, writeback_s: float) -> None:
-        """Make durable what is old enough; a mark's bytes are as old as the youngest of them."""
+        """Make old dirty bytes durable. All bytes of a mark count as being as old as its newest one."""
         age_s = writeback_s * (1 + 1 / WRITEBACK_MARKS_MAX)
         while self.marks and self.marks[0][0] + age_s <= now:
             self.durable_bytes = max(self.durable_bytes, int(self.marks.popleft()[1]))
@@ -88,18 +88,18 @@ class _Files(dict[str, SimFile]):
 
 
 class SimDisk:
-    """The Disk port over memory. `capacity_bytes` makes it full, `sync_delay_ms` makes it slow; both may change."""
+    """An in-memory `Disk`. `capacity_bytes` limits its size and `sync_delay_ms` slows it down; both may change."""
 
     def __init__(self, name: str, rng: Random, now: Callable[[], float], writeback_ms: float) -> None:
         self.capacity_bytes: int | None = None
         self.sync_delay_ms = 0.0
-        self.has_rotted = False  # bits were flipped: what it holds may be what nobody wrote
+        self.has_rotted = False  # bits were flipped, so reads may return data that was never written
         self._name = name
         self._rng = rng
         self._now = now
         self._writeback_s = writeback_ms / 1000
         self._files = _Files()
-        self._put: dict[str, tuple[float, bytes | None]] = {}  # since when it is there, and what had the name before
+        self._put: dict[str, tuple[float, bytes | None]] = {}  # unsynced puts: the time and the previous content
         self._used_bytes = 0
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
@@ -129,7 +129,7 @@ class SimDisk:
         return len(file.content) if file is not None else 0
 
     def truncate(self, path: str, size_bytes: int) -> None:
-        """Cut a file. Raises DiskError when it is shorter than that."""
+        """Truncate a file. Raises DiskError if it is shorter than `size_bytes`."""
         file = self._file(path)
         if size_bytes > len(file.content):
             raise DiskError(errno.EINVAL, f"the file has only {len(file.content)} bytes, not {size_bytes}", path)
@@ -137,7 +137,7 @@ class SimDisk:
         file.truncate(size_bytes)
 
     def replace(self, path: str, content: bytes) -> None:
-        """Put a durable file in place of what had the name."""
+        """Replace a file atomically and durably."""
         old_bytes = self.size(path)
         if self.capacity_bytes is not None and self._used_bytes + len(content) > self.capacity_bytes:
             raise DiskError(errno.ENOSPC, "no space left on device", path)
@@ -148,7 +148,7 @@ class SimDisk:
         self._used_bytes += len(content) - old_bytes
 
     def put(self, path: str, content: bytes) -> None:
-        """Put a file in place of what had the name, which may come back until something beside it is synced."""
+        """Replace a file atomically. A power loss may revert this until a file in the same directory is synced."""
         before = bytes(self._files[path].content) if path in self._files else None
         _, before = self._put.get(path, (0.0, before))
         self.replace(path, content)
@@ -165,7 +165,7 @@ class SimDisk:
         return sorted(names)
 
     def rename(self, source: str, target: str) -> None:
-        """Rename a file, or a directory with all in it. Raises DiskError when there is no source."""
+        """Rename a file, or a directory and its contents. Raises DiskError when there is no source."""
         self._settle(source)
         self._settle(target)
         if source in self._files:
@@ -180,25 +180,25 @@ class SimDisk:
             self._files[f"{target}/{name[len(inside) :]}"] = self._files.remove(name)
 
     def delete(self, path: str) -> None:
-        """Remove a file, or a directory with all in it."""
+        """Remove a file, or a directory and its contents."""
         self._settle(path)
         for name in [path] if path in self._files else self._files.under(f"{path}/"):
             self._used_bytes -= len(self._files.remove(name).content)
 
     def space(self) -> DiskSpace:
-        """Return the capacity, or that of a large disk, and what is left of it."""
+        """Return the capacity and free space. An unlimited disk reports UNLIMITED_BYTES."""
         total_bytes = UNLIMITED_BYTES if self.capacity_bytes is None else self.capacity_bytes
         return DiskSpace(f"/{self._name}", total_bytes, max(0, total_bytes - self._used_bytes))
 
     def _settle(self, path: str) -> None:
-        """Take a file, or all that is in a directory, for durable: its name is about to mean something else."""
+        """Treat the puts at or below a path as durable, before it is renamed or deleted."""
         for name in (path, *self._files.under(f"{path}/")):
             self._put.pop(name, None)
 
     async def sync(self, path: str) -> None:
-        """Make durable what the file holds now, and what was put beside it, after a seeded delay.
+        """After a seeded delay, make the file's current content and the puts in its directory durable.
 
-        Never ends for a process that dies.
+        Never completes if the process is killed first.
         """
         file = self._file(path)
         directory = path.rpartition("/")[0]
@@ -217,7 +217,7 @@ class SimDisk:
             file.syncs = [other for other in file.syncs if other is not sync]
 
     def lose_power(self) -> None:
-        """Keep of each file what is durable and a seeded part of the rest."""
+        """Simulate a power loss: each file keeps its durable bytes and a seeded part of the rest."""
         now = self._now()
         for file in self._files.values():
             file.write_back(now, self._writeback_s)
@@ -241,10 +241,10 @@ class SimDisk:
                     self._used_bytes += len(before)
         self._put.clear()
 
-    # --- damage, done from outside ---
+    # --- injected corruption ---
 
     def sizes(self) -> dict[str, tuple[int, int]]:
-        """Each file's length, and how much of it would survive a power loss; by path."""
+        """Return each file's length and durable length, by path."""
         for file in self._files.values():
             file.write_back(self._now(), self._writeback_s)
         return {path: (len(file.content), file.durable_bytes) for path, file in self._files.items()}
@@ -255,12 +255,12 @@ class SimDisk:
         return None if file is None or offset >= len(file.content) else file.content[offset]
 
     def flip(self, path: str, offset: int, mask: int) -> None:
-        """Change the bits of one byte that the mask has."""
+        """XOR one byte with a mask."""
         self._file(path).content[offset] ^= mask
         self.has_rotted = True
 
     def write(self, path: str, offset: int, content: bytes) -> None:
-        """Put other bytes in place of those that are there."""
+        """Overwrite bytes in place."""
         self._file(path).content[offset : offset + len(content)] = content
 
     def cut(self, path: str, size_bytes: int) -> None:

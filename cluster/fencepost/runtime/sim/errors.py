@@ -4,11 +4,11 @@ from __future__ import annotations
 
 
 class SimulationError(Exception):
-    """The simulation itself cannot go on; the run has no result."""
+    """The simulation cannot continue, and the run has no result."""
 
 
 class SimDeadlock(SimulationError):
-    """Nothing is ready and no timer is set: time can not go on, and somebody is still waiting."""
+    """Tasks are still waiting, but no callback is ready and no timer is set."""
 
 
 class SimLivelock(SimulationError):
@@ -20,7 +20,7 @@ class SimTimeExhausted(SimulationError):
 
 
 class SimEscape(SimulationError):
-    """Code reached for the real world: a socket, a thread, a sleep that blocks."""
+    """Code used something that is not simulated, such as a socket, a thread or a blocking sleep."""
 
 
 class SimProcessFailed(SimulationError):

@@ -31,7 +31,7 @@ class SimHandle(Struct, eq=False):
 
 
 class SimTimer(SimHandle):
-    """A callback to be run at a virtual time. A cancelled one keeps its place in the heap until then."""
+    """A callback to be run at a virtual time. A cancelled one stays in the heap until then."""
 
     due: float
 

@@ -35,15 +35,15 @@ from fencepost.runtime.sim.tasks import Origin, SimFuture, SimTask, abandon, ori
 TICKS_PER_S = 2.0**20
 TICK_S = 1 / TICKS_PER_S
 START_S = 1024.0
-"""What the monotonic clock shows when a run begins; not zero, which code may take for "never"."""
+"""The monotonic time at which a run starts. It is not zero, which code may use to mean "never"."""
 
 STEPS_AT_ONE_INSTANT_MAX = 1_000_000
 
 DISSOLVE_ROUNDS = 3
-"""How often tasks are cancelled at the end of a run; some need more than once."""
+"""How many times tasks are cancelled at the end of a run. Some survive the first cancellation."""
 
 HEAP_SIZE_MIN = 64
-"""Timers, cancelled ones included, below which looking for cancelled ones is not worth it."""
+"""The heap size, including cancelled timers, below which purging is not worthwhile."""
 
 INSTANTS_PER_COLLECTION = 20_000
 COLLECTIONS_PER_FULL_COLLECTION = 32
@@ -87,11 +87,11 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._steps_limit = steps_limit
         self._rng = rng
         self._recorder = recorder
-        self._graveyard: list[object] = []
+        self._retained: list[object] = []
         self._failure: BaseException | None = None
         self._stopping = False
         self._thread_number = threading.get_ident()
-        self.is_dissolving = False  # the run is over: the dead may run their last steps
+        self.is_dissolving = False  # the run is over, so killed processes may run their cleanup
         self.steps = 0
         self._instants = 0
         self.on_error: Callable[[Process | None, dict[str, Any]], None] | None = None
@@ -117,7 +117,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     def set_timer(
         self, when: float, callback: Callable[..., object], arguments: tuple[Any, ...], context: Context | None
     ) -> SimTimer:
-        """Do as `call_at`, for callers that have the arguments in a tuple already."""
+        """Like `call_at`, for callers that already have the arguments in a tuple."""
         if when == inf:  # never due, so a deadlock is still detected
             return SimTimer(callback, arguments, copy_context() if context is None else context, when)
         when = ceil(when * TICKS_PER_S) * TICK_S
@@ -137,7 +137,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     def call_soon(  # type: ignore[override]  # as above
         self, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> SimHandle:
-        """Run a callback in this instant, after those that wait already."""
+        """Run a callback at the current instant, after those that are already queued."""
         handle = SimHandle(callback, args, copy_context() if context is None else context)
         self._ready.append(handle)
         return handle
@@ -153,10 +153,10 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     # --- tasks and futures ---
 
     get_debug: Any = bool
-    """False, without running Python code: every future asks."""
+    """Returns False without running Python code, because every future calls it."""
 
     def create_future(self) -> asyncio.Future[Any]:
-        """Return a future with a hash that repeats."""
+        """Return a future with a deterministic hash."""
         return SimFuture(loop=self)
 
     def create_task(
@@ -229,7 +229,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         return await self.open_server(protocol_factory, port)
 
     async def _getaddrinfo(self, host: str, port: int, **_: object) -> Any:
-        """Names are addresses here."""
+        """Resolve a host name to itself."""
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (host, port))]
 
     create_connection: Any = _create_connection
@@ -256,7 +256,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         """Do nothing: asyncio would also close the generators of all other processes."""
 
     def _run_once(self) -> None:
-        """Run steps until somebody stops the loop; when nothing is ready, let time jump to the next timer."""
+        """Run callbacks until the loop is stopped. When none is ready, advance time to the next timer."""
         ready = self._ready
         steps = self.steps
         limit = steps + STEPS_AT_ONE_INSTANT_MAX
@@ -341,7 +341,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         self._heap_size_limit = 2 * len(self._heap) + HEAP_SIZE_MIN
 
     def fail(self, error: BaseException) -> None:
-        """End the run with this error, after the step in hand, unless it has ended already."""
+        """Fail the run after the current step, unless it has already ended."""
         if self._failure is None and not self.is_dissolving:
             self._failure = error
             self._stopping = True
@@ -404,12 +404,13 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         else:
             sys.stderr.write(f"{context.get('message')}: {context.get('exception')!r}\n")
 
-    # --- the end ---
+    # --- teardown ---
 
     def dissolve(self) -> None:
-        """Cancel every task, of living and dead processes, and let them run without time passing; close what is left.
+        """Cancel the tasks of all processes, including killed ones, run them with time frozen, and close those that
+        remain.
 
-        What they do is seen by nobody: it only keeps destructors from doing it later, in the middle of another run.
+        Their effects are not recorded. This only keeps their destructors from running later, during another run.
         """
         self.is_dissolving = True
         self._failure = None
@@ -422,20 +423,20 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
             abandon(task)
         self._ready.clear()
         self._heap.clear()
-        self._graveyard.clear()
+        self._retained.clear()
 
-    # --- the dead ---
+    # --- killed and paused processes ---
 
     def bury(self, handle: SimHandle) -> None:
-        """Keep a dead process's callback; when it is a message, the machine's kernel deals with it."""
-        self._graveyard.append(handle)
+        """Retain a dead process's callback without running it. If it is a message, report it as undelivered."""
+        self._retained.append(handle)
         if self.on_undelivered is not None:
             self.on_undelivered(handle)
 
     def bury_tasks_of(self, process: Process) -> None:
-        """Keep a dead process's tasks where no destructor runs their `finally` blocks."""
-        self._graveyard.extend(self.unfinished_tasks(process))
+        """Retain a dead process's tasks, so that no destructor runs their `finally` blocks."""
+        self._retained.extend(self.unfinished_tasks(process))
 
     def run_held(self, handles: list[SimHandle]) -> None:
-        """Run what a paused process could not, in the order in which it came."""
+        """Queue the callbacks that were deferred while a process was paused, in their original order."""
         self._ready.extend(handles)

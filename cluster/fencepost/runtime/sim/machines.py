@@ -20,7 +20,7 @@ PROCESS: ContextVar[Process] = ContextVar("fencepost_simulated_process")
 
 
 class ProcessState(Enum):
-    """What a process does with its callbacks: runs them, keeps them for later, or never runs them again."""
+    """Whether a process's callbacks are run, deferred or never run."""
 
     RUNNING = "running"
     PAUSED = "paused"
@@ -28,7 +28,7 @@ class ProcessState(Enum):
 
 
 class Scheduler(Protocol):
-    """What a process asks of the loop that gives it its turns."""
+    """The part of the event loop that a process uses."""
 
     def create_task(self, coro: Coroutine[Any, Any, Any], *, name: str | None, context: Context) -> asyncio.Task[Any]:
         """Start a task that finds its process through the context."""
@@ -37,17 +37,17 @@ class Scheduler(Protocol):
         """Schedule a callback that finds its process through the context."""
 
     def run_held(self, handles: list[SimHandle]) -> None:
-        """Run what a paused process could not, in the order in which it came."""
+        """Queue the callbacks that were deferred while a process was paused, in their original order."""
 
     def bury(self, handle: SimHandle) -> None:
-        """Keep a dead process's callback where it neither runs nor is destroyed."""
+        """Retain a dead process's callback, so that it is neither run nor destroyed."""
 
     def bury_tasks_of(self, process: Process) -> None:
-        """Keep a dead process's tasks where no destructor runs their `finally` blocks."""
+        """Retain a dead process's tasks, so that no destructor runs their `finally` blocks."""
 
 
 class Process:
-    """One run of a program on a machine, from its start to its end or death."""
+    """One execution of a program on a machine, until it exits or is killed."""
 
     def __init__(self, machine: Machine, number: int, scheduler: Scheduler, is_critical: bool) -> None:
         self.machine = machine
@@ -55,7 +55,7 @@ class Process:
         self.number = number  # how many processes this machine has had before
         self.is_critical = is_critical  # an exception that escapes it fails the whole run
         self.state = ProcessState.RUNNING
-        self.runs = True  # state is RUNNING: the one bit that the loop looks at before each step
+        self.runs = True  # caches `state is RUNNING`, which the loop checks before each step
         self.main: asyncio.Task[Any] | None = None
         # All processes share one loop, so what a program installs on "its" loop is kept here.
         self.task_factory: Callable[..., Any] | None = None
@@ -89,26 +89,26 @@ class Process:
             self.main.cancel()
 
     def hold(self, handle: SimHandle) -> None:
-        """Take a callback that came due while the process does not run."""
+        """Set aside a callback that became due while the process is paused or dead."""
         if self.state is ProcessState.PAUSED:
             self._held.append(handle)
         else:
             self._scheduler.bury(handle)
 
     def pause(self) -> None:
-        """Stop running, as SIGSTOP does: the kernel goes on receiving, nothing is answered."""
+        """Pause as with SIGSTOP: the kernel still receives data, but the process does not respond."""
         assert self.state is ProcessState.RUNNING, f"{self.name} is {self.state.value}"
         self._become(ProcessState.PAUSED)
 
     def resume(self) -> None:
-        """Run on, first all that was held, in its order."""
+        """Resume, starting with the deferred callbacks in their original order."""
         assert self.state is ProcessState.PAUSED, f"{self.name} is {self.state.value}"
         self._become(ProcessState.RUNNING)
         held, self._held = self._held, []
         self._scheduler.run_held(held)
 
     def die(self) -> None:
-        """Never run again. Tasks are kept where no destructor runs."""
+        """Stop permanently. Tasks stay referenced so that their destructors do not run."""
         self._become(ProcessState.DEAD)
         self._scheduler.bury_tasks_of(self)
         for handle in self._held:
@@ -121,7 +121,7 @@ class Process:
 
 
 class Machine:
-    """A computer: a name on the network, a disk, and at most one process. `faults` is what is wrong with it."""
+    """A simulated host with a network name, a disk, at most one process, and its active `faults`."""
 
     def __init__(
         self, name: str, scheduler: Scheduler, disk: SimDisk, faults: NodeFaults, on_death: Callable[[Process], None]
@@ -155,7 +155,7 @@ class Machine:
         return self.process
 
     def exit(self) -> None:
-        """Let the process go after it ended by itself: the kernel closes what it left open."""
+        """Remove a process that has exited, and close its sockets."""
         self._end()
 
     def kill(self) -> None:

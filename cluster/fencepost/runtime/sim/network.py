@@ -1,8 +1,8 @@
-"""The simulated network: when messages arrive, and how connections are opened, blocked and reset.
+"""The simulated network: message timing, and how connections are opened, blocked and reset.
 
-Nothing is lost on a stream: loss is a retransmission's delay, and a cut link keeps what is sent and delivers it soon
-after it is healed, also when its sender was killed meanwhile: a kernel goes on sending. Only a power loss takes it.
-A machine without power answers nothing; once it has booted it resets what it no longer knows.
+Streams are reliable, so packet loss shows as a retransmission delay. A cut link buffers messages and delivers them soon
+after it is healed. That holds even if the sender was killed meanwhile, because its kernel keeps sending. Only a power
+loss discards them. A powered-off machine does not respond, and after a reboot it resets its old connections.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ RETRANSMIT_S = 0.2
 """The first retransmission's delay (Linux's minimum); it doubles with each loss in a row."""
 
 RETRANSMIT_S_MAX = 120.0
-"""Where it stops doubling (Linux's maximum)."""
+"""The maximum retransmission delay, as on Linux."""
 
 OVERTAKEN_S = 0.05
-"""How long a message that is overtaken waits at most."""
+"""The maximum delay of a reordered message."""
 
 HEADER_BYTES = 66
 """What Ethernet, IP and TCP add to a message; it counts against a bandwidth."""
@@ -38,14 +38,14 @@ LOOPBACK_S = 20e-6
 
 @dataclass(frozen=True, slots=True)
 class Latency:
-    """What every link of the run takes: a base and up to `jitter_s` more, in seconds."""
+    """The latency of every link: `base_s` plus up to `jitter_s`, in seconds."""
 
     base_s: float = 250e-6
     jitter_s: float = 100e-6
 
 
 class Link:
-    """One direction between two machines, with dice of its own so that a message more does not shift other links."""
+    """One direction between two machines. It has its own RNG, so that an extra message does not affect other links."""
 
     __slots__ = ("base_s", "busy_until", "dice", "jitter_s", "random", "rules", "source", "stalled", "target")
 
@@ -59,12 +59,12 @@ class Link:
         self.random = self.dice.random
         self.rules: tuple[LinkRule, ...] = ()
         self.stalled: list[Pipe] = []
-        self.busy_until = 0.0  # while bandwidth is scarce
+        self.busy_until = 0.0  # when the queued bytes have been sent, under a bandwidth limit
 
 
 @dataclass(frozen=True, slots=True)
 class Message:
-    """Something that was kept back: what will be called where it arrives, and how often its machine had lost power."""
+    """A buffered message: its delivery callback, and the sender's power loss count when it was sent."""
 
     deliver: Callable[..., None]
     arguments: tuple[Any, ...]
@@ -85,7 +85,7 @@ class Pipe:
         self.link = network.link(sender.machine_name, receiver.machine_name)
         self.step_label = f"{self.link.source}>{self.link.target}" + (f"/{api}" if api else "")
         self.last_arrival = 0.0
-        self.stored: list[Message] | None = None  # while the link is cut, or a lost message is not sent again yet
+        self.stored: list[Message] | None = None  # set while the link is cut or a retransmission is pending
 
     def send(self, deliver: Callable[..., None], *arguments: Any) -> None:
         """Have `deliver(*arguments)` called at the other end, after everything sent before."""
@@ -107,8 +107,8 @@ class Pipe:
                 self._keep(deliver, arguments)
                 self._retransmit_in(RETRANSMIT_S)
                 return
-            delay_s += self._hampered_s(verdict, arguments)
-        # As `_schedule`, which would be one more call for every message.
+            delay_s += self._fault_delay_s(verdict, arguments)
+        # `_schedule`, inlined to save a call per message.
         loop = self.loop
         arrival = loop.now + delay_s
         if arrival < self.last_arrival:  # noqa: PLR1730  # so would max()
@@ -117,7 +117,7 @@ class Pipe:
         loop.set_timer(arrival, self.arrive, (deliver, arguments), self.receiver.context)
 
     def send_loose(self, deliver: Callable[..., None], *arguments: Any) -> None:
-        """Send a message that is independent of all others: rules may have it arrive twice, or be overtaken."""
+        """Send an independent message, which rules may duplicate or reorder."""
         link = self.link
         self.send(deliver, *arguments)
         if not link.rules or self.stored is not None:
@@ -128,7 +128,7 @@ class Pipe:
             self.send(deliver, *arguments)
 
     def overtaken_s(self) -> float:
-        """Draw how long a message that is independent of all others is held back, for later ones to overtake it."""
+        """Draw the delay that lets later messages overtake an independent message."""
         link = self.link
         if not link.rules:
             return 0.0
@@ -141,8 +141,8 @@ class Pipe:
     def _count(self, verdict: LinkVerdict, effect: Effect = "always") -> None:
         verdict.count(self.network.hits, self.link.source, self.link.target, effect)
 
-    def _hampered_s(self, verdict: LinkVerdict, arguments: tuple[Any, ...]) -> float:
-        """Draw how much longer a message takes: latency, and its place in the queue for the bandwidth."""
+    def _fault_delay_s(self, verdict: LinkVerdict, arguments: tuple[Any, ...]) -> float:
+        """Draw a message's added delay: latency, waiting for a slow disk, and queueing for bandwidth."""
         link = self.link
         delay_s = verdict.delay_ms(link.dice) * 1e-3
         if verdict.waits_for_disk:
@@ -159,7 +159,7 @@ class Pipe:
         self.loop.call_at(due_s, self._retransmit, timeout_s, context=self.network.kernel)
 
     def _retransmit(self, timeout_s: float) -> None:
-        """Send a lost message again, under the rules of now; what was sent after it could not overtake it."""
+        """Retransmit a lost message under the current rules. Later messages have been queued behind it."""
         link = self.link
         verdict = judge(link.rules, link.source, link.target, self.api)
         if verdict.stops:
@@ -167,8 +167,8 @@ class Pipe:
         elif verdict.drop_rate and link.random() < verdict.drop_rate:
             self._retransmit_in(min(2 * timeout_s, RETRANSMIT_S_MAX))
         else:
-            for message in self._take_kept():
-                delay_s = link.base_s + self._hampered_s(verdict, message.arguments)
+            for message in self._take_buffered():
+                delay_s = link.base_s + self._fault_delay_s(verdict, message.arguments)
                 self._schedule(delay_s, message.deliver, message.arguments)
 
     def _schedule(self, delay_s: float, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
@@ -176,24 +176,24 @@ class Pipe:
         self.loop.call_at(self.last_arrival, self.arrive, deliver, arguments, context=self.receiver.context)
 
     def arrive(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
-        """Hand a message over; a socket that is closed already answers with a reset."""
+        """Deliver a message. A closed socket responds with a reset."""
         if self.receiver.is_open:
             deliver(*arguments)
         elif self.receiver.answers_with_reset:
             self.receiver.reset_peer()
 
     def heal(self, was_cut: bool) -> None:
-        """Send again what was stored, if this lane may pass now: after a cut, with the first retransmission."""
+        """Send the buffered messages if the link is no longer blocked. After a cut, they wait for a retransmission."""
         link = self.link
         if self.stored is None or judge(link.rules, link.source, link.target, self.api).stops:
             return
         link.stalled.remove(self)
         delay_s = RETRANSMIT_S * (0.5 + link.random()) if was_cut else link.base_s
-        for message in self._take_kept():
+        for message in self._take_buffered():
             self._schedule(delay_s, message.deliver, message.arguments)
 
     def undelivered(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
-        """Deal with a message for a process that is gone: its machine resets the connection, if it has power."""
+        """Handle a message for a dead process: its machine resets the connection once it has power."""
         end = self.receiver
         if self.network.machine(end.machine_name).is_powered:
             end.reset_peer()
@@ -206,8 +206,8 @@ class Pipe:
             self.stored = []
         self.stored.append(message)
 
-    def _take_kept(self) -> list[Message]:
-        """Return what can be sent now: all that was kept and that the machine has not lost with its power."""
+    def _take_buffered(self) -> list[Message]:
+        """Remove and return the buffered messages, except those discarded by a power loss of the sender."""
         stored, self.stored = self.stored or [], None
         power_losses = self.network.machine(self.link.source).power_losses
         return [message for message in stored if message.power_losses == power_losses]
@@ -217,13 +217,13 @@ class End:
     """One side of a connection, as its machine's kernel sees it."""
 
     peer: End
-    """The other side, from `pair_with` on."""
+    """The other side, set by `pair_with`."""
 
     def __init__(self, network: Network, machine_name: str, process: Process | None) -> None:
         self.network = network
         self.machine_name = machine_name
         self.process: Process | None = None
-        self.context = network.kernel  # in which it is told of what arrives
+        self.context = network.kernel  # the context in which incoming messages are delivered
         self.number = network.loop.next_number()
         self.is_open = True
         self.answers_with_reset = False
@@ -236,7 +236,7 @@ class End:
             self.belong_to(process)
 
     def belong_to(self, process: Process) -> None:
-        """Be closed with this process, and call back in it."""
+        """Attach this end to a process, which runs its callbacks and closes it on exit."""
         self.process = process
         self.context = process.context
         self.network.opened(process, self)
@@ -247,14 +247,14 @@ class End:
         other.peer = self
 
     def lane(self, api: str | None) -> Pipe:
-        """Return the way to the peer for one RPC method, or for everything that belongs to none."""
+        """Return the pipe to the peer for one RPC method, or for all other traffic if `api` is None."""
         lane = self._lanes.get(api)
         if lane is None:
             lane = self._lanes[api] = self.network.make_lane(self.network, self, self.peer, api)
         return lane
 
     def forget(self) -> None:
-        """Close this side without telling the peer; what it still sends is answered with a reset."""
+        """Close this side without notifying the peer. Further messages from the peer get a reset."""
         self.is_open = False
         self.answers_with_reset = True
         self._leave_process()
@@ -266,13 +266,13 @@ class End:
             self.reset_peer()
 
     def reset_peer(self) -> None:
-        """Tell the peer that the connection does not exist (any more)."""
+        """Send a reset to the peer, at most once."""
         if self.peer.is_open and not self.has_reset_peer:
             self.has_reset_peer = True
             self.lane(None).send(self.peer.was_reset)
 
     def was_reset(self) -> None:
-        """The peer's reset arrived."""
+        """Handle a reset from the peer."""
         if self.is_open:
             self.is_open = False
             self._leave_process()
@@ -326,7 +326,7 @@ class Network:
     # --- rules ---
 
     def set_rules(self, rule_id: str, rules: Iterable[LinkRule]) -> None:
-        """Activate rules under one name; messages that were held by the ones before may go on."""
+        """Set the rules with this ID, and release the messages that are no longer blocked."""
         self._rules[rule_id] = tuple(rules)
         self._apply_rules()
         for process in self._ends:
@@ -378,7 +378,7 @@ class Network:
         listeners[port] = Listener(process, accept)
 
     def stop_listening(self, process: Process, port: int) -> None:
-        """Accept no more on a port of the process; connections stay. Nothing happens when the process has ended."""
+        """Stop accepting connections on a port, and keep the open ones. Does nothing if the process has ended."""
         listeners = self._listeners.get(process.name, {})
         if port in listeners and listeners[port].process is process:
             del listeners[port]
@@ -388,13 +388,13 @@ class Network:
         self._ends.setdefault(process, {})[end.number] = end
 
     def closed(self, process: Process, end: End) -> None:
-        """Forget an end; nothing happens when its process ended before."""
+        """Stop tracking a closed end. Does nothing if its process has ended."""
         self._ends.get(process, {}).pop(end.number, None)
 
     def dial(self, process: Process, host: str, port: int, on_open: Callable[[], None]) -> End:
-        """Begin to open a connection. The end's `on_reset` is called when it is refused; silence when nobody is there.
+        """Start connecting. The end's `on_reset` is called if the connection is refused.
 
-        Raises OSError when no machine has that name.
+        A powered-off host does not respond. Raises OSError if no machine has that name.
         """
         if host not in self.machines:
             raise OSError(-2, f"unknown host {host!r}")
@@ -407,7 +407,7 @@ class Network:
 
     def _connect_arrived(self, far: End, port: int, on_open: Callable[[], None]) -> None:
         machine = self.machines[far.machine_name]
-        if not machine.is_powered:  # whoever dials goes on trying
+        if not machine.is_powered:  # the client keeps retrying until the machine boots
             machine.when_booted(lambda: self._connect_arrived(far, port, on_open))
             return
         listener = self._listeners.get(far.machine_name, {}).get(port)
@@ -424,7 +424,7 @@ class Network:
         far.lane(None).send(on_open)
 
     def process_ended(self, process: Process) -> None:
-        """Close what a process left open: resets from a machine with power, silence from one without."""
+        """Close a process's connections. Peers get a reset unless the machine has lost power."""
         self._listeners.pop(process.name, None)
         for end in self._ends.pop(process, {}).values():
             end.is_open = False

@@ -131,7 +131,7 @@ def _end_run_on_alarm(loop: SimLoop, undo: ExitStack) -> None:
     undo.callback(signal.signal, signal.SIGALRM, handler)
 
 
-# Clients call these three for every record, so they do without the extra call of `stand_in`.
+# Clients call these three for every record, so they avoid the extra call of `stand_in`.
 
 
 def _monotonic(real: Callable[[], float]) -> float:

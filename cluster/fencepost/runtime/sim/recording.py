@@ -25,7 +25,7 @@ class StepRecorder:
         self._hash = blake2b(digest_size=16)
 
     def message(self, lane: str, crc: int) -> None:
-        """Note that bytes were sent over a link."""
+        """Record that bytes were sent over a link."""
         self.notes += lane, crc
 
     def update(self) -> None:
@@ -52,7 +52,7 @@ class TraceRecorder:
         self.subscribers: list[Callable[[Traced], None]] = [self.events.append]
 
     def emit(self, node: str, event: TraceEvent) -> None:
-        """Enter an event, now."""
+        """Record an event at the current time."""
         traced = Traced(self.clock.elapsed_us, node, event)
         for on_event in self.subscribers:
             on_event(traced)
@@ -67,7 +67,7 @@ class SimTracer:
         self._node = node
 
     def emit(self, event: TraceEvent) -> None:
-        """Enter what happened on this node, now."""
+        """Record an event of this node at the current time."""
         if self.enabled:
             traced = Traced(self._clock.elapsed_us, self._node, event)
             for on_event in self._subscribers:

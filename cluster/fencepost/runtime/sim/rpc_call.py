@@ -22,7 +22,7 @@ WINDOW_BYTES = 64 * 1024
 
 
 class Method(Struct, frozen=True):
-    """What generated code says about one RPC."""
+    """The description of one RPC method, from the generated stub."""
 
     path: str
     serialize: Callable[[Any], bytes]
@@ -30,7 +30,7 @@ class Method(Struct, frozen=True):
     request_streaming: bool
     response_streaming: bool
     api: str
-    """The bare name, by which link rules go."""
+    """The unqualified method name, which link rules match."""
 
 
 class Outcome(Struct, frozen=True):
@@ -43,7 +43,7 @@ class Outcome(Struct, frozen=True):
 
 
 def send(lane: Pipe, deliver: Callable[..., None], data: bytes, *arguments: Any) -> None:
-    """Send bytes over a lane, and let the run's hash see them."""
+    """Send bytes over a pipe, and add them to the run's hash."""
     recorder = lane.network.recorder
     if recorder.is_hashing:
         recorder.message(lane.step_label, crc32(data))
@@ -51,19 +51,19 @@ def send(lane: Pipe, deliver: Callable[..., None], data: bytes, *arguments: Any)
 
 
 def send_loose(lane: Pipe, deliver: Callable[..., None], data: bytes, *arguments: Any) -> None:
-    """Send a message that is independent of all others, as a single request is."""
+    """Send an independent message, such as a unary request, which rules may duplicate or reorder."""
     recorder = lane.network.recorder
     if recorder.is_hashing:
         recorder.message(lane.step_label, crc32(data))
     if lane.link.rules and (wait_s := lane.overtaken_s()):
-        # It has left: what befalls its sender meanwhile does not hold it up.
+        # The message has already left, so killing or pausing its sender must not delay it.
         lane.loop.call_later(wait_s, lane.send_loose, deliver, data, *arguments, context=lane.network.kernel)
     else:
         lane.send_loose(deliver, data, *arguments)
 
 
 def deliver_to_server(data: bytes, end: End, action: str, *arguments: Any) -> None:
-    """Runs on the server's machine: find the connection's server side and tell it."""
+    """Dispatch a message to the server side of its connection. Runs on the server's machine."""
     getattr(end.peer.carrier, action)(data, *arguments)
 
 
@@ -77,7 +77,7 @@ class SimCall(grpc.aio.Call):
         self.number = self.loop.next_number()
         self.deadline = None if timeout is None else self.loop.time() + timeout
         self.wait_for_ready = False
-        self.first_request = b""  # a unary request travels with the call's beginning
+        self.first_request = b""  # a unary request is sent with the start of the call
         self.outcome: Outcome | None = None
         self.is_writer_waiting = False
         self._end: End | None = None
@@ -92,10 +92,10 @@ class SimCall(grpc.aio.Call):
         if self.deadline is not None:
             self._timer = self.loop.call_at(self.deadline, self._expire)
 
-    # --- what the channel does with it ---
+    # --- called by the channel ---
 
     def begin(self, end: End) -> None:
-        """Send the call's beginning over a connection that is open."""
+        """Start the call on an open connection."""
         self._end = end
         self._up = end.lane(self.method.api)
         begin = send if self.method.request_streaming or self.method.response_streaming else send_loose
@@ -103,28 +103,28 @@ class SimCall(grpc.aio.Call):
         self._wake()
 
     def fail(self, code: grpc.StatusCode, details: str) -> None:
-        """End it on this side."""
+        """Fail the call locally."""
         self._finish(Outcome(code, details))
 
-    # --- what the server's messages do; these run in the client's process ---
+    # --- messages from the server, handled in the client's process ---
 
     def message_arrived(self, data: bytes) -> None:
-        """A response."""
+        """Queue a streamed response."""
         if self.outcome is None:
             self._received.append(data)
             self._wake()
 
     def end_arrived(self, data: bytes, outcome: Outcome) -> None:
-        """The status, with the response of a call that has one response."""
+        """Finish the call with its status and, unless responses are streamed, its response."""
         if not self.method.response_streaming and outcome.code is grpc.StatusCode.OK:
             self._received.append(data)
         self._finish(outcome)
 
     def window_opened(self) -> None:
-        """The server read enough for a waiting writer to go on."""
+        """Wake a blocked writer, because the server has read enough."""
         self._wake()
 
-    # --- grpc.aio's face ---
+    # --- the grpc.aio interface ---
 
     def __await__(self) -> Generator[Any, None, Any]:
         return self._response().__await__()
@@ -177,7 +177,7 @@ class SimCall(grpc.aio.Call):
             self._raise_when_done()
 
     async def done_writing(self) -> None:
-        """Tell the server that no request follows."""
+        """Half-close the request stream."""
         if not self._is_done_writing:
             await self._connected()
             self._is_done_writing = True
@@ -185,16 +185,16 @@ class SimCall(grpc.aio.Call):
                 send(self._up, deliver_to_server, b"", self._end, "half_close", self.number)
 
     def request_read(self, size_bytes: int) -> None:
-        """The server's application read so many bytes. Called on the server's side: it only counts."""
+        """Release flow control window for bytes that the handler has read. Called in the server's process."""
         self._outstanding_bytes -= size_bytes
 
     @property
     def has_room(self) -> bool:
-        """Whether a waiting writer could go on."""
+        """Whether the flow control window allows another write."""
         return self._outstanding_bytes <= WINDOW_BYTES
 
     def cancel(self) -> bool:
-        """End the call here, and its handler on the server."""
+        """Cancel the call and its handler on the server."""
         if self.outcome is not None:
             return False
         self._abandon(Outcome(grpc.StatusCode.CANCELLED, "Locally cancelled by application!", (), True))
@@ -220,7 +220,7 @@ class SimCall(grpc.aio.Call):
             self._callbacks.append(callback)
 
     async def initial_metadata(self) -> grpc.aio.Metadata:
-        """Return nothing, once connected: servers here send none."""
+        """Wait for the connection and return empty metadata, because simulated servers send none."""
         await self._connected()
         return grpc.aio.Metadata()
 
@@ -237,11 +237,11 @@ class SimCall(grpc.aio.Call):
         return (await self._ended()).details
 
     async def wait_for_connection(self) -> None:
-        """Wait until the call is on its way. Raises AioRpcError when it failed before."""
+        """Wait until the call has started. Raises AioRpcError if it has failed."""
         await self._connected()
         self._raise_when_done()
 
-    # --- inside ---
+    # --- internals ---
 
     def feed(self, requests: Any) -> None:
         """Send all requests of an iterator, from a task of its own."""
@@ -257,7 +257,7 @@ class SimCall(grpc.aio.Call):
                     await self.write(request)
             await self.done_writing()
         except (grpc.aio.AioRpcError, asyncio.InvalidStateError):
-            pass  # whoever reads the responses is told
+            pass  # the reader of the responses gets the error
 
     async def _connected(self) -> None:
         while self._end is None and self.outcome is None:
@@ -269,12 +269,12 @@ class SimCall(grpc.aio.Call):
         return self.outcome
 
     async def _wait(self) -> None:
-        waiter: asyncio.Future[None] = asyncio.Future(loop=self.loop)  # asyncio's own: in no set, it needs no number
+        waiter: asyncio.Future[None] = asyncio.Future(loop=self.loop)  # never put in a set, so it needs no fixed hash
         self._waiters.append(waiter)
         try:
             await waiter
         except asyncio.CancelledError:
-            self.cancel()  # as grpc.aio: who gives up waiting gives up the call
+            self.cancel()  # as in grpc.aio, cancelling the waiter cancels the call
             raise
 
     def _wake(self) -> None:

@@ -20,19 +20,19 @@ from fencepost.runtime.sim.network import End, Network
 from fencepost.runtime.sim.rpc_call import Method, SimCall
 
 CONNECT_TIMEOUT_S = 5.0
-"""How long one attempt to connect may take; gRPC's own default of 20 s is too patient for nodes of one cluster."""
+"""The timeout of one connection attempt. gRPC's default of 20 s is too long within a cluster."""
 
 BACKOFF_S_MIN = 0.05
 BACKOFF_S_MAX = 0.5
 BACKOFF_FACTOR = 1.6
 BACKOFF_JITTER = 0.2
-"""Pauses between attempts: gRPC's algorithm, with the shorter times that nodes of one cluster ask for."""
+"""gRPC's reconnect backoff algorithm, with shorter times that suit nodes of one cluster."""
 
 State = grpc.ChannelConnectivity
 
 
 def _method_maker(*, request_streaming: bool, response_streaming: bool) -> Any:
-    """Return what a stub calls, as a method of its channel, for each RPC of one of the four kinds."""
+    """Return the channel method that creates callables for one of the four RPC types."""
 
     def make(
         self: SimChannel,
@@ -71,7 +71,7 @@ class SimChannel(grpc.aio.Channel):
     # --- calls ---
 
     def start(self, call: SimCall) -> None:
-        """Begin a call now, after connecting, or never."""
+        """Start a call, connecting first if necessary. During a backoff it fails unless it has `wait_for_ready`."""
         if self._state is State.SHUTDOWN:
             raise grpc.aio.UsageError("Channel is closed.")
         self._calls[call.number] = call
@@ -166,7 +166,7 @@ class SimChannel(grpc.aio.Channel):
             if not changed.done():
                 changed.set_result(None)
 
-    # --- grpc.aio's face ---
+    # --- the grpc.aio interface ---
 
     unary_unary = _method_maker(request_streaming=False, response_streaming=False)
     unary_stream = _method_maker(request_streaming=False, response_streaming=True)
@@ -174,7 +174,7 @@ class SimChannel(grpc.aio.Channel):
     stream_stream = _method_maker(request_streaming=True, response_streaming=True)
 
     async def close(self, grace: float | None = None) -> None:
-        """Cancel all calls and close the connection. Grace is not given: nobody here asks for it."""
+        """Cancel all calls and close the connection. `grace` is ignored, because no caller uses it."""
         if self._state is State.SHUTDOWN:
             return
         for call in list(self._calls.values()):
@@ -194,7 +194,7 @@ class SimChannel(grpc.aio.Channel):
         return self._state
 
     async def wait_for_state_change(self, last_observed_state: grpc.ChannelConnectivity) -> None:
-        """Return when the state is another one."""
+        """Wait until the state differs from `last_observed_state`."""
         while self._state is last_observed_state:
             changed: asyncio.Future[None] = self.network.loop.create_future()
             self._state_changes.append(changed)
@@ -217,7 +217,7 @@ class SimChannel(grpc.aio.Channel):
 
 
 class SimMultiCallable:
-    """What a stub calls: each call of it is an RPC."""
+    """A stub's method. Each invocation starts an RPC."""
 
     __slots__ = ("_channel", "_method")
 

@@ -61,11 +61,11 @@ class SimRpcServer(grpc.aio.Server):
         self._peers[end.number] = Connection(self, end)
 
     def forget(self, end: End) -> None:
-        """A connection is gone."""
+        """Remove a closed connection."""
         self._peers.pop(end.number, None)
 
     async def stop(self, grace: float | None) -> None:
-        """Refuse new calls, let running ones end for `grace` seconds, cancel what is left, close all connections."""
+        """Reject new calls, give running ones `grace` seconds, cancel the rest, and close all connections."""
         self.is_stopping = True
         self.network.stop_listening(self._process, self._port)
         tasks = [call.task for peer in self._peers.values() for call in peer.calls.values()]
@@ -81,13 +81,13 @@ class SimRpcServer(grpc.aio.Server):
         self._peers.clear()
 
     async def wait_for_termination(self, timeout: float | None = None) -> bool:  # noqa: ASYNC109  # grpc.aio's
-        """Wait for ever, or until the timeout: nobody here uses its end."""
+        """Wait until the timeout, if any. Termination is not signalled, because no caller needs it."""
         await asyncio.wait([self.network.loop.create_future()], timeout=timeout)
         return True
 
 
 class Connection:
-    """One client's connection: the calls that run over it, by number. Its methods are what arriving messages call."""
+    """One client's connection and its calls, by number. Incoming messages are dispatched to its methods."""
 
     def __init__(self, server: SimRpcServer, end: End) -> None:
         self.server = server
@@ -97,7 +97,7 @@ class Connection:
         end.on_reset = self._lost
 
     def begin(self, data: bytes, client: SimCall) -> None:
-        """A call begins; `client` is where responses go to."""
+        """Start a call, whose responses go to `client`."""
         call = ServerCall(self, client)
         handler = self.server.methods.get(client.method.path)
         if self.server.is_stopping:
@@ -109,25 +109,25 @@ class Connection:
             call.run(handler, data)
 
     def message(self, data: bytes, number: int) -> None:
-        """A request of a stream."""
+        """Pass a streamed request to its call."""
         call = self.calls.get(number)
         if call is not None:
             call.request_arrived(data)
 
     def half_close(self, _: bytes, number: int) -> None:
-        """No more requests."""
+        """End a call's request stream."""
         call = self.calls.get(number)
         if call is not None:
             call.requests_ended()
 
     def cancel(self, _: bytes, number: int) -> None:
-        """The client gave the call up."""
+        """Cancel a call at the client's request."""
         call = self.calls.get(number)
         if call is not None:
             call.abandon()
 
     def response_read(self, number: int, size_bytes: int) -> None:
-        """The client's application read so many bytes. Called on the client's side."""
+        """Release flow control window for bytes that the client has read. Called in the client's process."""
         call = self.calls.get(number)
         if call is not None:
             call.response_read(size_bytes)
@@ -164,7 +164,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         self._timer: SimTimer | None = None
         self._callbacks: list[Callable[[Any], None]] = []
 
-    # --- what messages do ---
+    # --- messages from the client ---
 
     def run(self, handler: Any, first_request: bytes) -> None:
         """Start the handler as a task of the server's process."""
@@ -179,12 +179,12 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         self._wake()
 
     def requests_ended(self) -> None:
-        """The handler will read the end after the last request."""
+        """Make `read` return EOF after the queued requests."""
         self._requests_ended = True
         self._wake()
 
     def abandon(self) -> None:
-        """Cancel the handler: nobody waits for its answer."""
+        """Cancel the handler, because the client no longer waits for its response."""
         if self._outcome is None and not self._is_abandoned:
             self._is_abandoned = True
             self._connection.calls.pop(self._number, None)
@@ -192,7 +192,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
                 self.task.cancel()
 
     def response_read(self, size_bytes: int) -> None:
-        """Count what the client read; a waiting writer learns of room through the network."""
+        """Count the bytes that the client has read, and send a window update to a blocked writer."""
         self._outstanding_bytes -= size_bytes
         if self._is_writer_waiting and self._outstanding_bytes <= WINDOW_BYTES:
             self._connection.end.peer.lane(self._client.method.api).send(self._wake)
@@ -245,7 +245,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         while (request := await self.read()) is not grpc.aio.EOF:
             yield request
 
-    # --- grpc.aio's face for handlers ---
+    # --- the grpc.aio interface for handlers ---
 
     async def read(self) -> Any:
         """Return the next request, or EOF after the last."""
@@ -280,18 +280,18 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         await self.abort(status.code, status.details or "")
 
     async def send_initial_metadata(self, initial_metadata: Any) -> None:
-        """Do nothing: clients here wait for none."""
+        """Do nothing: simulated clients do not wait for initial metadata."""
 
     def set_trailing_metadata(self, trailing_metadata: Any) -> None:
         """Send this with the status."""
         self._trailing = tuple(trailing_metadata)
 
     def invocation_metadata(self) -> Any:
-        """Return what the client sent along."""
+        """Return the metadata that the client sent."""
         return grpc.aio.Metadata(*self._metadata)
 
     def set_code(self, code: grpc.StatusCode) -> None:
-        """Set the status that a handler which returns will have."""
+        """Set the status code to send when the handler returns."""
         self._code = code
 
     def set_details(self, details: str) -> None:
@@ -337,21 +337,21 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         return self._details
 
     def cancelled(self) -> bool:
-        """Whether the client gave up."""
+        """Whether the client cancelled the call, disconnected or timed out."""
         return self._is_abandoned
 
     def done(self) -> bool:
-        """Whether the status was sent or nobody waits for it."""
+        """Whether the call has finished or was cancelled."""
         return self._outcome is not None or self._is_abandoned
 
     def add_done_callback(self, callback: Callable[[Any], None]) -> None:
         """Call back when the call has ended."""
         self._callbacks.append(callback)
 
-    # --- inside ---
+    # --- internals ---
 
     def _waiter(self) -> asyncio.Future[None]:
-        waiter: asyncio.Future[None] = asyncio.Future(loop=self._loop)  # asyncio's own: in no set, it needs no number
+        waiter: asyncio.Future[None] = asyncio.Future(loop=self._loop)  # never put in a set, so it needs no fixed hash
         self._waiters.append(waiter)
         return waiter
 

@@ -36,7 +36,7 @@ class SimClock:
 
 
 class SimRuntime:
-    """What one process of one machine sees of the runtime. A new process gets a new one over the same disk."""
+    """The runtime of one simulated process. A restarted process gets a new one with the same disk."""
 
     def __init__(self, network: Network, process: Process, tracer: Tracer, seed: int) -> None:
         self._network = network
@@ -51,7 +51,7 @@ class SimRuntime:
         self.tracer = tracer
 
     def channel(self, peer: NodeId, host: str, port: int) -> grpc.aio.Channel:
-        """Open a channel to a machine by its name; link rules go by that name."""
+        """Open a channel to a machine. Link rules match its host name."""
         self._channels_opened += 1
         rng = Random(f"{self._seed}/channel/{self._channels_opened}")
         return SimChannel(self._network, self._process, host, port, rng)

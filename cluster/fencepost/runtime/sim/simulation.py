@@ -39,7 +39,7 @@ _T = TypeVar("_T")
 
 @dataclass(frozen=True, slots=True)
 class SimulationResult(Generic[_T]):
-    """What a run gave. Two runs of one seed have the same hash; `errors` are those nobody caught, in order."""
+    """The result of a run. The same seed gives the same hash. `errors` lists the unhandled exceptions in order."""
 
     value: _T
     trace: tuple[Traced, ...]
@@ -50,7 +50,7 @@ class SimulationResult(Generic[_T]):
 
 
 class Simulation:
-    """What the main coroutine is given: machines, links, the trace."""
+    """The main coroutine's access to the machines, the links and the trace."""
 
     def __init__(self, seed: int, loop: SimLoop, steps: StepRecorder, latency: Latency, *, is_tracing: bool) -> None:
         self.seed = seed
@@ -60,7 +60,7 @@ class Simulation:
         self.trace = TraceRecorder(loop)
         self._tracers: list[SimTracer] = []
         self.errors: list[str] = []
-        self.on_crash: Callable[[str], None] = lambda _name: None  # a process ended whose disk was made to fail
+        self.on_crash: Callable[[str], None] = lambda _name: None  # called when a disk fault ends a process
         self.writeback_ms: float = WRITEBACK_MS
         loop.on_error = self._on_error
         loop.open_stream = partial(connect, self.network)
@@ -71,15 +71,15 @@ class Simulation:
         return self.loop.elapsed_us
 
     def rng(self, purpose: str) -> Random:
-        """Return dice for one purpose: they do not depend on how often others were thrown."""
+        """Return a seeded RNG for one purpose, independent of how often the others are used."""
         return Random(f"{self.seed}/{purpose}")
 
     def emit(self, node: str, event: TraceEvent) -> None:
-        """Enter an event of a client or of the lab into the trace."""
+        """Record an event of a client or of the lab."""
         self.trace.emit(node, event)
 
     def stop_tracing(self) -> None:
-        """Listen no more: from now on nodes do not even make their events."""
+        """Disable all tracers, so that nodes no longer construct events."""
         self.is_tracing = False
         for tracer in self._tracers:
             tracer.enabled = False
@@ -129,8 +129,8 @@ class Simulation:
             return  # killed in the same instant
         process.machine.exit()
         error = None if task.cancelled() else task.exception()
-        if error is not None and process.is_critical and (_is_halt(error) or _is_about_its_disk(process, error)):
-            self.on_crash(process.name)  # what else could it do
+        if error is not None and process.is_critical and (_is_halt(error) or _is_caused_by_disk_fault(process, error)):
+            self.on_crash(process.name)  # expected under a disk fault
         elif error is not None and process.is_critical:
             failure = SimProcessFailed(f"{process.name} ended with {error!r}")
             failure.__cause__ = error
@@ -140,9 +140,9 @@ class Simulation:
         place = process.name if process is not None else LAB
         error = context.get("exception")
         if error is None:
-            return  # a complaint of asyncio or a client about something left open, as processes do that end
+            return  # a warning about an unclosed resource, which is normal when a process exits
         self.errors.append(f"{place}: {context.get('message')}: {error!r}")
-        if process is not None and isinstance(error, Exception) and _is_about_its_disk(process, error):
+        if process is not None and isinstance(error, Exception) and _is_caused_by_disk_fault(process, error):
             return
         if isinstance(error, Exception) and process is not None and process.is_critical:
             failure = SimProcessFailed(f"{place}: {context.get('message')}: {error!r}")
@@ -157,15 +157,15 @@ def _is_halt(error: BaseException) -> bool:
     return isinstance(error, NodeHalted)
 
 
-def _is_about_its_disk(process: Process, error: BaseException) -> bool:
-    """Whether a disk that was made to fail, or to rot, is why a process ends.
+def _is_caused_by_disk_fault(process: Process, error: BaseException) -> bool:
+    """Whether an injected disk fault or corruption explains a process's failure.
 
-    A bug is a bug on any disk, and an end for want of what was torn off or wiped is one, too.
+    Other exception types are bugs on any disk, as is a failure caused by a truncated or wiped log.
     """
     if not (process.machine.faults.ails_disk or process.machine.disk.has_rotted):
         return False
     if isinstance(error, BaseExceptionGroup):
-        return all(_is_about_its_disk(process, part) for part in error.exceptions)
+        return all(_is_caused_by_disk_fault(process, part) for part in error.exceptions)
     return isinstance(error, DiskError | KafkaError)
 
 
@@ -202,7 +202,7 @@ def run_simulation(
                 errors=tuple(simulation.errors),
             )
         finally:
-            _clear_up(simulation, steps)
+            _tear_down(simulation, steps)
 
 
 @contextmanager
@@ -223,8 +223,8 @@ async def _main(main: Callable[[Simulation], Awaitable[_T]], simulation: Simulat
     return await main(simulation)
 
 
-def _clear_up(simulation: Simulation, steps: StepRecorder) -> None:
-    """Let every task end, the dead ones too, where nothing they do is seen; then forget all."""
+def _tear_down(simulation: Simulation, steps: StepRecorder) -> None:
+    """Finish all tasks, including those of killed processes, without recording anything, and close the loop."""
     loop = simulation.loop
     steps.is_hashing = False
     simulation.stop_tracing()

@@ -19,7 +19,7 @@ class _BuiltinAlias(type):
 
 
 def _in_stable_order(items: list[Any]) -> Iterator[Any]:
-    # Everything else that aiokafka keeps in sets (integers, futures, batches) has a hash that repeats.
+    # Everything else that aiokafka keeps in sets (integers, futures, batches) has a deterministic hash.
     if len(items) > 1 and isinstance(items[0], (str, tuple)):
         try:
             items.sort()

@@ -1,4 +1,4 @@
-"""Futures and tasks whose hashes repeat from run to run, and the process that each task belongs to."""
+"""Futures and tasks with deterministic hashes, and the process that each task belongs to."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class SimFuture(asyncio.Future[_T]):
 
 
 class SimTask(asyncio.Task[_T]):
-    """A task that is hashed by its serial number. Its default name repeats too, unlike asyncio's."""
+    """A task that is hashed by its serial number. Its default name is deterministic too, unlike asyncio's."""
 
     def __init__(
         self,

@@ -15,10 +15,10 @@ from fencepost.runtime.sim.network import End, Network
 
 HIGH_WATER_BYTES = 64 * 1024
 LOW_WATER_BYTES = 16 * 1024
-"""asyncio's defaults for when a writer is asked to pause, and to go on."""
+"""asyncio's default watermarks for pausing and resuming a writer."""
 
 SPLIT_ONE_IN = 16
-"""How many writes it takes on average until one arrives in two pieces."""
+"""On average, one write in this many arrives in two parts."""
 
 
 class SimTransport(asyncio.Transport):
@@ -38,14 +38,14 @@ class SimTransport(asyncio.Transport):
         self._eof_sent = False
         self._reading = True
         self._received: deque[bytes | None] = deque()  # while reading is paused; None is the end of the stream
-        self._outstanding_bytes = 0  # sent and not yet taken by the peer's protocol
+        self._outstanding_bytes = 0  # sent, but not yet consumed by the peer's protocol
         self._high, self._low = HIGH_WATER_BYTES, LOW_WATER_BYTES
         self._writing_paused = False
         end.on_reset = self._was_reset
         end.carrier = self
 
     def open(self) -> None:
-        """Tell the protocol that it is connected."""
+        """Call the protocol's `connection_made`."""
         self._protocol.connection_made(self)
 
     # --- writing ---
@@ -76,14 +76,14 @@ class SimTransport(asyncio.Transport):
             self._protocol.pause_writing()
 
     def _arrived(self, data: bytes) -> None:
-        """Hand over to the peer's transport. This runs in the peer's process."""
+        """Deliver bytes to the peer's transport. Runs in the peer's process."""
         self._end.peer.carrier.receive(data)
 
     def taken(self, size_bytes: int) -> None:
-        """The peer's protocol took so many bytes: room for more. Called in the peer's process."""
+        """Release buffer space for bytes that the peer has consumed. Called in the peer's process."""
         self._outstanding_bytes -= size_bytes
         if self._writing_paused and self._outstanding_bytes <= self._low and not self._is_lost:
-            # The news travels as an acknowledgement does: through the peer's way back to here.
+            # The window update travels back over the network, like a TCP acknowledgement.
             self._end.peer.lane(None).send(self._acknowledged)
 
     def _acknowledged(self) -> None:
@@ -105,15 +105,15 @@ class SimTransport(asyncio.Transport):
         self._end.peer.carrier.receive(None)
 
     def get_write_buffer_size(self) -> int:
-        """Bytes that the peer has not taken yet."""
+        """Return the number of bytes that the peer has not consumed."""
         return self._outstanding_bytes
 
     def get_write_buffer_limits(self) -> tuple[int, int]:
-        """Return the low and the high mark."""
+        """Return the low and high watermarks."""
         return self._low, self._high
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Set the marks, with asyncio's defaults."""
+        """Set the watermarks, with asyncio's defaults."""
         if high is None:
             high = HIGH_WATER_BYTES if low is None else 4 * low
         self._high, self._low = high, high // 4 if low is None else low
@@ -121,15 +121,15 @@ class SimTransport(asyncio.Transport):
     # --- reading ---
 
     def receive(self, data: bytes | None) -> None:
-        """Take bytes, or the end of the stream, that arrived."""
+        """Handle incoming bytes, or EOF if `data` is None."""
         if self._is_lost:
             return
         if self._received or not self._reading:
             self._received.append(data)
         else:
-            self._hand_over(data)
+            self._deliver(data)
 
-    def _hand_over(self, data: bytes | None) -> None:
+    def _deliver(self, data: bytes | None) -> None:
         if data is None:
             keep_open = self._protocol.eof_received()  # type: ignore[attr-defined]  # all stream protocols have it
             if not keep_open:
@@ -158,20 +158,20 @@ class SimTransport(asyncio.Transport):
         return self._reading and not self._is_closing
 
     def pause_reading(self) -> None:
-        """Keep what arrives; the peer's writer will notice."""
+        """Buffer incoming bytes, which applies backpressure to the peer."""
         self._reading = False
 
     def resume_reading(self) -> None:
-        """Hand over what was kept, soon."""
+        """Schedule the delivery of the buffered bytes."""
         if not self._reading:
             self._reading = True
             self._loop.call_soon(self._drain)
 
     def _drain(self) -> None:
         while self._received and self._reading and not self._is_lost:
-            self._hand_over(self._received.popleft())
+            self._deliver(self._received.popleft())
 
-    # --- ending ---
+    # --- closing ---
 
     def is_closing(self) -> bool:
         """Whether it was closed, here or by a reset."""
@@ -238,7 +238,7 @@ class SimServer(asyncio.AbstractServer):
         transport.open()
 
     def detach(self) -> None:
-        """One of its connections is gone."""
+        """Record that one of the server's connections has closed."""
         self._open_count -= 1
         self._wake()
 
@@ -280,14 +280,14 @@ class SimServer(asyncio.AbstractServer):
 
     @property
     def sockets(self) -> tuple[Any, ...]:
-        """There are none."""
+        """Always empty: there are no real sockets."""
         return ()
 
 
 async def connect(
     network: Network, factory: Callable[[], Any], host: str, port: int
 ) -> tuple[asyncio.Transport, asyncio.BaseProtocol]:
-    """Open a stream from the current process. Hangs when nobody answers.
+    """Open a stream from the current process. Hangs if the host does not respond.
 
     Raises ConnectionRefusedError when nothing listens there, SSLCertVerificationError when a certificate there has
     expired, OSError when there is no such machine.

@@ -16,10 +16,10 @@ from fencepost.runtime.links import judge
 from fencepost.runtime.sim.network import End, Message, Network, Pipe
 
 _REPLIES = ("message_arrived", "end_arrived")
-"""What a server's messages call on the client's side (`rpc_call`); all others are about the connection itself."""
+"""The `SimCall` methods that deliver responses. All other callbacks concern the connection itself."""
 
 _KAFKA_HEADER_BYTES = 12
-"""The length of a request, its API, version and correlation id. A reply has its correlation id behind its length."""
+"""A request's size, API key, version and correlation ID. In a response, the correlation ID follows the size."""
 
 
 _Named = tuple[str, bool, int]
@@ -27,20 +27,20 @@ _Named = tuple[str, bool, int]
 
 
 class Watch:
-    """What all watched lanes of a network share: who is told, and which Kafka requests wait for their replies."""
+    """State shared by a network's traced pipes: the subscriber, and the Kafka requests that await a response."""
 
     def __init__(self, tell: Callable[[Traced], None]) -> None:
         self.tell = tell
         self.asked: dict[tuple[int, bytes], str] = {}
-        """APIs by the asking end's number and the correlation id."""
+        """API names by the number of the requesting end and the correlation ID."""
 
     def lane(self, network: Network, sender: End, receiver: End, api: str | None) -> Pipe:
-        """Make a lane, as a network does for each way of a connection."""
+        """Create a traced pipe for one direction of a connection."""
         return TracedPipe(self, network, sender, receiver, api)
 
 
 class TracedPipe(Pipe):
-    """A lane whose messages are told. They arrive in the order in which they were sent."""
+    """A pipe that reports its messages. They arrive in the order in which they were sent."""
 
     __slots__ = ("_head", "_missing_bytes", "_under_way", "_watch")
 
@@ -48,19 +48,19 @@ class TracedPipe(Pipe):
         super().__init__(network, sender, receiver, api)
         self._watch = watch
         self._under_way: deque[_Named] = deque()
-        self._missing_bytes = 0  # of a Kafka message that is sent in pieces
-        self._head = b""  # a first piece that is too short to name its message
+        self._missing_bytes = 0  # the remainder of a Kafka message that was split
+        self._head = b""  # a first part that is too short to identify its message
 
     def send(self, deliver: Callable[..., None], *arguments: Any) -> None:
-        """Send, and note when."""
+        """Send a message and record its send time."""
         Pipe.send(self, deliver, *arguments)
         named = self._named(deliver, arguments)
         self._under_way.append(named)
-        if self.stored is not None and (len(self.stored) == 1 or self._is_stopped()):  # others wait for the lost one
+        if self.stored is not None and (len(self.stored) == 1 or self._is_stopped()):  # others only queue behind a loss
             self._lost(named)
 
     def arrive(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
-        """Hand over, and tell before what comes of it."""
+        """Report a message, then deliver it, so that it precedes its effects in the trace."""
         api, is_reply, sent_us = named = self._under_way.popleft()
         if not self.receiver.is_open:
             self._lost(named)
@@ -72,7 +72,7 @@ class TracedPipe(Pipe):
         Pipe.arrive(self, deliver, arguments)
 
     def undelivered(self, deliver: Callable[..., None], arguments: tuple[Any, ...]) -> None:
-        """Deal with a message for a process that is gone."""
+        """Report a message for a dead process as lost."""
         self._lost(self._under_way.popleft())
         super().undelivered(deliver, arguments)
 
@@ -83,12 +83,12 @@ class TracedPipe(Pipe):
         if named[0]:
             self._watch.tell(Traced(self.loop.elapsed_us, self.link.source, MessageLost(self.link.target, *named)))
 
-    def _take_kept(self) -> list[Message]:
-        """Those that a loss of power took are never sent; the others leave now."""
+    def _take_buffered(self) -> list[Message]:
+        """Drop the messages that a power loss discarded, and reset the send time of the others."""
         kept = len(self.stored or ())
-        messages = super()._take_kept()
+        messages = super()._take_buffered()
         now_us = self.loop.elapsed_us
-        last = [self._under_way.pop() for _ in range(kept)][: len(messages)]  # the machine has lost the oldest
+        last = [self._under_way.pop() for _ in range(kept)][: len(messages)]  # a power loss discards the oldest
         self._under_way.extend((api, is_reply, now_us) for api, is_reply, _ in reversed(last))
         return messages
 
@@ -99,7 +99,7 @@ class TracedPipe(Pipe):
             return ("", False, now_us)
         if self.api is not None:
             return (self.api, deliver.__name__ in _REPLIES, now_us)
-        if self._missing_bytes > 0:  # it counts once, with its beginning
+        if self._missing_bytes > 0:  # a split message is reported once, with its first part
             self._missing_bytes -= len(data)
             return ("", False, now_us)
         data, self._head = self._head + data, b""
@@ -111,7 +111,7 @@ class TracedPipe(Pipe):
         return (*self._kafka_api(data), now_us)
 
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:
-        """Name a Kafka message by its first bytes, and say whether it is a reply."""
+        """Return the API name of a Kafka message, and whether it is a response."""
         asked = self._watch.asked
         reply = asked.pop((self.receiver.number, data[4:8]), "")
         if reply:
