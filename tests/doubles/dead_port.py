@@ -1,4 +1,4 @@
-"""An address where nobody answers: a port that these tests hold, and never listen on."""
+"""An address that refuses connections: a port that the tests bind but never listen on."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A small cluster to break, in the simulation or as processes, and what its trace says of it."""
+"""A small simulated or live cluster for fault tests, with helpers that query its trace."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ SYNCED = "{orders: {partitions: 1, replication-factor: 1, config: {flush.message
 
 def tell(story: Story, *, on: Any = "sim", seed: int = 1, **changes: str) -> Run:
     """Run a story; `changes` replace parts of the document by other text."""
-    logging.disable(logging.CRITICAL)  # lost connections are the point of the exercise
+    logging.disable(logging.CRITICAL)  # lost connections are expected
     try:
         text = DOCUMENT
         for written, instead in _pairs(changes):
@@ -88,14 +88,14 @@ class Times:
 
 
 def struck(run: Run) -> str:
-    """Whom the first fault hit."""
+    """Return the target of the first fault."""
     fired = events(run, StepFired)[0].event
     assert isinstance(fired, StepFired)
     return fired.targets[0]
 
 
 def states(run: Run, name: str) -> list[str]:
-    """What the lab did to a node."""
+    """Return the states that the lab put a node through."""
     told = [traced.event for traced in events(run, NodeFaulted)]
     return [event.state for event in told if isinstance(event, NodeFaulted) and event.target == name]
 
@@ -105,7 +105,7 @@ def between(traced: Sequence[Traced], start_us: int, end_us: int) -> list[Traced
 
 
 def ack_delays_ms(run: Run, start_us: int, end_us: int) -> list[float]:
-    """How long records that were sent in a stretch of time waited for their acknowledgement."""
+    """Return the acknowledgement latencies of the records sent in an interval."""
     sent = {
         traced.event.value: traced.time_us
         for traced in between(events(run, RecordSent, "p1"), start_us, end_us)
@@ -119,7 +119,7 @@ def ack_delays_ms(run: Run, start_us: int, end_us: int) -> list[float]:
 
 
 def consumed(run: Run, start_us: int, end_us: int) -> int:
-    """Records that the consumer r1 was given in a stretch of time."""
+    """Count the records that the consumer r1 received in an interval."""
     return len(between(events(run, RecordConsumed, "r1"), start_us, end_us))
 
 

@@ -1,6 +1,6 @@
-"""A disk in memory, for tests of rooms below the runtime: it knows what is synced, counts reads, and fails on demand.
+"""An in-memory disk for unit tests, which tracks synced bytes, counts reads, and fails on demand.
 
-Not the simulated disk of `fencepost.runtime.sim`: here the test itself says when a sync returns and what a cut leaves.
+Unlike with the disk in `fencepost.runtime.sim`, the test controls when a sync returns and what a power loss leaves.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from fencepost.base.ports import Buffer, DiskError, DiskSpace
 
 
 class MemoryDisk:
-    """The Disk port over a dictionary of bytearrays."""
+    """A `Disk` backed by a dictionary of bytearrays."""
 
     def __init__(self) -> None:
         self.files: dict[str, bytearray] = {}
@@ -22,7 +22,7 @@ class MemoryDisk:
         self.room_bytes: int | None = None
         """How many more bytes fit; None for no limit."""
         self.is_broken = False
-        """Whether reading and every change fail."""
+        """Whether all reads and writes fail."""
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
         self._check_whole(path)
@@ -86,18 +86,18 @@ class MemoryDisk:
         self.mark_synced(path, len(self._file(path)))
 
     def mark_synced(self, path: str, size_bytes: int) -> None:
-        """A sync of the file, begun when it had `size_bytes`, returns."""
+        """Complete a sync that started when the file had `size_bytes`."""
         self.synced[path] = max(self.synced.get(path, 0), size_bytes)
 
     def lose_power(self, survivors_percent: int) -> None:
-        """Keep of each file what is synced, and so much of the rest."""
+        """Keep each file's synced bytes and the given percentage of the rest."""
         for path, content in self.files.items():
             synced = self.synced.get(path, 0)
             del content[synced + (len(content) - synced) * survivors_percent // 100 :]
             self.synced[path] = len(content)
 
     def lose_power_raggedly(self, rng: Random) -> None:
-        """Keep what is synced, a part of the rest, and perhaps a few bytes of nonsense after it."""
+        """Keep the synced bytes, a random part of the rest, and possibly some trailing garbage."""
         for path, content in self.files.items():
             synced = self.synced.get(path, 0)
             if synced < len(content):

@@ -1,4 +1,4 @@
-"""A target without a cluster: it notes what is done to it, and a test says what the trace tells."""
+"""A fake target that records the calls made to it, and whose trace events are scripted by the test."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class ScriptedClient:
 
 
 class ScriptedTarget:
-    """`done` lists what was done, with the time in milliseconds; `rules` and `node_rules` are in force."""
+    """`done` lists the calls with their times in milliseconds. `rules` and `node_rules` are the active rules."""
 
     kind = "sim"
     sees_inside = True

@@ -20,19 +20,19 @@ LogRecord = tuple[bytes, bytes | None]
 
 
 class Answer(Struct, frozen=True):
-    """The answer to the request that came with `token`."""
+    """The response to the request identified by `token`."""
 
     token: int
     reply: Any
 
 
 class Decision(Struct, frozen=True):
-    """Records to write, together or not at all if `is_atomic`, and what follows.
+    """Records to append, atomically if `is_atomic`, and the effects of appending them.
 
-    `after` are the groups, transactions or states that change, by their ids, as they will be; None for one that is
-    gone. With `waits_for_commit` the answers leave when everything this shard has written so far is committed: they
-    tell nothing that could still be lost. What is true in any case, such as an answer to a heartbeat, does not wait.
-    `traces` are told when the decision is taken in. `producer` is the id and epoch of the one in whose transaction the
+    `after` holds the new state of each changed group, transaction or share partition by ID, or None if it is deleted.
+    With `waits_for_commit`, responses are sent once everything that this shard has written is committed, so they reveal
+    nothing that could still be lost. Responses that hold regardless, such as a heartbeat's, do not wait. `traces` are
+    emitted when the decision is applied. `producer` is the ID and epoch of the producer in whose transaction the
     records are written.
     """
 
@@ -45,7 +45,7 @@ class Decision(Struct, frozen=True):
     is_atomic: bool = True
 
     def pieces(self, batch_bytes_max: int) -> Sequence[Decision]:
-        """Return the decisions to carry out one after the other until one fails; what follows comes with the last."""
+        """Split into decisions to execute in order until one fails. The last one carries the effects."""
         if self.is_atomic:
             return (self,)
         *before, last = list(_batches_of(self.records, batch_bytes_max)) or [()]
@@ -53,17 +53,17 @@ class Decision(Struct, frozen=True):
 
 
 def reply_now(token: int, reply: Any) -> Decision:
-    """Answer without writing or changing anything, and without waiting."""
+    """Respond immediately, without writing or changing anything."""
     return Decision(answers=(Answer(token, reply),), waits_for_commit=False)
 
 
 def reply_when_committed(token: int, reply: Any) -> Decision:
-    """Answer with what has been decided so far, once that is committed."""
+    """Respond once everything that was written so far is committed."""
     return Decision(answers=(Answer(token, reply),))
 
 
 def _batches_of(records: Sequence[LogRecord], batch_bytes_max: int) -> Iterator[Sequence[LogRecord]]:
-    """Divide records into batches of no more than so many bytes; one that is too large for any has its own."""
+    """Split records into batches of at most `batch_bytes_max`. An oversized record gets its own batch."""
     first, size_bytes = 0, RECORD_BATCH_OVERHEAD_BYTES
     for number, (key, value) in enumerate(records):
         record_bytes = RECORD_OVERHEAD_BYTES_MAX + len(key) + len(value or b"")

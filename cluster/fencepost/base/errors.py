@@ -13,7 +13,7 @@ from fencepost.base.limits import ERROR_MESSAGE_LENGTH_MAX
 
 
 class ErrorCode(IntEnum):
-    """What went wrong, in the field's words; the number is what travels."""
+    """A Kafka error code. The number is its value on the wire."""
 
     UNKNOWN_SERVER_ERROR = -1
     NONE = 0
@@ -153,15 +153,15 @@ class ErrorCode(IntEnum):
 
 
 NO_ERROR = ErrorCode.NONE
-"""For code that runs with every record: an enumeration's member takes five times as long to find as a name."""
+"""For per-record code: looking up an enum member takes five times as long as a global name."""
 
 
 RecordErrors = Sequence[tuple[int, str | None]]
-"""Records that are the reason why their batch is refused (KIP-467): their places in it, and what is wrong with each."""
+"""The records that caused a batch to be rejected (KIP-467): each one's index in the batch and error message."""
 
 
 class KafkaError(Exception):
-    """A request cannot be served: the code is the answer, the message is for people."""
+    """A request failed. `code` goes into the response, and `message` is human-readable."""
 
     def __init__(self, code: ErrorCode, message: str = "", records: RecordErrors = ()) -> None:
         super().__init__(code, message, records)  # as given, so that it can be pickled

@@ -32,7 +32,7 @@ OptionKind = Literal[
 
 
 DAMAGES = ("cut", "zeros", "wrong-byte", "empty", "missing")
-"""What disks and power cuts make of a file: it ends early, goes on in zeros, has a wrong byte, has nothing, is gone."""
+"""Kinds of file corruption: a truncated tail, a zeroed tail, one wrong byte, an empty file, a missing file."""
 
 DISK_OPERATIONS = ("read", "write", "sync")
 
@@ -56,9 +56,9 @@ class Option:
 
 @dataclass(frozen=True, slots=True)
 class FaultKind:
-    """One fault. `undo` says what healing it does, empty when it leaves nothing to undo.
+    """One kind of fault. `undo` describes how it is healed, and is empty if there is nothing to undo.
 
-    `limits` says what it cannot show, or shows differently; `lacking` why a kind of target does not have it at all.
+    `limits` describes what it cannot reproduce faithfully, and `lacking` why a backend does not support it.
     """
 
     verb: str
@@ -77,23 +77,23 @@ class FaultKind:
     """The node has no process afterwards, until it is started."""
 
     spares_processes: bool = False
-    """The nodes run on, so that a trace tells of the fault when it begins, not of what it does to a record."""
+    """The nodes keep running, so the trace shows when the fault starts but not its effect on a record."""
 
     damages_disk: bool = False
     """A disk loses or changes what it had stored, synced or not."""
 
     loses_unsynced: bool = False
-    """A node loses what it had not synced; that one is powered off, the trace says by itself."""
+    """A node loses its unsynced data. A power-off needs no flag, because it has its own trace event."""
 
     on: tuple[str, ...] = field(init=False)
-    """The kinds of target that have it."""
+    """The backends that support it."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "on", tuple(target for target in TARGETS if target not in self.lacking))
 
     @property
     def is_lasting(self) -> bool:
-        """Whether it stays until it is healed, so that `for:` has a meaning."""
+        """Whether it lasts until it is healed, so that `for:` applies."""
         return bool(self.undo)
 
     @property

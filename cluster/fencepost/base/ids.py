@@ -14,25 +14,25 @@ TopicId = UUID
 """A topic's identity, which survives deletion and re-creation under the same name (KIP-516)."""
 
 NO_NODE = NodeId(-1)
-"""Kafka's "nobody": the leader of a partition that has none."""
+"""The leader of a partition that has no leader."""
 
 NO_EPOCH = -1
-"""Kafka's "unknown": a leader epoch or producer epoch that was not given."""
+"""An unknown leader epoch or producer epoch."""
 
 NO_OFFSET = -1
-"""Kafka's "unknown": an offset that was not given or does not exist."""
+"""An unknown or nonexistent offset."""
 
 METADATA_TOPIC = "__cluster_metadata"
-"""What Kafka calls the log of the controllers; no topic may have the name."""
+"""The name of the controllers' metadata log. No topic may use it."""
 
 
 def id_text(uuid: UUID) -> str:
-    """Write the id of a topic or a directory as Kafka does (class Uuid): 22 characters of base64."""
+    """Format a topic or directory ID as Kafka's `Uuid` does: 22 characters of base64."""
     return urlsafe_b64encode(uuid.bytes).decode().rstrip("=")
 
 
 class TopicPartition(NamedTuple):
-    """One partition of a topic, by name. Its text form is the field's `topic-partition`."""
+    """A topic name and partition number, formatted as `topic-partition`."""
 
     topic: str
     partition: int

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 NESTING_MAX = 200
-"""How deep a record's text may be nested: deeper ones could be sent, and no tool would print them again."""
+"""The maximum nesting of a record's JSON. Deeper values could be produced, but no tool could print them."""
 
 _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|[\[\]{}]|[ \t\r\n]+')
 
@@ -21,17 +21,17 @@ _COMMA_BEFORE_BRACKET = re.compile(r",\s*(?=[\]}])")
 
 
 class JsonError(ValueError):
-    """A text is no JSON. The message has the column, and the line where there are several."""
+    """Invalid JSON. The message has the column and, for multi-line text, the line."""
 
 
 def read_json(text: str) -> Any:
-    """Return the value of a text. Raises JsonError."""
+    """Parse JSON text. Raises JsonError."""
     if not text or text.isspace():
         raise JsonError("it is empty")
     try:
         return _DECODER.decode(text)
     except json.JSONDecodeError as found:
-        # From Python 3.13 on, a comma before a bracket is where the error is; before, the bracket.
+        # Python 3.13 and later report a trailing comma at the comma, earlier versions at the bracket.
         comma = _COMMA_BEFORE_BRACKET.match(text, found.pos)
         error = found if comma is None else json.JSONDecodeError(found.msg, text, comma.end())
         line = f"line {error.lineno}, " if "\n" in text.strip() else ""
@@ -45,19 +45,19 @@ def read_json(text: str) -> Any:
 
 
 def read_record(text: str) -> Any:
-    """Return the value of a text that becomes a record. Raises JsonError."""
+    """Parse JSON text that will become a record. Raises JsonError."""
     if text.count("[") + text.count("{") > NESTING_MAX:
         _check_nesting(text)
     return read_json(text)
 
 
 def on_one_line(text: str) -> str:
-    """Return a JSON text without the blanks between its values. Numbers stay as they were written."""
+    """Remove the whitespace between JSON tokens. Numbers keep their original spelling."""
     return _TOKEN.sub(_plain, text)
 
 
 def item_lines(text: str, key: str) -> Iterator[int]:
-    """Yield the line of each item of the list that a text's object has under a key. The text must have been read."""
+    """Yield the line number of each item in the list under a top-level key. The text must be valid JSON."""
     decoder = json.JSONDecoder()
     name, position = None, _next_value(text, text.index("{") + 1)
     while name != key:
@@ -89,7 +89,7 @@ def _plain(token: re.Match[str]) -> str:
     if "\\" not in text:
         return text
     plain = json.dumps(json.loads(text), ensure_ascii=False)
-    return text if re.search("[\ud800-\udfff]", plain) else plain  # half a character has no bytes of its own
+    return text if re.search("[\ud800-\udfff]", plain) else plain  # a lone surrogate cannot be encoded
 
 
 def _check_nesting(text: str) -> None:
@@ -108,12 +108,12 @@ def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     return made
 
 
-def _refuse_constant(name: str) -> None:
+def _reject_constant(name: str) -> None:
     raise JsonError(f"{name} is not a valid JSON number")
 
 
 def _cause(text: str, error: json.JSONDecodeError) -> str:
-    """Say what a person wrote there. Python's own words count on knowing the grammar."""
+    """Describe a syntax error in plain terms. Python's own messages assume knowledge of the grammar."""
     before, rest = text[: error.pos].rstrip(), text[error.pos :].lstrip()
     if not rest:
         return "it ends too early"
@@ -130,4 +130,4 @@ def _cause(text: str, error: json.JSONDecodeError) -> str:
     return error.msg[0].lower() + error.msg[1:].removesuffix(" at")
 
 
-_DECODER = json.JSONDecoder(object_pairs_hook=_object, parse_constant=_refuse_constant)
+_DECODER = json.JSONDecoder(object_pairs_hook=_object, parse_constant=_reject_constant)

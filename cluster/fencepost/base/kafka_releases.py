@@ -34,7 +34,7 @@ RELEASES: tuple[str, ...] = (
     "4.1",
     "4.2",
 )
-"""The releases that a broker can pass for, oldest first."""
+"""The releases that a broker can emulate, oldest first."""
 
 _NEWEST: Mapping[int, str] = {
     0: "0.11:3 1.0:5 2.0:6 2.1:7 2.4:8 2.8:9 3.7:10 3.8:11 4.0:12 4.1:13",  # Produce
@@ -117,5 +117,5 @@ def newest_version(api_key: int, release: str) -> int | None:
 
 
 def has_features(release: str) -> bool:
-    """Whether brokers of a release say which features are finalized, as those without ZooKeeper do."""
+    """Whether brokers of a release report finalized features, as KRaft brokers do."""
     return RELEASES.index(release) >= RELEASES.index("4.0")

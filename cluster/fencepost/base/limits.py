@@ -15,7 +15,7 @@ STRING_BYTES_MAX = 2**15 - 1
 """Bytes in a protocol string; older versions and coordinator records cannot hold more."""
 
 ERROR_MESSAGE_LENGTH_MAX = 4_000
-"""Characters of the text that comes with an error: it may quote what a client sent, and must fit into a string."""
+"""Characters in an error message, which may quote client input and must fit into a protocol string."""
 
 CONNECTIONS_MAX = 10_000
 """Client connections per broker; further ones are closed."""
@@ -24,16 +24,16 @@ CONNECTION_REPLIES_PENDING_MAX = 1_000
 """Pending requests per connection; at the limit, the broker stops reading from it."""
 
 CONNECTION_REQUESTS_PER_TURN = 16
-"""Requests of one connection that are served before all others have their turn."""
+"""Requests served from one connection before yielding to the others."""
 
 CONNECTION_BYTES_PENDING_MAX = 64 * 1024 * 1024
 """Bytes of buffered requests and responses per connection; at the limit, its requests wait."""
 
 RECORD_BATCH_OVERHEAD_BYTES = 61
-"""The v2 batch header; the smallest possible batch is not smaller."""
+"""The size of the v2 batch header, and therefore the minimum size of a batch."""
 
 RECORD_OVERHEAD_BYTES_MAX = 21
-"""What a record without headers has besides its key and its value, at most (Kafka: `MAX_RECORD_OVERHEAD`)."""
+"""The maximum size of a record without headers, excluding its key and value (Kafka: `MAX_RECORD_OVERHEAD`)."""
 
 RECORDS_READ_BYTES_MAX = 55 * 1024 * 1024
 """Bytes returned by one fetch (Kafka's default `fetch.max.bytes`)."""
@@ -51,22 +51,22 @@ METADATA_UPDATE_BYTES_MAX = 1024 * 1024
 """Metadata entries sent to a broker at once; one entry always fits."""
 
 RAFT_APPENDS_IN_FLIGHT_MAX = 16
-"""AppendEntries sent to one follower and not yet answered."""
+"""Unacknowledged AppendEntries requests per follower."""
 
 RAFT_MESSAGES_QUEUED_MAX = 64
 """Messages that wait for one peer's stream; the oldest are dropped, which Raft tolerates."""
 
 RAFT_SNAPSHOT_BYTES_MAX = 64 * 1024 * 1024
-"""The largest snapshot of the metadata: it travels in one message. Beyond it the log is no longer cut."""
+"""The largest metadata snapshot, which is sent in one message. Beyond it, the log is no longer trimmed."""
 
 RAFT_ENTRIES_KEPT = 1_000
-"""Entries that stay below a snapshot, so that whoever is only a little behind needs no snapshot."""
+"""Entries retained below a snapshot, so that a slightly lagging node can catch up without one."""
 
 CONTROLLERS_MAX = 9
 """Voters in the metadata quorum."""
 
 PORT_MAX = 65_535
-"""The last port that TCP has."""
+"""The highest TCP port."""
 
 BROKERS_MAX = 64
 """Brokers in one cluster on one machine."""
@@ -81,7 +81,7 @@ REQUEST_ELEMENTS_MAX = 50_000
 """Array elements in one request: enough for all partitions and their replicas."""
 
 PARTITION_CHANGE_BYTES_MAX = 100
-"""One partition's part of a decision, with the replication factors that people use."""
+"""The size of one partition's change in a controller decision, for common replication factors."""
 
 TOPIC_NAME_LENGTH_MAX = 249
 """Kafka's own limit, from file-name lengths."""
@@ -90,7 +90,7 @@ PRODUCER_BATCHES_REMEMBERED = 5
 """Batches per producer whose sequence numbers are kept to recognise duplicates (KIP-98)."""
 
 CLIENT_METERS_MAX = 10_000
-"""Clients whose bytes a broker counts because they have a quota; the one counted longest is forgotten."""
+"""Clients whose quota usage a broker tracks. At the limit, the oldest entry is evicted."""
 
 assert 4 * ERROR_MESSAGE_LENGTH_MAX <= STRING_BYTES_MAX
 assert RECORDS_READ_BYTES_MAX < FRAME_SIZE_BYTES_MAX < RPC_MESSAGE_SIZE_BYTES_MAX

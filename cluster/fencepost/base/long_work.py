@@ -11,7 +11,7 @@ LongWork = Generator[None, None, T]
 
 
 def finish(work: LongWork[T]) -> T:
-    """Do it all at once; for whoever has nobody to wait for."""
+    """Run the work to completion without yielding, for callers that may block."""
     while True:
         try:
             next(work)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 
 class Moment(NamedTuple):
-    """When something is decided, in milliseconds: on a clock that never goes back, and since 1970."""
+    """The monotonic and wall-clock time of a decision, in milliseconds."""
 
     monotonic_ms: int
     wall_ms: int

@@ -6,11 +6,11 @@ Newlines could forge log lines, terminal codes could hide them, and a very long 
 from __future__ import annotations
 
 SHOWN_LENGTH_MAX = 200
-"""Characters of one name; Kafka's longest topic name has 249, and no person reads so many."""
+"""Characters shown of one name. Topic names can have 249, which is too long to read."""
 
 
 def shown(text: str | None, length_max: int = SHOWN_LENGTH_MAX) -> str:
-    """Return a text on one line, with all that does not print written as Python writes it, and cut when it is long."""
+    """Return text on one line, with unprintable characters escaped as in Python, truncated if it is long."""
     if text is None:
         return "(no name)"
     plain = text[:length_max]

@@ -19,7 +19,7 @@ class DiskError(OSError):
 
 
 class DiskSpace(NamedTuple):
-    """Where a node's files lie, how large the disk below them is, and what may still be written to it."""
+    """The path of a node's files, and the total and free space of their disk."""
 
     path: str
     total_bytes: int
@@ -27,16 +27,16 @@ class DiskSpace(NamedTuple):
 
 
 class Disk(Protocol):
-    """One node's files, named by a path relative to its data directory, with `/` between parts.
+    """One node's files. Paths are relative to its data directory and separated by `/`.
 
-    Writes reach the page cache at once and survive the death of the process; only `sync`
-    and `replace` make them survive a loss of power. All methods raise DiskError.
+    Writes reach the page cache immediately and survive a process crash. Only `sync` and `replace` make them survive a
+    power loss. All methods raise DiskError.
     """
 
     def append(self, path: str, chunks: Sequence[Buffer]) -> None:
         """Write all chunks at the end of the file, creating it and its directories when missing.
 
-        A write that fails half-way may leave a part of the bytes: the caller truncates.
+        A failed write may be partial, in which case the caller truncates the file.
         """
 
     def read(self, path: str, offset: int, size_bytes: int) -> bytes:
@@ -46,7 +46,7 @@ class Disk(Protocol):
         """Return the file's length in bytes; 0 when it does not exist."""
 
     def truncate(self, path: str, size_bytes: int) -> None:
-        """Cut the file to `size_bytes`; it must exist and be at least that long."""
+        """Truncate the file to `size_bytes`. It must exist and be at least that long."""
 
     def replace(self, path: str, content: bytes) -> None:
         """Write the whole file atomically **and durably**: temporary file, fsync, rename, fsync of the directory.
@@ -55,10 +55,10 @@ class Disk(Protocol):
         """
 
     def put(self, path: str, content: bytes) -> None:
-        """Write the whole file atomically. It becomes durable with the next sync of anything in its directory.
+        """Write the whole file atomically. It becomes durable with the next sync of any file in its directory.
 
-        A loss of power before that may bring the old file back, or leave none. Use it for facts that the log beside
-        them can replace: a sync for each of a thousand logs takes seconds.
+        A power loss before that may restore the old file, or leave none. Use it for state that can be rebuilt from the
+        log in the same directory, because syncing each of a thousand logs takes seconds.
         """
 
     def exists(self, path: str) -> bool:
@@ -68,30 +68,30 @@ class Disk(Protocol):
         """Return the names in a directory, sorted; empty when it does not exist."""
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file or a directory another name, replacing a file that has it."""
+        """Rename a file or directory, replacing any file at the target."""
 
     def delete(self, path: str) -> None:
-        """Remove a file, or a directory with all it holds; nothing happens when it is missing."""
+        """Remove a file, or a directory and its contents. Does nothing if it is missing."""
 
     def space(self) -> DiskSpace:
-        """Return where the files lie and how much room there is."""
+        """Return the root path, capacity and free space."""
 
     async def sync(self, path: str) -> None:
-        """Return when all that was appended to the file before the call survives a loss of power."""
+        """Make everything that was appended to the file before this call durable."""
 
 
 class Clock(Protocol):
-    """Two clocks. The core never holds one: it is given `now_ms`."""
+    """A monotonic clock and a wall clock. The core holds no clock: it is passed `now_ms`."""
 
     def monotonic_ms(self) -> int:
-        """Milliseconds that never go back: for timeouts."""
+        """Return the monotonic time in milliseconds, for timeouts."""
 
     def wall_ms(self) -> int:
         """Milliseconds since 1970: for record timestamps."""
 
 
 class Rng(Protocol):
-    """The part of `random.Random` that the core uses; seeded by whoever builds the node."""
+    """The part of `random.Random` that the core uses; the runtime seeds it."""
 
     def random(self) -> float: ...
     def randrange(self, start: int, stop: int) -> int: ...
@@ -100,16 +100,16 @@ class Rng(Protocol):
 
 
 class Tracer(Protocol):
-    """Where trace events go. Check `enabled` before an event is built: it costs nothing when nobody listens."""
+    """A sink for trace events. Check `enabled` before building an event, so that disabled tracing costs nothing."""
 
     enabled: bool
 
     def emit(self, event: TraceEvent) -> None:
-        """Record what happened, now, on the node this tracer belongs to."""
+        """Record an event of this tracer's node at the current time."""
 
 
 class SilentTracer:
-    """The tracer of whoever has no audience."""
+    """A tracer that is always disabled."""
 
     enabled = False
 

@@ -23,9 +23,9 @@ _OPTIONS = _options()
 
 
 def check_regex(name: str, regex: str) -> None:
-    """Raise KafkaError(INVALID_REGULAR_EXPRESSION), which says why, for what RE2 does not understand.
+    """Raise KafkaError(INVALID_REGULAR_EXPRESSION), with the reason, if RE2 cannot compile the expression.
 
-    `name` is that of the field in which it was sent.
+    `name` is the request field that contained it.
     """
     try:
         re2.compile(regex, _OPTIONS)
@@ -37,9 +37,9 @@ def check_regex(name: str, regex: str) -> None:
 
 
 def matching(regex: str, names: Iterable[str]) -> tuple[str, ...]:
-    """Return the names that an expression matches as a whole; none when it cannot be understood."""
+    """Return the names that fully match an expression, or none if it is invalid."""
     try:
         compiled = re2.compile(regex, _OPTIONS)
-    except re2.error:  # written by another version: whoever sent it was told
+    except re2.error:  # stored by another version; new expressions are validated on arrival
         return ()
     return tuple(name for name in names if compiled.fullmatch(name) is not None)

@@ -41,7 +41,7 @@ class RequestRule:
     waits_for_disk: bool = False
 
     def matches(self, client: str, host: str, api: str) -> bool:
-        """Whether the rule covers a request. A simulated client also goes by the name of its machine, `host`."""
+        """Whether the rule covers a request. A simulated client is also matched by the name of its machine, `host`."""
         if self.apis and api not in self.apis:
             return False
         if not self.clients or client in self.clients or (host and host in self.clients):
@@ -98,7 +98,7 @@ class RequestFaults:
         client = client or ""
         self.hits.see(client)
         matching = [rule for rule in self._rules if rule.matches(client, host.lstrip("/"), api)]
-        # Other rules get their turn after the release, or they would count the request twice.
+        # Other rules are evaluated after the release, or they would count the request twice.
         holds = tuple(rule.fault for rule in matching if rule.holds and rule.inward and self._draw(rule, client))
         if holds:
             return RequestVerdict(holds=holds)

@@ -13,36 +13,36 @@ from fencepost.base.moments import Moment
 
 
 class Shard(ABC):
-    """Every shard has its own `replay` and `accept`, and the rest where time or transactions change it."""
+    """Subclasses implement `replay` and `accept`, and override the rest if they use timers or transactions."""
 
     @abstractmethod
     def replay(self, key: bytes | None, value: bytes | None) -> None:
-        """Take one record of the log in. Raises MalformedMessage when it is not what its version says."""
+        """Apply one record from the log. Raises MalformedMessage if it does not match its version's schema."""
 
     def replay_pending(self, producer_id: int, key: bytes | None, value: bytes | None) -> None:
-        """Take in a record of a transaction, which counts when its marker says so. Raises MalformedMessage."""
+        """Buffer a transactional record until its marker is replayed. Raises MalformedMessage."""
         self.replay(key, value)
 
     def replay_marker(self, producer_id: int, is_commit: bool) -> None:
-        """A producer's transaction has ended: its records count from now on, or never will."""
+        """Apply or discard a producer's pending records when its transaction ends."""
         return
 
     def loaded(self, now_ms: int) -> None:
-        """The whole log was replayed: begin to serve."""
+        """Start serving after the whole log has been replayed."""
         return
 
     @abstractmethod
     def accept(self, decision: Decision) -> None:
-        """Take in a decision whose records are in the log now."""
+        """Apply a decision whose records have been appended."""
 
     def next_deadline_ms(self) -> int | None:
-        """Return when `time_passed` should be asked at the latest."""
+        """Return the latest time at which `time_passed` should be called."""
         return None
 
     def time_passed(self, now: Moment) -> Decision | None:
-        """Decide one thing that is due; None when nothing is."""
+        """Return the decision for one expired timer, or None if none is due."""
         return None
 
     def retry_at(self, decision: Decision, at_ms: int) -> None:
-        """What time demands could not be written: it is due again at `at_ms`."""
+        """Reschedule a timer's decision for `at_ms`, because its records could not be appended."""
         return

@@ -13,7 +13,7 @@ CLUSTER_NAME = "kafka-cluster"
 
 
 class Resource(IntEnum):
-    """What is protected; the numbers are Kafka's (`ResourceType`)."""
+    """A resource type, with Kafka's numbers (`ResourceType`)."""
 
     ANY = 1
     TOPIC = 2
@@ -25,7 +25,7 @@ class Resource(IntEnum):
 
 
 class Pattern(IntEnum):
-    """How a name is meant (`PatternType`); filters may also ask for ANY, and for MATCH: all that are about a name."""
+    """How a resource name is matched (`PatternType`). Filters may also use ANY, or MATCH for all that cover a name."""
 
     ANY = 1
     MATCH = 2
@@ -34,7 +34,7 @@ class Pattern(IntEnum):
 
 
 class Operation(IntEnum):
-    """What is done (`AclOperation`)."""
+    """An operation on a resource (`AclOperation`)."""
 
     ANY = 1
     ALL = 2
@@ -54,7 +54,7 @@ class Operation(IntEnum):
 
 
 class Permission(IntEnum):
-    """Whether it is allowed (`AclPermissionType`)."""
+    """Whether an ACL allows or denies (`AclPermissionType`)."""
 
     ANY = 1
     DENY = 2
@@ -65,12 +65,12 @@ _IMPLYING = {
     Operation.DESCRIBE: (Operation.DESCRIBE, Operation.READ, Operation.WRITE, Operation.DELETE, Operation.ALTER),
     Operation.DESCRIBE_CONFIGS: (Operation.DESCRIBE_CONFIGS, Operation.ALTER_CONFIGS),
 }
-"""Whoever may do one of these may do that as well. Whoever may not do one of them may still do that."""
+"""Allowing any of the listed operations implies the key's operation. Denying one does not deny it."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
 class Acl:
-    """One entry."""
+    """An access control entry bound to a resource pattern."""
 
     resource: Resource
     pattern: Pattern
@@ -81,7 +81,7 @@ class Acl:
     permission: Permission
 
     def is_about(self, resource: Resource, name: str) -> bool:
-        """Whether it is about a resource of that name."""
+        """Whether its pattern matches a resource."""
         if self.resource is not resource:
             return False
         if self.pattern is Pattern.PREFIXED:
@@ -89,7 +89,7 @@ class Acl:
         return self.name in (name, WILDCARD)
 
     def applies(self, principal: str, host: str, operation: Operation) -> bool:
-        """Whether it says anything about what a user does from an address."""
+        """Whether it applies to a principal's operation from a host."""
         if self.principal not in (principal, EVERY_USER) or self.host not in (host, WILDCARD):
             return False
         meant = _IMPLYING.get(operation, (operation,)) if self.permission is Permission.ALLOW else (operation,)
@@ -98,7 +98,7 @@ class Acl:
 
 @dataclass(frozen=True, slots=True)
 class AclFilter:
-    """Which entries are meant; None and ANY stand for all."""
+    """Selects ACLs. None and ANY match everything."""
 
     resource: int = Resource.ANY
     pattern: int = Pattern.ANY
@@ -109,7 +109,7 @@ class AclFilter:
     permission: int = Permission.ANY
 
     def matches(self, acl: Acl) -> bool:
-        """Whether an entry is meant."""
+        """Whether the filter selects an ACL."""
         return (
             self.resource in (Resource.ANY, acl.resource)
             and self.principal in (None, acl.principal)
@@ -126,7 +126,7 @@ class AclFilter:
 
 
 class Authorizer:
-    """Decides by a set of entries. Super users may do everything; what no entry is about goes by the default."""
+    """Authorizes by a set of ACLs. Super users are always allowed, and resources without ACLs get the default."""
 
     def __init__(self, acls: Iterable[Acl], super_users: Collection[str], allows_by_default: bool) -> None:
         self._acls = tuple(acls)
@@ -135,7 +135,7 @@ class Authorizer:
         self._decided: dict[tuple[str, str, Operation, Resource, str], bool] = {}
 
     def may(self, principal: str, host: str, operation: Operation, resource: Resource, name: str) -> bool:
-        """Whether a user may do something from an address. A refusal counts more than a permission."""
+        """Whether a principal may perform an operation from a host. DENY takes precedence over ALLOW."""
         question = (principal, host, operation, resource, name)
         decision = self._decided.get(question)
         if decision is None:
@@ -145,7 +145,7 @@ class Authorizer:
         return decision
 
     def may_any(self, principal: str, host: str, operation: Operation, resource: Resource) -> bool:
-        """Whether there can be a resource of a type on which a user may do something."""
+        """Whether a principal may perform an operation on at least one resource of a type."""
         if principal in self._super_users:
             return True
         applying = [acl for acl in self._acls if acl.resource is resource and acl.applies(principal, host, operation)]
@@ -167,7 +167,7 @@ _DECISIONS_MAX = 10_000
 
 
 def _is_covered(allowed: Acl, denied: Iterable[Acl]) -> bool:
-    """Whether other entries take back all that one allows."""
+    """Whether the DENY entries override everything that an ALLOW entry grants."""
     return any(
         allowed.name.startswith(acl.name) if acl.pattern is Pattern.PREFIXED else _same_name(acl, allowed)
         for acl in denied

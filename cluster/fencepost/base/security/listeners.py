@@ -19,9 +19,9 @@ _WRITTEN = re.compile(r"(?P<name>[A-Za-z0-9_.-]+)://(?P<host>[^/:]*|\[[^]/]*\]):
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """One listener of a broker. Clients are told the advertised address; without one, where it listens (`told`).
+    """One listener of a broker. Clients get its advertised address, or else its bind address (`told`).
 
-    The first listener of a broker is the one that a client's bootstrap servers name, if nothing else is said.
+    By default, bootstrap servers refer to a broker's first listener.
     """
 
     name: str
@@ -30,7 +30,7 @@ class Listener:
     advertised_host: str = ""
     advertised_port: int = 0
     host: str = ""
-    """The address on which it listens; empty: the node's own."""
+    """The bind address. Empty means the node's own."""
 
     @property
     def uses_tls(self) -> bool:
@@ -39,11 +39,11 @@ class Listener:
 
     @property
     def uses_sasl(self) -> bool:
-        """Whether clients have to say who they are before anything else."""
+        """Whether clients must authenticate first."""
         return self.protocol in (SASL_PLAINTEXT, SASL_SSL)
 
     def told(self, host: str) -> tuple[str, int]:
-        """Return the address that clients are told; `host` is the node's own, for a listener on all addresses."""
+        """Return the address to advertise. A listener on all interfaces advertises `host`, the node's own address."""
         return self.advertised_host or self.reached_at(host), self.advertised_port or self.port
 
     def reached_at(self, host: str) -> str:
@@ -51,7 +51,7 @@ class Listener:
         return host if self.host in _EVERYWHERE else self.host
 
     def up_by(self, count: int) -> Listener:
-        """Return the same listener on later ports: that of another broker on the same machine."""
+        """Return this listener with its ports increased by `count`, for another broker on the same machine."""
         advertised_port = self.advertised_port + count if self.advertised_port else 0
         return replace(self, port=self.port + count, advertised_port=advertised_port)
 
@@ -59,10 +59,10 @@ class Listener:
 def parse_listeners(
     listeners: str, advertised: str = "", protocols: str = "", otherwise: str = PLAINTEXT
 ) -> tuple[Listener, ...]:
-    """Read Kafka's `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
+    """Parse Kafka's `listeners`, `advertised.listeners` and `listener.security.protocol.map`.
 
-    `NAME://host:port,...`; without a host a listener is where its node listens. One whose name is no security protocol,
-    nor in the map, has the protocol `otherwise`. Raises ValueError.
+    The format is `NAME://host:port,...`, and an empty host means the node's own. A listener whose name is neither a
+    security protocol nor in the map gets the protocol `otherwise`. Raises ValueError.
     """
     named = dict(_addresses(listeners, "listeners"))
     told = dict(_addresses(advertised, "advertised.listeners"))
@@ -80,7 +80,7 @@ def parse_listeners(
 
 
 def listener_configs(listeners: Sequence[Listener], host: str) -> Mapping[str, str]:
-    """Write the listeners of a node as the configs that Kafka has for them."""
+    """Format a node's listeners as Kafka configs."""
     return {
         "listeners": ",".join(f"{each.name}://{host_and_port(each.host or host, each.port)}" for each in listeners),
         "advertised.listeners": ",".join(f"{each.name}://{host_and_port(*each.told(host))}" for each in listeners),
@@ -89,7 +89,7 @@ def listener_configs(listeners: Sequence[Listener], host: str) -> Mapping[str, s
 
 
 def host_and_port(host: str, port: int) -> str:
-    """Write an address as Kafka's configs have it."""
+    """Format an address as in Kafka's configs."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 

@@ -9,23 +9,23 @@ from dataclasses import dataclass, field
 from enum import IntEnum
 
 ITERATIONS_MIN, ITERATIONS_MAX = 4096, 16384
-"""How often a password may be hashed, as in Kafka."""
+"""The allowed range of hash iterations, as in Kafka."""
 
 
 class ScramMechanism(IntEnum):
-    """The two that Kafka has, by the numbers of its protocol."""
+    """Kafka's two SCRAM mechanisms, with their protocol numbers."""
 
     SCRAM_SHA_256 = 1
     SCRAM_SHA_512 = 2
 
     @property
     def sasl_name(self) -> str:
-        """What clients call it."""
+        """The SASL mechanism name."""
         return self.name.replace("_", "-")
 
     @property
     def hash_name(self) -> str:
-        """The hash in hashlib's words."""
+        """The name of the hash function in hashlib."""
         return self.name.removeprefix("SCRAM_").replace("_", "").lower()
 
 
@@ -34,7 +34,7 @@ SCRAM_BY_NAME: Mapping[str, ScramMechanism] = {each.sasl_name: each for each in 
 
 @dataclass(frozen=True, slots=True)
 class ScramCredential:
-    """What is kept of one user's password for one mechanism. No key is shown when it is printed."""
+    """The stored credential of one user for one mechanism. Its repr omits the keys."""
 
     iterations: int
     salt: bytes = field(repr=False)
@@ -43,25 +43,25 @@ class ScramCredential:
 
 
 def salted_password(mechanism: ScramMechanism, password: str, salt: bytes, iterations: int) -> bytes:
-    """Return the hash of a password that clients send when they set one."""
+    """Return the SaltedPassword, which clients send when they set a password."""
     return hashlib.pbkdf2_hmac(mechanism.hash_name, password.encode(), salt, iterations)
 
 
 def credential_of(mechanism: ScramMechanism, salted: bytes, salt: bytes, iterations: int) -> ScramCredential:
-    """Return what is kept of a salted password."""
+    """Derive the stored credential from a salted password."""
     stored_key = hashlib.new(mechanism.hash_name, _mac(mechanism, salted, b"Client Key")).digest()
     return ScramCredential(iterations, salt, stored_key, _mac(mechanism, salted, b"Server Key"))
 
 
 def is_password(mechanism: ScramMechanism, credential: ScramCredential, password: str) -> bool:
-    """Whether a password is the one that a credential was made of."""
+    """Whether a password matches a credential."""
     salted = salted_password(mechanism, password, credential.salt, credential.iterations)
     given = credential_of(mechanism, salted, credential.salt, credential.iterations)
     return hmac.compare_digest(given.stored_key, credential.stored_key)
 
 
 def is_proof(mechanism: ScramMechanism, credential: ScramCredential, spoken: bytes, proof: bytes) -> bool:
-    """Whether a client has proved, over what both sides have said, that it knows the password."""
+    """Verify a ClientProof over the AuthMessage, `spoken`."""
     signature = _mac(mechanism, credential.stored_key, spoken)
     if len(proof) != len(signature):
         return False
@@ -70,14 +70,14 @@ def is_proof(mechanism: ScramMechanism, credential: ScramCredential, spoken: byt
 
 
 def client_proof(mechanism: ScramMechanism, salted: bytes, spoken: bytes) -> bytes:
-    """Return a client's proof, over what both sides have said, that it knows the password."""
+    """Compute the ClientProof over the AuthMessage, `spoken`."""
     client_key = _mac(mechanism, salted, b"Client Key")
     signature = _mac(mechanism, hashlib.new(mechanism.hash_name, client_key).digest(), spoken)
     return bytes(one ^ other for one, other in zip(client_key, signature, strict=True))
 
 
 def server_signature(mechanism: ScramMechanism, credential: ScramCredential, spoken: bytes) -> bytes:
-    """Return the server's own proof, by which a client knows that it speaks to who has its credential."""
+    """Compute the ServerSignature, which proves to a client that the server has its credential."""
     return _mac(mechanism, credential.server_key, spoken)
 
 

@@ -14,7 +14,7 @@ NODES_NAME = "nodes.fencepost"
 
 @dataclass(frozen=True, slots=True)
 class CertificateRule:
-    """A fault: a node's certificate has expired. `keystore` is a file with such a one, where TLS is real."""
+    """A fault that expires a node's certificate. With real TLS, `keystore` is a file with an expired one."""
 
     node: str
     keystore: str = ""
@@ -22,9 +22,9 @@ class CertificateRule:
 
 @dataclass(frozen=True, slots=True)
 class TlsSettings:
-    """Files in PEM: `keystore` holds the broker's key and its certificates, `truststore` who may sign for clients.
+    """PEM files: `keystore` has the broker's key and certificate chain, `truststore` the CAs trusted for clients.
 
-    `shown_instead` is asked for each new connection: a fault may have it see another keystore.
+    `shown_instead` is called for each new connection, so that a fault can substitute another keystore.
     """
 
     keystore: str
@@ -36,7 +36,7 @@ class TlsSettings:
 
     @classmethod
     def of(cls, configs: Configs, shown_instead: Callable[[], str] = str) -> TlsSettings:
-        """Read the configs. Raises KafkaError(INVALID_CONFIG) when they are not enough."""
+        """Read the configs. Raises KafkaError(INVALID_CONFIG) if they are incomplete."""
         settings = cls(
             configs.text("ssl.keystore.location"),
             configs.text("ssl.truststore.location"),

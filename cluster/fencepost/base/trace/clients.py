@@ -79,7 +79,7 @@ class ProduceAppended(TraceEvent, frozen=True):
     connection: int = 0
     first_record: int = -1
     age_ms: int = 0
-    """The broker's wall clock minus the batch's latest timestamp, which retention goes by."""
+    """The broker's wall clock minus the batch's latest timestamp, which retention is based on."""
     first_timestamp: int = -1
 
 

@@ -51,7 +51,7 @@ class Traced(Struct, frozen=True, gc=False, rename={"time_us": "t"}):
         """Return the flat form that `events.jsonl` holds."""
         event = self.event
         row: dict[str, Any] = {"t": self.time_us, "node": self.node, "kind": event.kind}
-        for name, _ in _fields_of(event.kind):  # not asdict, which takes as long as all the rest of writing an event
+        for name, _ in _fields_of(event.kind):  # asdict would double the cost of writing an event
             row[name] = getattr(event, name)
         return row
 

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from fencepost.base.trace.event import Traced, TraceEvent
 
-__all__ = ["TraceEvent", "Traced"]  # handed on; what is defined here needs no mention
+__all__ = ["TraceEvent", "Traced"]  # re-exported; the names defined here need no entry
 
 # --- nodes ---------------------------------------------------------------------------------------
 
 
 class NodeStarted(TraceEvent, frozen=True):
-    """A node's process began to run."""
+    """A node's process started."""
 
     node_id: int
     roles: tuple[str, ...]
@@ -33,7 +33,7 @@ class NodeReady(TraceEvent, frozen=True):
 
 
 class NodeStopped(TraceEvent, frozen=True):
-    """A node ended in good order."""
+    """A node shut down gracefully."""
 
 
 class DiskFailed(TraceEvent, frozen=True):
@@ -48,7 +48,7 @@ class DiskFailed(TraceEvent, frozen=True):
 
 
 class RaftRoleChanged(TraceEvent, frozen=True):
-    """A voter became follower, pre-candidate, candidate or leader; index and term of its last entry say what it has."""
+    """A voter became follower, pre-candidate, candidate or leader. Includes the index and term of its last entry."""
 
     term: int
     role: str
@@ -72,7 +72,7 @@ class RaftCommitted(TraceEvent, frozen=True):
 
 
 class RaftSynced(TraceEvent, frozen=True):
-    """A voter's disk holds its log up to the entry (index, term): only now may it count as stored there."""
+    """A voter synced its log up to (index, term). Only then does the entry count as stored on it."""
 
     index: int
     term: int
@@ -85,7 +85,7 @@ class ControllerActivated(TraceEvent, frozen=True):
 
 
 class ControllerResigned(TraceEvent, frozen=True):
-    """A controller stopped being the active one, by its own knowledge."""
+    """A controller learned that it is no longer the active one."""
 
     epoch: int
 
@@ -100,7 +100,7 @@ class BrokerStateChanged(TraceEvent, frozen=True):
 
 
 class PartitionMetadataApplied(TraceEvent, frozen=True):
-    """This node learned a partition's state from the metadata log: its **view**, which may be old."""
+    """This node learned a partition's state from the metadata log: its **view**, which may be stale."""
 
     topic: str
     partition: int
@@ -122,7 +122,7 @@ class PartitionMetadataApplied(TraceEvent, frozen=True):
 
 
 class TopicConfigApplied(TraceEvent, frozen=True):
-    """This node learned what is set on a topic itself, each config as `name=value`."""
+    """This node applied a topic's config overrides, each as `name=value`."""
 
     topic: str
     configs: tuple[str, ...]
@@ -154,7 +154,7 @@ class ElectionRequested(TraceEvent, frozen=True):
 
 
 class TopicDeleted(TraceEvent, frozen=True):
-    """This node learned that a topic is gone."""
+    """This node applied the deletion of a topic."""
 
     topic: str
     metadata_offset: int
@@ -176,7 +176,7 @@ class PartitionRoleChanged(TraceEvent, frozen=True):
 
 
 class BatchAppended(TraceEvent, frozen=True):
-    """Records entered this node's log; `role` says whether it led or copied. `leader_epoch` is the batch's."""
+    """This node appended a batch, as leader or follower according to `role`. `leader_epoch` is the batch's."""
 
     topic: str
     partition: int
@@ -187,7 +187,7 @@ class BatchAppended(TraceEvent, frozen=True):
 
 
 class LogTruncated(TraceEvent, frozen=True):
-    """A replica cut its tail: `from_offset` was its log end offset, `to_offset` is now."""
+    """A replica truncated its log from the end offset `from_offset` to `to_offset`."""
 
     topic: str
     partition: int
@@ -197,7 +197,7 @@ class LogTruncated(TraceEvent, frozen=True):
 
 
 class LogFlushed(TraceEvent, frozen=True):
-    """A replica's disk holds its log up to `end_offset`: a loss of power spares what lies before."""
+    """A replica flushed its log up to `end_offset`. Earlier records survive a power loss."""
 
     topic: str
     partition: int
@@ -235,7 +235,7 @@ class CompactionBegan(TraceEvent, frozen=True):
 
 
 class CompactionAbandoned(TraceEvent, frozen=True):
-    """A replica left its log as it was: the log was cut meanwhile, could not be read, or went away."""
+    """A replica aborted a compaction, because the log was truncated, unreadable or deleted."""
 
     topic: str
     partition: int
@@ -244,7 +244,7 @@ class CompactionAbandoned(TraceEvent, frozen=True):
 class LogCompacted(TraceEvent, frozen=True):
     """A replica compacted its log, which was dirty from `first_dirty_offset` on, up to `end_offset`.
 
-    The segment that it writes to begins at `active_offset`. Sizes are of the whole log, before and after.
+    The active segment begins at `active_offset`. Sizes are of the whole log, before and after.
     """
 
     topic: str
@@ -277,7 +277,7 @@ class FollowerProgressed(TraceEvent, frozen=True):
 
 
 class IsrChangeRequested(TraceEvent, frozen=True):
-    """A leader asked the controller for another ISR (AlterPartition)."""
+    """A leader requested an ISR change from the controller (AlterPartition)."""
 
     topic: str
     partition: int
@@ -287,7 +287,7 @@ class IsrChangeRequested(TraceEvent, frozen=True):
 
 
 class IsrChangeAnswered(TraceEvent, frozen=True):
-    """The controller accepted or refused; `error` is Kafka's name, NONE when accepted."""
+    """The controller responded to an ISR change. `error` is Kafka's name, NONE if it was accepted."""
 
     topic: str
     partition: int
@@ -296,7 +296,7 @@ class IsrChangeAnswered(TraceEvent, frozen=True):
 
 
 class ReplicaFenced(TraceEvent, frozen=True):
-    """A request under an old or too new epoch was refused; `error` is Kafka's name."""
+    """A request with a stale or unknown epoch was rejected. `error` is Kafka's name."""
 
     topic: str
     partition: int
@@ -309,7 +309,7 @@ class ReplicaFenced(TraceEvent, frozen=True):
 
 
 class CoordinatorLoaded(TraceEvent, frozen=True):
-    """A broker has read a partition of an internal topic that it leads, and coordinates what lies in it."""
+    """A broker loaded a partition of an internal topic that it leads, and became its coordinator."""
 
     topic: str
     partition: int
@@ -318,7 +318,7 @@ class CoordinatorLoaded(TraceEvent, frozen=True):
 
 
 class CoordinatorUnloaded(TraceEvent, frozen=True):
-    """A broker coordinates what lies in this partition no more."""
+    """A broker stopped being the coordinator for this partition."""
 
     topic: str
     partition: int
@@ -329,9 +329,9 @@ class CoordinatorUnloaded(TraceEvent, frozen=True):
 
 
 class RecordSent(TraceEvent, frozen=True):
-    """A workload handed a record to its producer. `value` is unique in the run: it is what a record is called.
+    """A workload passed a record to its producer. `value` is unique in the run and identifies the record.
 
-    `key` is the record's own, empty when it has none. A tombstone has no value in the log, but is called something.
+    `key` is empty if the record has none. A tombstone has no value in the log, but still has an identifier here.
     """
 
     topic: str
@@ -347,7 +347,7 @@ class RecordSent(TraceEvent, frozen=True):
 
 
 class RecordAcknowledged(TraceEvent, frozen=True):
-    """The producer was told that the record is stored at `offset` (-1 under acks=0)."""
+    """The producer received an acknowledgement with `offset` (-1 with acks=0)."""
 
     topic: str
     partition: int
@@ -356,7 +356,7 @@ class RecordAcknowledged(TraceEvent, frozen=True):
 
 
 class RecordFailed(TraceEvent, frozen=True):
-    """The producer was told that the record is not stored."""
+    """The producer received an error that means the record is not stored."""
 
     topic: str
     partition: int
@@ -365,7 +365,7 @@ class RecordFailed(TraceEvent, frozen=True):
 
 
 class RecordUnknown(TraceEvent, frozen=True):
-    """The producer gave up waiting: the record may or may not be in the log."""
+    """The producer stopped waiting, so the record may or may not be in the log."""
 
     topic: str
     partition: int
@@ -374,7 +374,7 @@ class RecordUnknown(TraceEvent, frozen=True):
 
 
 class RecordConsumed(TraceEvent, frozen=True):
-    """A consumer was given a record. `final` marks the reading back at the end of a run."""
+    """A consumer received a record. `final` marks the read-back at the end of a run."""
 
     topic: str
     partition: int
@@ -387,9 +387,9 @@ class RecordConsumed(TraceEvent, frozen=True):
 
 
 class ConsumerPlaced(TraceEvent, frozen=True):
-    """A consumer was given other partitions: where it goes on says nothing about where it was.
+    """A consumer's assignment changed, so its next positions are unrelated to its earlier ones.
 
-    `by_group` says whether a group protocol chose them, or the client itself.
+    `by_group` is true if a group protocol assigned the partitions, and false for a manual assignment.
     """
 
     partitions: tuple[str, ...]
@@ -400,7 +400,7 @@ class ConsumerPlaced(TraceEvent, frozen=True):
 
 
 class StepFired(TraceEvent, frozen=True):
-    """A step of the scenario fired; `targets` are the nodes that its selector meant just then."""
+    """A scenario step fired. `targets` are the nodes that its selector matched at that time."""
 
     step: str
     action: str
@@ -411,7 +411,7 @@ class StepFired(TraceEvent, frozen=True):
 
 
 class StepEnded(TraceEvent, frozen=True):
-    """A fault was undone, or a `when` ran out of time; `outcome` is healed, met or timed-out."""
+    """A fault was healed, or a `when` ended. `outcome` is healed, met or timed-out."""
 
     step: str
     outcome: str

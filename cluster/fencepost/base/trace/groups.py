@@ -6,7 +6,7 @@ from fencepost.base.trace.events import TraceEvent
 
 
 class GroupStateChanged(TraceEvent, frozen=True):
-    """A group has another state or generation, by its coordinator's knowledge; that may not be committed yet."""
+    """A coordinator changed a group's state or generation. The change may not be committed yet."""
 
     group: str
     state: str
@@ -16,9 +16,9 @@ class GroupStateChanged(TraceEvent, frozen=True):
 
 
 class GroupAssigned(TraceEvent, frozen=True):
-    """A coordinator told a member which partitions (`orders-0`) are its own in a generation.
+    """A coordinator sent a member its assigned partitions (`orders-0`) for a generation.
 
-    `member` is a static member's instance id, else the member id: a restarted static member is the same owner.
+    `member` is the instance ID of a static member, so that it is the same owner after a restart, or else the member ID.
     """
 
     group: str
@@ -30,8 +30,10 @@ class GroupAssigned(TraceEvent, frozen=True):
 
 
 class ConsumerAssigned(TraceEvent, frozen=True):
-    """A coordinator told a member of the new protocol what it may use in its epoch; it may own other partitions still,
-    until it reports that it gave them up."""
+    """A coordinator sent a KIP-848 member its assignment for its epoch.
+
+    The member may still own other partitions until it reports that it has revoked them.
+    """
 
     group: str
     member: str
@@ -60,7 +62,7 @@ class ConsumerGroupStable(TraceEvent, frozen=True):
 
 
 class ConsumerReported(TraceEvent, frozen=True):
-    """A member of the new protocol said what it owns, and its coordinator believed it. Epoch 0: it joins anew."""
+    """A coordinator accepted a KIP-848 member's report of its owned partitions. Epoch 0 means that it is joining."""
 
     group: str
     member: str
@@ -69,14 +71,14 @@ class ConsumerReported(TraceEvent, frozen=True):
 
 
 class ConsumerGone(TraceEvent, frozen=True):
-    """A member left a group of the new protocol, or was fenced: what it commits from now on is refused."""
+    """A member left a KIP-848 group or was fenced. Its later commits are rejected."""
 
     group: str
     member: str
 
 
 class OffsetCommitAsked(TraceEvent, frozen=True):
-    """A coordinator was asked to commit an offset: from now on it may become the group's, acknowledged or not."""
+    """A coordinator received an offset commit, which may take effect whether or not it is acknowledged."""
 
     group: str
     topic: str
@@ -103,7 +105,7 @@ class OffsetCommitted(TraceEvent, frozen=True):
 
 
 class OffsetFetched(TraceEvent, frozen=True):
-    """A coordinator told somebody the committed offset of a partition; -1 when there is none."""
+    """A coordinator returned a partition's committed offset, or -1 if there is none."""
 
     group: str
     topic: str

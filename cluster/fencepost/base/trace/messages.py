@@ -1,7 +1,7 @@
 """Trace events of individual network messages. The web UI draws them; no check uses them.
 
-In the simulation they are a stream of their own beside the trace, and a run without a reader does not make them. Nodes
-on processes tell only of messages that a fault took: what arrived can be seen from what came of it.
+The simulation emits them in a separate stream, and only if it has a subscriber. Live nodes report only messages lost to
+a fault, because deliveries can be inferred from their effects.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from fencepost.base.trace.events import TraceEvent
 
 
 class MessageArrived(TraceEvent, frozen=True):
-    """A message reached this node. `api` names the RPC or Kafka's API that it asks, or answers when `is_reply`."""
+    """A message reached this node. `api` is the RPC or Kafka API of the request, or of the response if `is_reply`."""
 
     source: str
     api: str
@@ -19,9 +19,9 @@ class MessageArrived(TraceEvent, frozen=True):
 
 
 class MessageLost(TraceEvent, frozen=True):
-    """A message that this node sent did not arrive: a fault took it, or its receiver was gone.
+    """A message from this node was lost to a fault, or its receiver was down.
 
-    TCP sends it again when the fault allows, which is told as another message. Without `sent_us` it was sent just then.
+    A TCP retransmission is reported as another message. Without `sent_us`, it was sent at the time of this event.
     """
 
     target: str

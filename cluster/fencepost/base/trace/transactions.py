@@ -8,7 +8,7 @@ from fencepost.base.trace.events import TraceEvent
 class TransactionEnded(TraceEvent, frozen=True):
     """A leader wrote a marker at `offset`: a producer's transaction in this partition is committed or aborted.
 
-    `last_stable_offset` is where readers of committed records stop just then; the marker is not replicated yet.
+    `last_stable_offset` is the limit for read_committed consumers at that time; the marker is not replicated yet.
     """
 
     topic: str
@@ -21,7 +21,7 @@ class TransactionEnded(TraceEvent, frozen=True):
 
 
 class TransactionStateChanged(TraceEvent, frozen=True):
-    """A transaction has another state or epoch, by its coordinator's knowledge; that may not be committed yet."""
+    """A coordinator changed a transaction's state or epoch. The change may not be committed yet."""
 
     transactional_id: str
     state: str
@@ -30,7 +30,7 @@ class TransactionStateChanged(TraceEvent, frozen=True):
 
 
 class TransactionDecided(TraceEvent, frozen=True):
-    """A workload is about to ask that a transaction be committed or aborted; `attempt` counts its transactions."""
+    """A workload is about to commit or abort a transaction. `attempt` numbers its transactions."""
 
     transactional_id: str
     attempt: int
@@ -38,7 +38,7 @@ class TransactionDecided(TraceEvent, frozen=True):
 
 
 class TransactionResolved(TraceEvent, frozen=True):
-    """A workload knows what became of a transaction: committed, aborted, or unknown. `values` are its records'."""
+    """A workload learned a transaction's outcome: committed, aborted or unknown. `values` identify its records."""
 
     transactional_id: str
     attempt: int
