@@ -1,4 +1,4 @@
-"""Selectors mean roles: what they resolve to, and how a mistake is answered."""
+"""How selectors resolve to nodes, and how mistakes in them are reported."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ class ThreeBrokers:
         ("rest", ("c1",)),
     ],
 )
-def test_a_selector_means_the_nodes_in_a_role(text: str, names: tuple[str, ...]) -> None:
+def test_selector_resolves_to_nodes_in_role(text: str, names: tuple[str, ...]) -> None:
     selector = parse_selector(text)
     bindings = {"victim": ("b3",), "side.main": ("b2", "c3")}
     assert resolve(selector, ThreeBrokers(), rng=Random(1), bindings=bindings, rest=("c1",)) == names
@@ -105,17 +105,17 @@ def test_picks_are_drawn_from_the_seed_and_have_the_right_size() -> None:
         ("", "expected a selector"),
     ],
 )
-def test_a_mistake_is_named_with_what_was_meant(text: str, complaint: str) -> None:
+def test_invalid_selector_error_suggests_correction(text: str, complaint: str) -> None:
     with pytest.raises(SelectorError, match=complaint):
         check_selector(parse_selector(text), ["b1", "b2", "b3"], {"orders": 2}, ["a", "b"])
 
 
-def test_a_role_that_nobody_has_is_not_an_error_of_the_author() -> None:
+def test_vacant_role_is_not_a_selector_error() -> None:
     with pytest.raises(NothingSelected, match=r"leader\(orders-0\) selects nothing"):
         resolve_action(parse_action("kill", {"": "leader(orders-0)"}, {}), ThreeBrokers(leading=None), (), Random(1))
 
 
-def test_a_variable_means_nobody_until_a_step_binds_it_and_is_an_error_by_hand() -> None:
+def test_unbound_variable_is_empty_in_scenario_and_error_in_manual_fault() -> None:
     assert resolve(parse_selector("$victim"), ThreeBrokers(), rng=Random(1), bindings={}) == ()
     with pytest.raises(SelectorError, match=r"\$victim is only valid in a scenario"):
         resolve(parse_selector("$victim"), ThreeBrokers(), rng=Random(1))

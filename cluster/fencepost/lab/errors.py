@@ -10,7 +10,7 @@ COULD_NOT_START = 4
 
 
 class LabError(Exception):
-    """A request that the lab cannot serve. `cause` says what is wrong, `remedy` what to do about it."""
+    """A request that the lab cannot serve. `cause` describes the problem and `remedy` the fix."""
 
     def __init__(self, cause: str, remedy: str, exit_code: int = COULD_NOT_START) -> None:
         super().__init__(cause, remedy, exit_code)  # as given, so that it can be pickled

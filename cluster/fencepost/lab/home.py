@@ -1,4 +1,4 @@
-"""Where the lab keeps its clusters: one directory for each name, with the socket on which its supervisor listens."""
+"""The lab's home directory: one subdirectory per cluster name, which contains its supervisor's socket."""
 
 from __future__ import annotations
 
@@ -28,19 +28,19 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]{0,63}")
 
 
 def home() -> Path:
-    """Return the directory of all clusters: `~/.fencepost`, or what FENCEPOST_HOME says."""
+    """Return the directory of all clusters: FENCEPOST_HOME, or else `~/.fencepost`."""
     return Path(os.environ.get("FENCEPOST_HOME") or Path.home() / ".fencepost")
 
 
 def cluster_home(name: str) -> Path:
-    """Return the directory of one cluster. Raises LabError (usage) for a name that is no directory's."""
+    """Return the directory of one cluster. Raises LabError (usage) for an invalid name."""
     if not _NAME.fullmatch(name):
         raise LabError(f"{name!r} is not a valid cluster name.", "Use letters, digits, dots, dashes.", USAGE)
     return home() / name
 
 
 def make_cluster_home(name: str) -> None:
-    """Make the directory of one cluster. Raises LabError where none can be made."""
+    """Create the directory of one cluster. Raises LabError on failure."""
     directory = cluster_home(name)
     try:
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -50,12 +50,12 @@ def make_cluster_home(name: str) -> None:
 
 
 def own_data_directory(name: str) -> Path:
-    """Return where a cluster keeps its data when nobody says otherwise."""
+    """Return a cluster's default data directory."""
     return cluster_home(name) / "data"
 
 
 def note_data_directory(name: str, path: Path) -> None:
-    """Remember where a cluster keeps its data, for when nobody runs who could be asked. Raises LabError."""
+    """Record a cluster's data directory, so that it can be found while the cluster is down. Raises LabError."""
     file = cluster_home(name) / _DATA_PATH_FILE
     try:
         file.write_text(str(path.resolve()))
@@ -73,13 +73,13 @@ def last_data_directory(name: str) -> Path:
 
 
 def note_start(name: str, command: str, ports: Mapping[str, int]) -> None:
-    """Remember what started a cluster, and on which ports its brokers serve clients, for its next start."""
-    with suppress(OSError):  # it runs all the same
+    """Record a cluster's start command and its brokers' client ports, for its next start."""
+    with suppress(OSError):  # the cluster can run without this file
         write_privately(cluster_home(name) / _START_FILE, json.dumps({"command": command, "ports": ports}))
 
 
 def last_start(name: str) -> tuple[str, dict[str, int]]:
-    """Return what `note_start` noted last; nothing where nothing was."""
+    """Return what `note_start` last recorded, or empty values."""
     try:
         known = json.loads((cluster_home(name) / _START_FILE).read_text())
         return str(known["command"]), {str(node): int(port) for node, port in known["ports"].items()}
@@ -97,7 +97,7 @@ def note_end(name: str, reason: str) -> None:
 
 
 def last_end(name: str) -> str:
-    """Return why a cluster that is not running ended; nothing if that is not known."""
+    """Return why a stopped cluster ended, or an empty string if that is unknown."""
     try:
         return (cluster_home(name) / _END_FILE).read_text(encoding="utf-8", errors="replace").strip()
     except OSError:
@@ -105,13 +105,13 @@ def last_end(name: str) -> str:
 
 
 def kept_clusters() -> list[str]:
-    """Return the names of clusters whose data are there, running or not, sorted."""
+    """Return the sorted names of the clusters that have data, running or not."""
     started = [entry.parent.name for entry in home().glob(f"*/{_START_FILE}")]
     return sorted(name for name in started if last_data_directory(name).exists())
 
 
 def forget_empty_home(name: str) -> None:
-    """Remove the directory of a cluster that never was; one that holds anything stays."""
+    """Remove the directory of a cluster that never started, unless it contains anything."""
     with suppress(OSError):
         cluster_home(name).rmdir()
 
@@ -134,5 +134,5 @@ def remove_cluster_home(name: str) -> None:
 
 
 def cluster_names() -> list[str]:
-    """Return the names of all clusters that ever were, sorted; a running one has a supervisor on its socket."""
+    """Return the sorted names of all known clusters. A running one has a supervisor on its socket."""
     return sorted(entry.parent.name for entry in home().glob(f"*/{SOCKET_FILE}"))

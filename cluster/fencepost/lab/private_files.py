@@ -11,7 +11,7 @@ from fencepost.lab.platform_support import require_posix
 
 
 def write_privately(path: Path, content: str) -> None:
-    """Write a file that nobody else can read, also while it is being written. Until it is whole, an old one stays."""
+    """Replace a file atomically. Only its owner can read it, even while it is being written."""
     new = path.with_name(f"{path.name}.new")
     new.unlink(missing_ok=True)
     with os.fdopen(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
@@ -33,7 +33,7 @@ def lock_file(descriptor: int, *, wait: bool = False) -> bool:
 
 @contextmanager
 def in_turn(folder: Path) -> Iterator[None]:
-    """Have a folder, made if missing, for oneself. Raises OSError."""
+    """Hold an exclusive lock on a folder, creating it if necessary. Raises OSError."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     handle = os.open(folder, os.O_RDONLY)
     try:

@@ -20,10 +20,10 @@ PARTITION_FUNCTIONS = ("leader", "preferred", "followers", "replicas", "isr", "e
 PICKS = ("one", "minority", "majority")
 FUNCTIONS = (*PARTITION_FUNCTIONS, "coordinator", "rack", *PICKS)
 COORDINATOR_TOPICS = {"group": "__consumer_offsets", "txn": "__transaction_state"}
-"""Where the state of what is coordinated lies: the leader of its partition is the coordinator."""
+"""The internal topic for each kind of coordinator. The leader of a key's partition is its coordinator."""
 
 Bindings = Mapping[str, tuple[str, ...]]
-"""What `as:` remembered: `victim` for `$victim`, `side.cut` for `$side.cut`."""
+"""The variables bound by `as:`, keyed `victim` for `$victim` and `side.cut` for `$side.cut`."""
 
 
 class SelectorError(ValueError):
@@ -31,11 +31,11 @@ class SelectorError(ValueError):
 
 
 class NothingSelected(Exception):
-    """A selector is sound but selects nothing just now, such as the leader of a partition that has none."""
+    """A valid selector currently matches nothing, such as the leader of an offline partition."""
 
 
 class ClusterFacts(Protocol):
-    """What a selector can ask about a cluster. Names are node names (`b1`) and client ids (`p1`)."""
+    """The cluster state that selectors are resolved against. Names are node names (`b1`) and client IDs (`p1`)."""
 
     @property
     def brokers(self) -> Sequence[str]:
@@ -60,7 +60,7 @@ class ClusterFacts(Protocol):
         """How many partitions a topic has; 0 when it is unknown."""
 
     def leader(self, partition: TopicPartition) -> str | None:
-        """The running broker that leads by the newest committed metadata, None when there is none."""
+        """The running leader according to the latest committed metadata, or None."""
 
     def replicas(self, partition: TopicPartition) -> Sequence[str]:
         """The assigned replicas, preferred leader first; empty when the partition is unknown."""
@@ -89,7 +89,7 @@ class RoleOf:
 
 @dataclass(frozen=True, slots=True)
 class Pick:
-    """Some of a set, drawn from the run's seed: `one(brokers)`."""
+    """A seeded random subset: `one(brokers)`."""
 
     how: str
     among: Selector
@@ -105,7 +105,7 @@ class Difference:
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """What an earlier step remembered: `$victim`, `$side.main`. `name` has no dollar sign."""
+    """A variable bound by an earlier step: `$victim`, `$side.main`. `name` has no dollar sign."""
 
     name: str
 
@@ -128,7 +128,7 @@ def did_you_mean(word: str, choices: Iterable[str]) -> str:
 
 
 def parse_selector(text: str) -> Selector:
-    """Read a selector. Raises SelectorError saying what is wrong with it."""
+    """Parse a selector. Raises SelectorError."""
     selector, position = parse_selector_at(text, 0)
     if text[position:].strip():
         raise SelectorError(f"{text!r}: nothing may follow {text[:position].strip()!r}; a minus needs spaces around it")
@@ -194,7 +194,7 @@ def check_selector(selector: Selector, names: Sequence[str], topics: Mapping[str
 
 
 def check_coordinated(text: str) -> tuple[str, str]:
-    """Return what is coordinated and its name: ("group", "g1") of `group:g1`. Raises SelectorError."""
+    """Parse `group:g1` into ("group", "g1"). Raises SelectorError."""
     kind, colon, name = text.partition(":")
     if kind not in COORDINATOR_TOPICS or not colon or not name:
         raise SelectorError(f"coordinator({text}): write coordinator(group:NAME) or coordinator(txn:TRANSACTIONAL-ID)")
@@ -244,11 +244,11 @@ def resolve(
     bindings: Bindings | None = None,
     rest: Sequence[str] | None = None,
 ) -> tuple[str, ...]:
-    """Return the names that a selector means just now, each once; empty when it selects nothing.
+    """Return the distinct names that a selector currently matches, which may be none.
 
-    `rest` are the names that no other side of a partition holds. A `$name` that no step has bound yet selects nothing.
-    Raises SelectorError for one where nothing binds names, for `rest` outside of a partition and for a name that the
-    cluster does not have.
+    `rest` holds the names that are on no other side of a partition. A `$name` that is not bound yet matches nothing.
+    Raises SelectorError for a variable where there are no bindings, for `rest` outside a partition, and for an unknown
+    name.
     """
     match selector:
         case Variable(name):
@@ -269,7 +269,7 @@ def resolve(
 
 
 def describe(selector: Selector) -> str:
-    """Return the selector as text again."""
+    """Format a selector as text."""
     match selector:
         case Variable(name):
             return f"${name}"

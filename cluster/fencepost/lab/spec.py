@@ -14,15 +14,15 @@ from fencepost.base.security.listeners import PLAINTEXT, SASL_SSL, SSL
 from fencepost.lab.errors import USAGE, LabError, sentence
 
 CONTROLLER_ID_FIRST = 101
-"""Controllers with a process of their own are numbered from here, so that no id is ever both."""
+"""The first ID of dedicated controllers, chosen so that it cannot collide with a broker ID."""
 
 
 @dataclass(frozen=True, slots=True)
 class BrokerSpec:
-    """One broker by name (`b1`); the rack is empty when racks play no part.
+    """One broker, by name (`b1`). `rack` is empty if racks are not used.
 
-    One that `joins_later` has its id and its addresses, and is not started with the cluster. `disk_bytes` is the
-    capacity of its disk, 0 for unlimited.
+    One that `joins_later` has an ID and addresses, but is not started with the cluster. `disk_bytes` is the capacity of
+    its disk, 0 for unlimited.
     """
 
     name: str
@@ -43,7 +43,7 @@ class RackLatency:
 
 @dataclass(frozen=True, slots=True)
 class TopicSpec:
-    """A topic that exists before the first client comes. Configs carry Kafka's topic-level names."""
+    """A topic that is created before any client starts. Configs use Kafka's topic-level names."""
 
     name: str
     partitions: int = 1
@@ -81,11 +81,11 @@ class TopicSpec:
 
 @dataclass(frozen=True, slots=True)
 class ClusterSpec:
-    """One cluster. In combined mode `controllers` names the brokers that are voters as well.
+    """The description of one cluster. In combined mode, `controllers` names the brokers that are also voters.
 
-    `storage_writeback_ms` is how long the page cache keeps what nobody synced (simulation only);
-    `latency_ms` and `jitter_ms` hold for every link (simulation only). `protocol` is the brokers' security protocol,
-    `users` have the passwords of those who may log in; without any, `up` makes some.
+    In the simulation only, `storage_writeback_ms` is how long unsynced data stays in the page cache, and `latency_ms`
+    and `jitter_ms` apply to every link. `protocol` is the brokers' security protocol. `users` holds the SASL passwords;
+    if it is empty, `up` generates users.
     """
 
     brokers: tuple[BrokerSpec, ...]
@@ -111,7 +111,7 @@ class ClusterSpec:
 
     @property
     def uses_tls(self) -> bool:
-        """Whether brokers show their clients certificates."""
+        """Whether the client listeners use TLS."""
         return self.protocol in (SSL, SASL_SSL)
 
     @property
@@ -122,20 +122,20 @@ class ClusterSpec:
 
     @property
     def first_names(self) -> tuple[str, ...]:
-        """Those that are there from the start, in the same order."""
+        """The nodes that start with the cluster, in the same order."""
         later = [broker.name for broker in self.brokers if broker.joins_later]
         return tuple(name for name in self.node_names if name not in later)
 
     @property
     def node_ids(self) -> Mapping[str, NodeId]:
-        """Brokers count from 1, controllers with a process of their own from 101."""
+        """Broker IDs start at 1, and those of dedicated controllers at 101."""
         ids = {broker.name: NodeId(number) for number, broker in enumerate(self.brokers, start=1)}
         if not self.combined:
             ids |= {name: NodeId(CONTROLLER_ID_FIRST + number) for number, name in enumerate(self.controllers)}
         return ids
 
     def check(self) -> None:
-        """Raise LabError (usage) when no such cluster can exist."""
+        """Raise LabError (usage) if the description is invalid."""
         _check_counts(len(self.brokers), len(self.controllers))
         names = [broker.name for broker in self.brokers] + ([] if self.combined else list(self.controllers))
         if len(set(names)) != len(names):
@@ -199,14 +199,14 @@ def _check_counts(brokers: int, controllers: int) -> None:
 
 
 def check_topic(topic: TopicSpec, broker_count: int) -> None:
-    """Raise LabError (usage) when a cluster of so many brokers cannot have the topic."""
+    """Raise LabError (usage) if the topic is invalid for a cluster with this many brokers."""
     if topic.partitions > PARTITIONS_PER_TOPIC_MAX:
         cause = f"{topic.name} would have {topic.partitions} partitions; the limit is {PARTITIONS_PER_TOPIC_MAX}."
         raise LabError(cause, "Use fewer partitions.", USAGE)
     if topic.replication_factor > broker_count:
         cause = f"{topic.name} needs {topic.replication_factor} replicas, but there are {broker_count} brokers."
         raise LabError(cause, "Start more brokers with -n, or lower the replication factor.", USAGE)
-    from fencepost.server.controller import check_topic_name  # here, because a start without topics need not load it
+    from fencepost.server.controller import check_topic_name  # lazy: a start without topics does not need it
 
     try:
         check_topic_name(topic.name)
@@ -218,9 +218,9 @@ def check_topic(topic: TopicSpec, broker_count: int) -> None:
 
 
 def numbered_cluster(broker_count: int, controller_count: int, *, combined: bool = False) -> ClusterSpec:
-    """Return a cluster of `b1`, `b2`, ... and `c1`, `c2`, ...; combined, the first brokers are the controllers.
+    """Return a cluster of `b1`, `b2`, ... and `c1`, `c2`, ... If `combined`, the first brokers are the controllers.
 
-    Raises LabError (usage) for numbers that no cluster has.
+    Raises LabError (usage) for invalid counts.
     """
     _check_counts(broker_count, controller_count)
     brokers = tuple(BrokerSpec(f"b{number}") for number in range(1, broker_count + 1))

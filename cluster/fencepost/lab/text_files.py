@@ -17,20 +17,20 @@ from typing import BinaryIO, cast
 from fencepost.lab.errors import USAGE, LabError
 
 FILE_BYTES_MAX = 16 << 20
-"""The size of a scenario or a schema. Histories and piped lines have no such limit."""
+"""The maximum size of a scenario or a schema. Histories and piped lines have no such limit."""
 
 LIST_BYTES_MAX = 1 << 20
-"""The size of a `.properties` file or a plan, whose lines are looked at one by one."""
+"""The maximum size of a `.properties` file or a plan, which are parsed line by line."""
 
 LINE_CHARACTERS_MAX = 64 << 20
-"""The length of one line of a history or of standard input."""
+"""The maximum length of one line of a history or of standard input."""
 
 _MARKS = ((codecs.BOM_UTF8, "utf-8"), (codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
 _CHUNK_BYTES = 1 << 16
 
 
 def read_text(path: Path, *, or_latin_1: bool = False, bytes_max: int = FILE_BYTES_MAX) -> str:
-    """Return a file's text, with `\\n` between its lines. Raises LabError (usage) with the cause when there is none."""
+    """Return a file's text, with `\\n` between its lines. Raises LabError (usage) if it cannot be read."""
     try:
         with path.open("rb") as file:
             content = file.read(bytes_max + 1)
@@ -42,14 +42,14 @@ def read_text(path: Path, *, or_latin_1: bool = False, bytes_max: int = FILE_BYT
         return "".join(_decoded(iter([content]), str(path)))
     except LabError:
         if or_latin_1 and b"\0" not in content:
-            return _with_plain_ends(content.decode("latin-1"))
+            return _normalize_newlines(content.decode("latin-1"))
         raise
 
 
 def text_lines(stream: BinaryIO, name: str) -> Iterator[str]:
-    """Yield the lines of a stream without their ends, each as soon as it is there.
+    """Yield the lines of a stream as they arrive, without line endings.
 
-    Raises LabError (usage) at the first line that is no text; all lines before it were yielded.
+    Raises LabError (usage) at the first undecodable line, after yielding all lines before it.
     """
     pending = ""
     for text in _decoded(iter(lambda: _read_some(stream), b""), name):
@@ -65,7 +65,7 @@ def text_lines(stream: BinaryIO, name: str) -> Iterator[str]:
 
 
 def _read_some(stream: BinaryIO) -> bytes:
-    """Return what is there, without waiting for more: a person types one line at a time."""
+    """Return the available bytes without waiting for more, because input may be interactive."""
     return stream.read1(_CHUNK_BYTES) if isinstance(stream, io.BufferedReader) else stream.read(_CHUNK_BYTES)
 
 
@@ -95,11 +95,11 @@ def _decoded(chunks: Iterator[bytes], name: str) -> Iterator[str]:
             break
         first += more
     if first.startswith(codecs.BOM_UTF32_LE):
-        raise _no_text(name, 1, "is UTF-32")
+        raise _decode_error(name, 1, "is UTF-32")
     mark, encoding = next(((mark, each) for mark, each in _MARKS if first.startswith(mark)), (b"", "utf-8"))
     first = first.removeprefix(mark)
     if not mark and _looks_like_utf_16(first):
-        raise _no_text(name, 1, "is UTF-16 without a byte-order mark")
+        raise _decode_error(name, 1, "is UTF-16 without a byte-order mark")
     decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder(encoding)(), translate=True)
     line = 1
     for chunk, is_last in _until_last(first, chunks):
@@ -107,18 +107,18 @@ def _decoded(chunks: Iterator[bytes], name: str) -> Iterator[str]:
         yield text
         line += text.count("\n")
         if error is not None:
-            raise _no_text(name, line, f"is not {encoding.upper()}: {error}")
+            raise _decode_error(name, line, f"is not {encoding.upper()}: {error}")
 
 
 def _decode(decode: Callable[[bytes, bool], str], chunk: bytes, is_last: bool) -> tuple[str, str | None]:
-    """Return the text of a chunk, and what ends it too early."""
+    """Return the text of a chunk, and the reason if decoding stopped early."""
     try:
         return decode(chunk, is_last), None
     except UnicodeDecodeError as error:
-        # The decoder may have held bytes of the chunk before: `error.object` has all that it saw.
+        # `error.object` includes any bytes that the decoder buffered from the previous chunk.
         sound = error.object[: error.start].decode(error.encoding)
         wrong = " ".join(f"0x{byte:02X}" for byte in error.object[error.start : error.end])
-        return _with_plain_ends(sound), f"{error.reason} ({wrong})"
+        return _normalize_newlines(sound), f"{error.reason} ({wrong})"
 
 
 def _until_last(first: bytes, chunks: Iterator[bytes]) -> Iterator[tuple[bytes, bool]]:
@@ -134,9 +134,9 @@ def _looks_like_utf_16(start: bytes) -> bool:
     return len(start) >= 4 and (not any(start[::2]) or not any(start[1::2]))
 
 
-def _with_plain_ends(text: str) -> str:
+def _normalize_newlines(text: str) -> str:
     return text.replace("\r\n", "\n").replace("\r", "\n")
 
 
-def _no_text(name: str, line: int, reason: str) -> LabError:
+def _decode_error(name: str, line: int, reason: str) -> LabError:
     return LabError(f"{name}, line {line}, {reason}.", "Save it as UTF-8.", USAGE)

@@ -1,4 +1,4 @@
-"""The catalogue of faults is the one source: language, commands and documentation say the same as it does."""
+"""The scenario language, the commands and the documentation all agree with the fault catalogue."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def test_each_example_is_a_step_of_the_language(kind: FaultKind) -> None:
 
 
 @pytest.mark.parametrize("kind", [kind for kind in CATALOGUE if kind.needs], ids=lambda kind: kind.verb)
-def test_a_fault_that_would_do_nothing_is_refused(kind: FaultKind) -> None:
+def test_fault_without_required_option_is_rejected(kind: FaultKind) -> None:
     document = example_of(kind)
     for name in kind.needs:
         document["steps"][1].pop(name, None)
@@ -59,7 +59,7 @@ def test_a_fault_that_would_do_nothing_is_refused(kind: FaultKind) -> None:
 
 
 @pytest.mark.parametrize("kind", CATALOGUE, ids=lambda kind: kind.verb)
-def test_options_of_other_faults_are_refused(kind: FaultKind) -> None:
+def test_options_of_other_faults_are_rejected(kind: FaultKind) -> None:
     values = {"apis": ["Fetch"], "count": 3, "bandwidth": "1KB/s"}
     wrong = next(name for name in values if name not in kind.options)
     document = example_of(kind)
@@ -69,7 +69,7 @@ def test_options_of_other_faults_are_refused(kind: FaultKind) -> None:
 
 
 @pytest.mark.parametrize("kind", CATALOGUE, ids=lambda kind: kind.verb)
-def test_only_what_can_be_undone_can_last_a_while(kind: FaultKind) -> None:
+def test_only_healable_faults_accept_duration(kind: FaultKind) -> None:
     document = example_of(kind)
     document["steps"][1]["for"] = "2s"
     if kind.is_lasting:
@@ -104,12 +104,12 @@ def test_shipped_scenarios_are_valid_by_the_json_schema(path: Path) -> None:
     validator().validate(document)
 
 
-def test_the_json_schema_refuses_unknown_keys() -> None:
+def test_json_schema_rejects_unknown_keys() -> None:
     with pytest.raises(jsonschema.ValidationError):
         validator().validate({"lab": "v1", "name": "x", "stepps": []})
 
 
-def test_a_fault_can_name_every_call_between_nodes_and_none_of_the_labs_own() -> None:
+def test_fault_can_name_every_inter_node_rpc_but_no_lab_rpc() -> None:
     services: dict[str, list[str]] = {}
     for file in sorted((ROOT / "proto" / "fencepost" / "rpc").glob("*.proto")):
         for name, body in re.findall(r"^service (\w+) \{(.*?)^\}", file.read_text(), re.MULTILINE | re.DOTALL):

@@ -1,4 +1,4 @@
-"""Every fault does to a node what the catalogue says of it: one that is only described wrongly fails here."""
+"""Every fault has the effect on a node that the catalogue describes."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ SETTINGS: dict[str, Any] = {"latency": 1000, "bump": 1000, "error": "NOT_CONTROL
 
 
 class Writer:
-    """A node that has synced a part of its log, and nothing else to do."""
+    """A node that only writes a log and syncs part of it."""
 
     def __init__(self, _config: object, world: Any) -> None:
         self._disk = world.disk
@@ -43,7 +43,7 @@ class Writer:
 
 
 @pytest.mark.parametrize("kind", ON_NODES, ids=lambda kind: kind.verb)
-def test_a_fault_is_what_it_is_described_as(kind: FaultKind) -> None:
+def test_fault_effect_matches_catalogue(kind: FaultKind) -> None:
     async def main(simulation: Simulation) -> None:
         spec = replace(numbered_cluster(3, 3, combined=True), protocol=SSL)
         target = SimTarget(simulation, spec, Writer)

@@ -81,7 +81,7 @@ def test_faults_reach_a_client_that_they_do_not_name(on: str) -> None:
     assert [*map(describe_miss, missed_faults(run.trace).values())] == ["missed hit nothing (clients seen: shop)"]
 
 
-def test_every_link_fault_counts_and_chance_counts_only_when_it_strikes() -> None:
+def test_link_faults_count_only_affected_messages() -> None:
     async def story(lab: Lab) -> None:
         await lab.slow("controllers -> controllers", id="all", latency="1ms")
         for verb in ("drop", "duplicate", "reorder"):

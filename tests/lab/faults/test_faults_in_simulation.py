@@ -1,4 +1,4 @@
-"""Every fault of nodes, disks and clocks bites in the simulation, and is gone when it is healed."""
+"""Every node, disk and clock fault takes effect in the simulation, and ends when it is healed."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ ALONE = "{orders: {partitions: 1, replication-factor: 1}}"
 # --- processes ---
 
 
-def test_a_crash_loop_kills_again_and_again_until_it_is_healed() -> None:
+def test_crash_loop_kills_repeatedly_until_healed() -> None:
     run = tell(Times().story("crash-loop", "b2", "5s", up="1s", down="500ms"))
     assert states(run, "b2")[:4] == ["killed", "started", "killed", "started"]
     assert states(run, "b2")[-1] == "started"
@@ -98,7 +98,7 @@ def test_the_metadata_survive_controllers_that_are_wiped_one_after_the_other() -
             async with lab.fault("wipe", name):
                 await lab.sleep("1s")
             await lab.sleep("2s")
-        await lab.do("kill", "c1", id="gone")  # it led all the while
+        await lab.do("kill", "c1", id="gone")  # it was the leader throughout
         await lab.sleep("4s")
 
     assert_recovered(tell(story, controllers="3"))
@@ -111,7 +111,7 @@ def test_a_leader_with_a_damaged_log_comes_back_and_nothing_is_lost(way: str) ->
     assert run.result.lost == 0
 
 
-def test_any_file_of_a_node_may_be_damaged_but_a_voters_own() -> None:
+def test_any_file_except_raft_state_may_be_damaged() -> None:
     contents = {path: bytes(range(1, 100)) for path in ("t-0/0.log", "t-0/0.index", "meta.properties")}
     hit = set()
     for seed in range(100):
@@ -148,7 +148,7 @@ def test_a_broker_ends_when_its_disk_takes_no_writes_and_comes_back_with_the_hea
     assert_recovered(run)
 
 
-def test_a_broker_that_cannot_sync_ends() -> None:
+def test_broker_exits_when_sync_fails() -> None:
     run = tell(Times().story("disk-error", "leader(orders-0)", operations=["sync"]), topics=SYNCED)
     assert len(states(run, struck(run))) == 2
 
@@ -161,7 +161,7 @@ def test_a_slow_disk_makes_acknowledgements_of_synced_records_late() -> None:
     assert_recovered(run)
 
 
-def test_a_sync_that_lies_loses_acknowledged_records_with_the_power() -> None:
+def test_skipped_sync_loses_acknowledged_records_on_power_loss() -> None:
     def story_of(verb: str) -> Story:
         async def story(lab: Lab) -> None:
             if verb:
@@ -178,7 +178,7 @@ def test_a_sync_that_lies_loses_acknowledged_records_with_the_power() -> None:
     assert tell(story_of("disk-lie"), topics=SYNCED).result.lost > 0
 
 
-def test_rotten_bits_are_there_until_they_are_flipped_back() -> None:
+def test_bit_rot_persists_until_healed() -> None:
     seen: list[bool] = []
 
     async def story(lab: Lab) -> None:
@@ -193,7 +193,7 @@ def test_rotten_bits_are_there_until_they_are_flipped_back() -> None:
     assert_recovered(run)
 
 
-def test_a_leader_that_misreads_its_log_finds_out_and_gives_the_partition_to_another() -> None:
+def test_leader_detects_corrupt_read_and_gives_up_leadership() -> None:
     times = Times()
     story = times.story("disk-misread", "leader(orders-0)", files=["orders-0/*.log"])
     run = tell(story, clients=CONSUMER, controllers="1\n  config: {fencepost.safeguards.enable: true}")
@@ -286,7 +286,7 @@ def test_an_operator_changes_a_config_elects_moves_replicas_and_sends_records() 
     assert_recovered(run)
 
 
-def test_records_of_a_step_that_is_repeated_are_records_of_their_own() -> None:
+def test_repeated_produce_step_sends_distinct_records() -> None:
     document = """
 lab: v1
 name: again
@@ -300,7 +300,7 @@ steps: [{id: again, at: 1s, every: {period: 500ms, count: 3}, produce: {topic: o
     assert run.result.duplicates == 0
 
 
-def test_an_operation_that_is_refused_is_told_in_the_trace() -> None:
+def test_rejected_operation_is_traced() -> None:
     async def story(lab: Lab) -> None:
         await lab.do("reassign", {"partition": "orders-0", "to": ["b1", "b1"]}, id="twice")
 
@@ -341,7 +341,7 @@ def test_a_broker_must_survive_what_its_disk_lost(verb: str, monkeypatch: pytest
         tell(story)
 
 
-def test_a_bug_is_a_bug_on_a_failing_disk_too(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_internal_error_fails_run_despite_disk_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     def buggy(*_: object) -> None:
         raise AssertionError("planted")
 

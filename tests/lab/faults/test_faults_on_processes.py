@@ -1,4 +1,4 @@
-"""The same faults on processes of this machine: they bite and heal there too. The same stories as in the simulation."""
+"""The fault stories of the simulation also take effect and heal on local processes."""
 
 from __future__ import annotations
 
@@ -50,14 +50,14 @@ def test_disks_that_fill_up_rot_tear_or_are_wiped_heal() -> None:
     assert_recovered(run)
 
 
-def test_an_expired_certificate_shuts_out_new_connections_and_no_old_ones() -> None:
+def test_expired_certificate_rejects_only_new_connections() -> None:
     outcomes: list[str] = []
 
     async def story(lab: Lab) -> None:
         assert isinstance(lab.target, LocalTarget)
         host, _, port = lab.target.bootstrap.partition(",")[0].partition(":")
         context = ssl.create_default_context(cafile=lab.target.authority)
-        context.maximum_version = ssl.TLSVersion.TLSv1_2  # its sessions are known as soon as hands are shaken
+        context.maximum_version = ssl.TLSVersion.TLSv1_2  # its sessions are available right after the handshake
 
         def shake_hands(session: ssl.SSLSession | None = None) -> ssl.SSLSession | None:
             with socket.create_connection((host, int(port))) as bare:
@@ -83,7 +83,7 @@ def test_an_expired_certificate_shuts_out_new_connections_and_no_old_ones() -> N
     assert_recovered(run)
 
 
-def test_a_loss_of_power_takes_what_was_not_synced_and_a_lying_disk_more() -> None:
+def test_power_loss_discards_unsynced_data_and_skipped_syncs() -> None:
     def lost(verb: str) -> int:
         async def story(lab: Lab) -> None:
             if verb:
@@ -99,7 +99,7 @@ def test_a_loss_of_power_takes_what_was_not_synced_and_a_lying_disk_more() -> No
     assert lost("disk-lie") > 0
 
 
-def test_a_slow_disk_and_a_wrong_clock_show() -> None:
+def test_slow_disk_and_clock_skew_take_effect() -> None:
     skews_ms: list[float] = []
     moments: list[int] = []
 
@@ -147,7 +147,7 @@ def test_requests_fail_are_held_up_or_lose_their_replies() -> None:
     assert_recovered(run)
 
 
-def test_raft_lives_with_doubled_and_overtaken_messages_and_a_node_that_keeps_crashing() -> None:
+def test_raft_tolerates_duplicates_reordering_and_crash_loop() -> None:
     async def story(lab: Lab) -> None:
         async with (
             lab.fault("duplicate", "nodes -> nodes", rate="40%"),

@@ -1,4 +1,4 @@
-"""Faults of links and of clients' requests bite in the simulation, and are gone when they are healed."""
+"""Link and request faults take effect in the simulation, and end when they are healed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fencepost.base.trace.events import RecordAcknowledged, RecordFailed
 from fencepost.scenario import Lab
 
 
-def test_slow_with_an_exponential_tail_is_late_by_its_mean() -> None:
+def test_exponential_latency_has_configured_mean() -> None:
     times = Times()
     link = "followers(orders-0) -> leader(orders-0)"
     run = tell(times.story("slow", link, "6s", jitter="100ms", distribution="exponential"))
@@ -38,7 +38,7 @@ def test_held_fetches_are_delivered_when_they_are_released() -> None:
     assert_recovered(run)
 
 
-def test_a_throttled_link_takes_its_time() -> None:
+def test_throttled_link_delays_traffic() -> None:
     times = Times()
     run = tell(times.story("throttle", "leader(orders-0) -> followers(orders-0)", bandwidth="20KB/s"))
     slow = ack_delays_ms(run, times.began_us + 500_000, times.healed_us - 500_000)
@@ -90,7 +90,7 @@ def test_a_partition_waits_until_there_is_a_leader_to_cut_off() -> None:
     assert_recovered(tell(story))
 
 
-def test_a_ring_leaves_everybody_two_neighbours() -> None:
+def test_ring_leaves_each_node_two_neighbours() -> None:
     async def story(lab: Lab) -> None:
         await lab.sleep("1s")
         async with lab.fault("ring", "brokers"):
@@ -114,14 +114,14 @@ def test_a_client_can_be_cut_off_from_one_broker_only() -> None:
 # --- requests of clients ---
 
 
-def test_requests_fail_as_often_as_they_shall_and_no_more() -> None:
+def test_fail_fault_stops_after_its_count() -> None:
     options = {"apis": ["Produce"], "error": "MESSAGE_TOO_LARGE", "count": 7}
     run = tell(Times().story("fail", "leader(orders-0)", **options))
     assert len(events(run, RecordFailed)) == 7
     assert_recovered(run)
 
 
-def test_a_client_gets_over_errors_that_pass() -> None:
+def test_client_recovers_from_retriable_errors() -> None:
     times = Times()
     options = {"apis": ["Produce"], "error": "NOT_LEADER_OR_FOLLOWER", "rate": "50%"}
     run = tell(times.story("fail", "leader(orders-0)", **options))
@@ -137,7 +137,7 @@ def test_a_reply_that_is_lost_makes_a_plain_producer_send_twice() -> None:
 
 
 @pytest.mark.parametrize("verb", ["hold", "slow"])
-def test_faults_of_one_kafka_api_leave_the_others_of_a_client_alone(verb: str) -> None:
+def test_fault_on_one_kafka_api_does_not_affect_others(verb: str) -> None:
     times = Times()
     options = {"latency": "2500ms"} if verb == "slow" else {}
     story = times.story(verb, "r1 -> leader(orders-0)", "2s", apis=["Fetch"], **options)

@@ -1,4 +1,4 @@
-"""Two steps may want the same node at once: what one has begun is finished before the other begins."""
+"""Concurrent steps on the same node are serialized."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from scripted_target import ScriptedTarget
 
 
 class SlowlyStopping(ScriptedTarget):
-    """A target whose nodes take their time, and refuse to start before they have stopped."""
+    """A target whose nodes stop slowly, and cannot be started until they have stopped."""
 
     def __init__(self) -> None:
         super().__init__(numbered_cluster(3, 3), lambda: 0)
@@ -68,7 +68,7 @@ def test_what_a_cancelled_step_began_is_finished_before_it_is_healed() -> None:
 
 
 class Refusing(ScriptedTarget):
-    """A target that refuses what makes no sense, and takes a moment to mend a link."""
+    """A target that rejects invalid state changes, and heals links with a delay."""
 
     def __init__(self) -> None:
         super().__init__(numbered_cluster(3, 3), lambda: 0)
@@ -101,7 +101,7 @@ class Refusing(ScriptedTarget):
 
 
 class Hesitating(Refusing):
-    """One whose nodes run on for a while when they are told to stop."""
+    """A target whose nodes keep running for a while after a stop request."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -120,7 +120,7 @@ MOMENTS = {"down": 1_000, "up": 1_000}
 @pytest.mark.parametrize(
     "order", [ResolvedFault("stop", ("b1", "b2")), ResolvedFault("rolling-restart", ("b1", "b2"), settings=MOMENTS)]
 )
-def test_what_is_healed_while_it_is_being_broken_is_whole_in_the_end(order: ResolvedFault) -> None:
+def test_fault_healed_during_injection_is_fully_undone(order: ResolvedFault) -> None:
     target = Hesitating()
     faults = FaultInjector(target, (), Random(1))
 
@@ -146,7 +146,7 @@ def test_a_fault_that_ends_by_itself_while_another_is_healed_is_healed() -> None
     assert faults.active == ()
 
 
-def test_a_crash_loop_goes_on_when_somebody_else_kills_its_node() -> None:
+def test_crash_loop_continues_when_another_fault_kills_its_node() -> None:
     target = Refusing()
     faults = FaultInjector(target, (), Random(1), restarts_crashed=True)
 
@@ -163,7 +163,7 @@ def test_a_crash_loop_goes_on_when_somebody_else_kills_its_node() -> None:
     assert not faults.active and not target.down
 
 
-def test_a_fault_that_failed_on_its_way_is_undone_before_that_is_said() -> None:
+def test_failed_fault_is_undone_before_its_error_is_raised() -> None:
     target = Refusing()
     faults = FaultInjector(target, (), Random(1))
 
@@ -232,7 +232,7 @@ steps:
 """
 
 
-def test_an_operator_who_is_asked_again_answers_before_he_begins_anew() -> None:
+def test_repeated_operator_step_waits_for_previous_firing() -> None:
     run = run_in_simulation(make_plan(read_document(HASTE)), 1, "")
     fired = [
         traced.time_us for traced in run.trace if isinstance(traced.event, StepFired) and "again" in traced.event.step
@@ -241,7 +241,7 @@ def test_an_operator_who_is_asked_again_answers_before_he_begins_anew() -> None:
     assert round((fired[-1] - fired[0]) / 1000) == 400
 
 
-def test_errors_survive_the_way_back_from_a_worker_process() -> None:
+def test_errors_can_be_returned_from_worker_process() -> None:
     refusal = pickle.loads(pickle.dumps(LabError("cause", "remedy", 2)))
     assert (refusal.cause, refusal.remedy, refusal.exit_code, str(refusal)) == ("cause", "remedy", 2, "cause\nremedy")
     answer = pickle.loads(pickle.dumps(KafkaError(ErrorCode.NOT_CONTROLLER, "moved")))

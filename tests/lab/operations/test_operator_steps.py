@@ -53,7 +53,7 @@ def test_a_topic_from_creation_to_deletion() -> None:
     assert events(run, TopicDeleted)
 
 
-def test_producing_to_a_partition_that_no_longer_exists_is_no_crash() -> None:
+def test_producing_to_deleted_partition_does_not_crash() -> None:
     async def story(lab: Lab) -> None:
         await succeed(lab, "delete-topic", "orders")
         await succeed(lab, "create-topic", {"topic": "orders"})

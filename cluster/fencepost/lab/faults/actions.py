@@ -1,4 +1,4 @@
-"""A fault's way from text to named targets: parse its selectors, validate them, and resolve them when it fires.
+"""Parses and validates a fault's selectors, and resolves them to named targets when it fires.
 
 Scenarios, the command line, Python and HTTP all use this. They differ in one policy: when a selector matches nothing, a
 scenario waits, and the others report an error.

@@ -11,7 +11,7 @@ from fencepost.lab.selectors import did_you_mean
 
 @lru_cache(maxsize=1)
 def rpc_names() -> tuple[str, ...]:
-    """Return the methods of all services between nodes; the lab's own calls are held by no rule."""
+    """Return the methods of all services between nodes. The lab's own calls are exempt from rules."""
     from fencepost.rpc import controller_pb2, raft_pb2, replication_pb2, sharing_pb2, transactions_pb2
 
     services = [
@@ -31,7 +31,7 @@ def kafka_names() -> tuple[str, ...]:
 
 
 def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
-    """Raise ValueError for a name that nothing has; `requests_only` leaves RPCs between nodes out."""
+    """Raise ValueError for an unknown API name. `requests_only` excludes the RPCs between nodes."""
     known = kafka_names() if requests_only else (*rpc_names(), *kafka_names())
     for name in names:
         if name not in known:
@@ -39,7 +39,7 @@ def check_apis(names: Sequence[str], *, requests_only: bool = False) -> None:
 
 
 def check_error(name: str | None) -> None:
-    """Raise ValueError for a name that no error of Kafka has."""
+    """Raise ValueError for an unknown Kafka error name."""
     known = [code.name for code in ErrorCode]
     if name is not None and name not in known:
         raise ValueError(f"unknown error {name!r}{did_you_mean(name, known)}")

@@ -133,7 +133,7 @@ class Fault:
 class FaultInjector:
     """Injects and heals the faults of one cluster.
 
-    A node that exited without a fault has met a bug. Unless `restarts_crashed`, it stays down so that the run fails.
+    A node that exited without a fault has hit a bug. Unless `restarts_crashed`, it stays down so that the run fails.
     """
 
     def __init__(self, target: Target, clients: Sequence[str], rng: Random, *, restarts_crashed: bool = False) -> None:
@@ -370,7 +370,7 @@ class FaultInjector:
         broken: list[str] = []
         try:
             for name in fault.targets:
-                await self._strike(fault, fault.verb, name)
+                await self._apply_to_target(fault, fault.verb, name)
                 broken.append(name)
         except LabError:
             fault.targets = tuple(broken)
@@ -378,7 +378,7 @@ class FaultInjector:
                 self._faults.pop(fault.fault_id, None)
             raise
 
-    async def _strike(self, fault: Fault, verb: str, name: str) -> None:
+    async def _apply_to_target(self, fault: Fault, verb: str, name: str) -> None:
         """Apply a verb to one target of a fault, and record whether that changed it."""
         before = fault.reached.get(name, False)
         fault.reached[name] = True  # a change that has begun completes even if this task is cancelled
@@ -386,9 +386,9 @@ class FaultInjector:
 
     async def _do_to_node(self, verb: str, name: str, *, is_undo: bool = False) -> bool:
         """Apply a verb to a node or client, shielded from cancellation, and return whether that changed it."""
-        return await result_of(asyncio.ensure_future(self._in_turn(verb, name, is_undo)))
+        return await result_of(asyncio.ensure_future(self._change_serialized(verb, name, is_undo)))
 
-    async def _in_turn(self, verb: str, name: str, is_undo: bool) -> bool:
+    async def _change_serialized(self, verb: str, name: str, is_undo: bool) -> bool:
         """Serialize the changes to one process, because a stop takes time."""
         async with self._turns[name]:
             if name in self._controls:
@@ -485,7 +485,7 @@ class FaultInjector:
     async def _crash_loop(self, fault: Fault) -> None:
         while True:
             for name in fault.targets:
-                await self._strike(fault, "kill", name)
+                await self._apply_to_target(fault, "kill", name)
             await asyncio.sleep(fault.order.seconds("down"))
             for name in fault.targets:
                 await self._do_to_node("start", name, is_undo=True)
@@ -493,7 +493,7 @@ class FaultInjector:
 
     async def _roll(self, fault: Fault) -> None:
         for name in fault.targets:
-            await self._strike(fault, "stop", name)
+            await self._apply_to_target(fault, "stop", name)
             await asyncio.sleep(fault.order.seconds("down"))
             await self._do_to_node("start", name, is_undo=True)
             await asyncio.sleep(fault.order.seconds("up"))

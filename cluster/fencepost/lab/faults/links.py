@@ -14,19 +14,19 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.runtime.links import RPC_OF_API, LinkRule
 
 _LOSS_MS = 200.0
-"""What a lost message costs on a stream: TCP's shortest retransmission timeout."""
+"""The delay that a lost message causes on a stream: TCP's minimum retransmission timeout."""
 
 
 def isolate(names: Sequence[str], everyone: Sequence[str]) -> tuple[LinkRule, ...]:
-    """Cut each of the names off from everyone, those that are isolated with it included."""
+    """Cut each named member off from all others, including the other isolated ones."""
     pairs = [(one, other) for one in names for other in everyone if one != other]
     return _cut(pairs)
 
 
 def partition(sides: Sequence[Sequence[str]], *, one_way: bool = False) -> tuple[LinkRule, ...]:
-    """Cut every link between members that share no side. Sides may overlap: who is in two of them is a bridge.
+    """Cut every link between members that share no side. Sides may overlap, and a member of two is a bridge.
 
-    One way, only what members of an earlier side send to those of later ones is cut.
+    With `one_way`, only traffic from an earlier side to a later one is cut.
     """
     everyone = list(dict.fromkeys(name for side in sides for name in side))
     pairs = [
@@ -42,7 +42,7 @@ def partition(sides: Sequence[Sequence[str]], *, one_way: bool = False) -> tuple
 
 
 def ring(names: Sequence[str]) -> tuple[LinkRule, ...]:
-    """Cut every link but those between neighbours, the last and the first among them."""
+    """Cut every link except those between neighbours. The last and first members are neighbours too."""
     count = len(names)
     apart = [
         (names[one], names[other])
@@ -54,7 +54,7 @@ def ring(names: Sequence[str]) -> tuple[LinkRule, ...]:
 
 
 def ways(sources: Sequence[str], targets: Sequence[str], direction: str = "forward") -> tuple[tuple[str, str], ...]:
-    """Return every way from a source to a target, or back, or both; nobody has a link with itself."""
+    """Return the (sender, receiver) pairs in the forward, backward or both directions, excluding self-links."""
     forward = [(source, target) for source in sources for target in targets if source != target]
     backward = [(target, source) for target in targets for source in sources if source != target]
     found = {"forward": forward, "backward": backward, "both": forward + backward}[direction]
@@ -70,7 +70,7 @@ def hamper(
     apis: Sequence[str] = (),
     **more: Any,
 ) -> tuple[LinkRule, ...]:
-    """Make what is sent some ways late, or lose a share of it. A way that is named twice is hampered once."""
+    """Return rules that add latency or packet loss to links. A link that is named twice gets one rule."""
     return tuple(
         LinkRule(
             source, target, latency_ms=latency_ms, jitter_ms=jitter_ms, drop_rate=drop_rate, apis=tuple(apis), **more
@@ -82,10 +82,10 @@ def hamper(
 def link_rules(
     verb: str, directions: Sequence[tuple[str, str]], settings: Mapping[str, Any], clients: Sequence[str]
 ) -> tuple[tuple[LinkRule, ...], tuple[RequestRule, ...]]:
-    """Return the rules of slow, drop, hold, throttle, duplicate or reorder. Raises LabError for what cannot be shown.
+    """Return the rules of slow, drop, hold, throttle, duplicate or reorder. Raises LabError if unsupported on a link.
 
-    `settings` are as the catalogue has them: durations in microseconds, shares of 1, bytes per second. Where two roles
-    turned out to be one node there are no ways, and no rules.
+    `settings` are parsed options: microseconds, fractions of 1, bytes per second. If both ends resolve to the same
+    node, there is no link and therefore no rule.
     """
     apis: tuple[str, ...] = tuple(settings.get("apis", ()))
     of_clients = [way for way in directions if way[0] in clients or way[1] in clients]

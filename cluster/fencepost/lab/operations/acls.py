@@ -1,4 +1,4 @@
-"""What the steps `revoke` and `grant` mean as access control lists, in the fields of Kafka's requests."""
+"""Translates the `revoke` and `grant` steps into the fields of Kafka's ACL requests."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ Fields = Mapping[str, Any]
 
 
 def entries_against(step: Revoke, *, allows_unnamed: bool) -> Sequence[Fields]:
-    """Return the entries that deny a user something, for CreateAcls.
+    """Return the CreateAcls entries that deny a user an operation.
 
-    `allows_unnamed` (`allow.everyone.if.no.acl.found`) ends for a resource with its first entry: then one for all
-    other users goes with it.
+    `allows_unnamed` (`allow.everyone.if.no.acl.found`) stops applying to a resource once it has an ACL, so an entry
+    that allows all other users is added too.
     """
     denied = _acl(step, Permission.DENY)
     others = replace(denied, principal=EVERY_USER, operation=Operation.ALL, permission=Permission.ALLOW)
@@ -29,7 +29,7 @@ def entries_for(step: Grant) -> Sequence[Fields]:
 
 
 def deny_filter(step: Grant) -> Fields:
-    """Return the filter that finds the entry by which the user was denied the same, for DeleteAcls."""
+    """Return the DeleteAcls filter that matches the corresponding DENY entry."""
     acl = _acl(step, Permission.DENY)
     return {
         "resource_type_filter": acl.resource,

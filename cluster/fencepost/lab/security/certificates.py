@@ -24,24 +24,24 @@ BROKER_FILE, EXPIRED_FILE = "broker.pem", "expired.pem"
 _AUTHORITY = "Fencepost"
 _DAYS = 3650
 _KEY_USAGE = b"\x06\x03\x55\x1d\x0f"
-"""The object identifier of that extension, as a certificate has it. To ask the library takes a tenth of a second."""
+"""The DER object identifier of the key usage extension. Using the library to find it takes a tenth of a second."""
 
 
 def make_authority(folder: Path, users: Sequence[str]) -> None:
-    """Write an authority's certificate and key, and those of users, each with its key."""
+    """Write a CA's certificate and key, and a certificate and key for each user."""
     key = _new_key()
     authority = _signed(_AUTHORITY, key, None, key)
     write_privately(folder / AUTHORITY_KEY_FILE, _key_text(key))
     for user in users:
         own = _new_key()
         write_privately(folder / f"{user}.pem", _key_text(own) + _certificate_text(_signed(user, own, authority, key)))
-    write_privately(folder / AUTHORITY_FILE, _certificate_text(authority))  # the last: now all are there
+    write_privately(folder / AUTHORITY_FILE, _certificate_text(authority))  # written last, to mark the set as complete
 
 
 def renew_authority(folder: Path) -> None:
-    """Give an authority of an earlier release the certificate that it would get now; what it has signed stays valid.
+    """Reissue the certificate of a CA that an earlier release created. Certificates that it signed stay valid.
 
-    It did not say what its key is for, and Python 3.13 and later refuse such an authority.
+    The old one lacks the key usage extension, and Python 3.13 and later reject such a CA.
     """
     file, signer = folder / AUTHORITY_FILE, folder / AUTHORITY_KEY_FILE
     is_old = _KEY_USAGE not in ssl.PEM_cert_to_DER_cert(file.read_text())
@@ -51,11 +51,11 @@ def renew_authority(folder: Path) -> None:
 
 
 def make_keystore(file: Path, hosts: Sequence[str], *, days: int = _DAYS) -> None:
-    """Write a broker's key with its certificate, signed by the authority beside it, unless it is there for these hosts.
+    """Write a broker's key and certificate, signed by the CA in the same folder, unless they exist for these hosts.
 
-    One for other hosts has to do where the authority's key is not at hand, or the library. With -1 days it has expired.
+    A keystore for other hosts is kept if the CA's key or the library is unavailable. `days=-1` makes an expired one.
     """
-    told = f"For {', '.join(hosts)}\n"  # readers of PEM skip it
+    told = f"For {', '.join(hosts)}\n"  # PEM parsers skip this line
     signer = file.with_name(AUTHORITY_KEY_FILE)
     can_sign = signer.exists() and find_spec("cryptography") is not None
     if file.exists() and (not can_sign or file.read_text().startswith(told)):
@@ -69,13 +69,13 @@ def make_keystore(file: Path, hosts: Sequence[str], *, days: int = _DAYS) -> Non
 
 
 def make_identity(file: Path) -> None:
-    """Write the key that all nodes of a cluster share, with its certificate, which nobody else has signed."""
+    """Write the key and self-signed certificate that all nodes of a cluster share."""
     key = _new_key()
     write_privately(file, _key_text(key) + _certificate_text(_signed("nodes", key, None, key, (NODES_NAME,))))
 
 
 def _new_key() -> ec.EllipticCurvePrivateKey:
-    """Return a new key. Raises LabError when there is no library for them."""
+    """Return a new key. Raises LabError if the cryptography library is missing."""
     try:
         from cryptography.hazmat.primitives.asymmetric import ec
     except ImportError as error:
@@ -103,7 +103,7 @@ def _signed(
     *,
     days: int = _DAYS,
 ) -> x509.Certificate:
-    """Return a certificate; without an authority that of one."""
+    """Return a signed certificate. Without an authority, it is a self-signed CA certificate."""
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes
     from cryptography.x509.oid import NameOID

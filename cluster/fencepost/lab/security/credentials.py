@@ -27,10 +27,10 @@ from fencepost.lab.security.certificates import (
 from fencepost.lab.text_files import read_text
 
 SECURITY: Mapping[str, str] = {"sasl": SASL_PLAINTEXT, "tls": SSL, "both": SASL_SSL}
-"""What `--security` says, and the protocol of the listeners."""
+"""The listener protocol for each value of `--security`."""
 
 ADMIN, CLIENT = "admin", "client"
-"""The users that a cluster has unless it is given others. The first is a super user."""
+"""The default users. The first is a super user."""
 
 SASL_CONFIGS: Mapping[str, str] = {"sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512,PLAIN"}
 ACL_CONFIGS: Mapping[str, str] = {
@@ -38,7 +38,7 @@ ACL_CONFIGS: Mapping[str, str] = {
     "super.users": f"User:{ADMIN};User:CN={ADMIN}",
     "allow.everyone.if.no.acl.found": "true",
 }
-"""An application works at once; the first entry about a resource is also the first that takes something away."""
+"""Applications work without setup, because a resource is restricted only once it has an ACL."""
 
 _USERS = "users.properties"
 _MECHANISM = "SCRAM-SHA-256"
@@ -49,16 +49,16 @@ _ARGUMENTS = {
     "ssl.certificate.location": "ssl_certfile",
     "ssl.key.location": "ssl_keyfile",
 }
-"""What Python's clients call a property, where it is not the same with other marks."""
+"""The Python clients' argument names, where they differ from the property in more than punctuation."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientAccess:
-    """What a client needs. `broker_configs` is what brokers have to be told, with names of Kafka's.
+    """What a client needs to connect. `broker_configs` are the matching Kafka configs for the brokers.
 
-    `authority` says whose signature clients trust; `certificates` is the folder with those of users. Both may be empty.
-    `identity` is for the nodes among themselves: the file with the key that they share, if they talk TLS. `hosts` are
-    those for which brokers have certificates.
+    `authority` is the CA file that clients trust, and `certificates` the folder of user certificates. Both may be
+    empty. `identity` is the key file that nodes share, if they use TLS. `hosts` are the names in the brokers'
+    certificates.
     """
 
     protocol: str = PLAINTEXT
@@ -71,11 +71,11 @@ class ClientAccess:
 
     @property
     def uses_sasl(self) -> bool:
-        """Whether clients have names and passwords."""
+        """Whether clients authenticate with a user name and password."""
         return self.protocol in (SASL_PLAINTEXT, SASL_SSL)
 
     def expired_keystore(self) -> str:
-        """Return a file with the brokers' certificate as it is when it has expired. Raises LabError without one."""
+        """Return a keystore with an expired broker certificate. Raises LabError if there is none."""
         own = self.broker_configs.get("ssl.keystore.location")
         if own is None:
             cause = "This cluster has no generated certificate to expire."
@@ -85,7 +85,7 @@ class ClientAccess:
         return str(expired)
 
     def client_properties(self, user: str = CLIENT) -> dict[str, dict[str, str]]:
-        """Return the properties of a user for each kind of client; nothing when everybody is let in."""
+        """Return a user's properties for each kind of client, or nothing if the cluster has no security."""
         if self.protocol == PLAINTEXT:
             return {}
         java = others = {"security.protocol": self.protocol}
@@ -132,12 +132,11 @@ def prepare_access(
     users: Mapping[str, str] = MappingProxyType({}),
     keystore: str = BROKER_FILE,
 ) -> ClientAccess:
-    """Return the access to a cluster, by what lies in a folder; what is missing there is made. Raises LabError.
+    """Load a cluster's credentials from a folder, creating those that are missing. Raises LabError.
 
-    `protocols` are those of the listeners; clients are told how to use the first, and files tell of the first that does
-    not let everybody in. Brokers that are `given` certificates by their configs get no others; else they get one for
-    `localhost` and `hosts`, in the file `keystore`. Without `users` they are those of a file, or new ones, which are
-    kept.
+    `protocols` are those of the listeners. Clients are configured for the first, and the properties files for the first
+    secured one. Brokers whose configs have `given` them certificates keep those. Otherwise they get one for `localhost`
+    and `hosts`, in the file `keystore`. Without `users`, the users are read from a file, or generated and saved.
     """
     protocol = next((each for each in protocols if each != PLAINTEXT), PLAINTEXT)
     if protocol == PLAINTEXT:
@@ -173,12 +172,12 @@ def prepare_access(
 
 
 def properties_text(properties: Mapping[str, str]) -> str:
-    """Write properties as librdkafka's tools read them, and users with their passwords: as they are."""
+    """Format properties without escaping, for librdkafka's tools and for the users file."""
     return "".join(f"{name}={value}\n" for name, value in properties.items())
 
 
 def java_properties_text(properties: Mapping[str, str]) -> str:
-    """Write properties as Java reads them: in ASCII, and a backslash begins an escape."""
+    """Format properties for Java: in ASCII, with backslash escapes."""
     return properties_text({name: _escaped(value) for name, value in properties.items()})
 
 
@@ -189,7 +188,7 @@ def _escaped(value: str) -> str:
 
 
 def _certificates(folder: Path, keystore: str, hosts: Sequence[str], configs: dict[str, str]) -> tuple[str, str]:
-    """Have the brokers use the certificates of the last start, or new ones; return what a client needs of them."""
+    """Configure the brokers with the last start's certificates, or new ones, and return the paths that clients need."""
     if not (folder / AUTHORITY_FILE).exists():
         make_authority(folder, (ADMIN, CLIENT))
     else:
@@ -207,7 +206,7 @@ def _certificates(folder: Path, keystore: str, hosts: Sequence[str], configs: di
 
 
 def _identity(folder: Path) -> str:
-    """Return the nodes' key, of the last start or new; none for those with certificates of their own and no library."""
+    """Return the nodes' shared key, reused or new. There is none with user-supplied certificates and no library."""
     file = folder / "nodes.pem"
     if not file.exists():
         if find_spec("cryptography") is None:

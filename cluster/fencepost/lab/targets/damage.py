@@ -11,44 +11,44 @@ from typing import Protocol
 from fencepost.base.fault_catalogue import DAMAGES
 
 TORN_BYTES_MAX = 60
-"""A record batch has a header of 61 bytes: one that lacks up to so many was written by half."""
+"""A batch header has 61 bytes, so cutting up to this many leaves a partial batch."""
 
 LOGS = ("*/[0-9]*.log",)
-"""The segments of partitions. A voter's own log is not among them: it cannot be fetched from others."""
+"""Partition segments. A voter's Raft log is excluded, because it cannot be fetched from other nodes."""
 
 
 class NodeFiles(Protocol):
-    """One node's files from outside."""
+    """External access to one node's files."""
 
     def sizes(self) -> Mapping[str, tuple[int, int]]:
-        """Each file's length, and how much of it would survive a power loss; by path."""
+        """Return each file's length and durable length, by path."""
 
     def byte(self, path: str, offset: int) -> int | None:
-        """Return one byte; None when the file is not there or shorter."""
+        """Return one byte, or None if the file is missing or too short."""
 
     def flip(self, path: str, offset: int, mask: int) -> None:
-        """Change the bits of one byte that the mask has."""
+        """XOR one byte with a mask."""
 
     def write(self, path: str, offset: int, content: bytes) -> None:
-        """Put other bytes in place of those that are there."""
+        """Overwrite bytes in place."""
 
     def delete(self, path: str) -> None:
         """Remove a file."""
 
     def cut(self, path: str, size_bytes: int) -> None:
-        """Shorten a file."""
+        """Truncate a file."""
 
     def clear(self) -> None:
         """Remove every file."""
 
 
 VOTERS_OWN = "__cluster_metadata-*"
-"""What a controller stores for the quorum: no other node can stand in for its vote, so it does not start without."""
+"""A controller's quorum state. No other node can restore its vote, so it does not start without these files."""
 
 
 @dataclass(frozen=True, slots=True)
 class Flip:
-    """One byte that was changed: what to change it back with, if it is still what it was made."""
+    """A corrupted byte, with what is needed to restore it if it has not changed since."""
 
     path: str
     offset: int
@@ -57,23 +57,23 @@ class Flip:
 
 
 def tear(files: NodeFiles, rng: Random) -> None:
-    """Cut the end of each log as if power had gone while it was written; what was synced stays."""
+    """Truncate the tail of each log, as a power loss during a write would. Synced data is kept."""
     for path, (size_bytes, synced_bytes) in sorted(files.sizes().items()):
         if size_bytes > synced_bytes and fnmatchcase(path, LOGS[0]):
             files.cut(path, max(synced_bytes, size_bytes - rng.randrange(1, TORN_BYTES_MAX + 1)))
 
 
 def cut_unsynced(files: NodeFiles) -> None:
-    """Cut all that was not synced."""
+    """Truncate all unsynced data."""
     for path, (size_bytes, synced_bytes) in sorted(files.sizes().items()):
         if size_bytes > synced_bytes:
             files.cut(path, synced_bytes)
 
 
 def spoil(files: NodeFiles, patterns: Sequence[str], way: str | None, rng: Random) -> str | None:
-    """Damage one file, at any byte; return which, None when there is none.
+    """Corrupt one file at a random position and return its path, or None if no file matches.
 
-    Its kind is drawn first: of logs there are many, of checkpoints one.
+    The kind of file is drawn first, so that the many logs do not crowd out the single checkpoint.
     """
     kinds: dict[str, list[str]] = {}
     for path in sorted(files.sizes()):
@@ -121,7 +121,7 @@ def rot(files: NodeFiles, patterns: Sequence[str], count: int, rng: Random) -> t
 
 
 def restore(files: NodeFiles, flips: Sequence[Flip]) -> None:
-    """Flip bits back, where the byte is still there as it was left."""
+    """Restore the flipped bytes that have not changed since."""
     for flip in reversed(flips):
         if files.byte(flip.path, flip.offset) == flip.now:
             files.flip(flip.path, flip.offset, flip.mask)

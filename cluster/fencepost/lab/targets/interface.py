@@ -29,7 +29,7 @@ class ClientHandle(Protocol):
         """Cancel it and wait for its end; raises what it raised."""
 
     async def wait(self) -> None:
-        """Wait until its main coroutine has returned; what it raised is raised here."""
+        """Wait for its main coroutine to return, and re-raise its exception."""
 
     def interrupt(self) -> None:
         """Cancel its main coroutine without waiting."""
@@ -45,18 +45,18 @@ class ClientHandle(Protocol):
 
 
 class Target(Protocol):
-    """A cluster that can be broken. Names are node names (`b1`, `c1`); times are microseconds of `now_us`.
+    """A cluster that accepts faults. Names are node names (`b1`, `c1`); times are microseconds of `now_us`.
 
-    Every change of a machine is traced as NodeFaulted by the node `lab`. Methods raise LabError when the kind of
-    target cannot do what is asked.
+    The node `lab` traces every change of a machine's state as NodeFaulted. Methods raise LabError if the backend does
+    not support them.
     """
 
     kind: str
     sees_inside: bool
-    """Whether the trace tells what nodes know and do; else it has what any client may ask."""
+    """Whether the trace has the nodes' internal events, and not only what a client can query."""
 
     sees_disks: bool
-    """Whether replicas can be read as they lie on the nodes' disks."""
+    """Whether replicas can be read directly from the nodes' disks."""
 
     spec: ClusterSpec
     node_names: tuple[str, ...]
@@ -71,16 +71,16 @@ class Target(Protocol):
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that fails."""
 
     async def close(self) -> None:
-        """Heal and stop everything; nothing is left behind. May be called twice."""
+        """Heal all faults, stop all nodes and release all resources. May be called twice."""
 
     def now_us(self) -> int:
         """Return the time on the clock that stamps trace events."""
 
     async def kill(self, name: str) -> None:
-        """End the process at once: what it wrote stays in the page cache."""
+        """Kill the process. Its writes stay in the page cache."""
 
     async def stop(self, name: str) -> None:
-        """Stop it gracefully (controlled shutdown) and wait for its end."""
+        """Stop a node with a controlled shutdown, and wait for it to exit."""
 
     async def start_node(self, name: str) -> None:
         """Start a node that is not running; return when it runs, not when it is ready."""
@@ -89,13 +89,13 @@ class Target(Protocol):
         """Freeze it, as a long garbage collection does: sockets stay open, nothing responds."""
 
     async def resume(self, name: str) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node."""
 
     async def power_off(self, name: str) -> None:
-        """Take its power: it keeps only what it synced. Start it again with `start_node`."""
+        """Cut a node's power, so that it keeps only synced data. `start_node` restarts it."""
 
     async def crash(self, name: str) -> None:
-        """End the process at once, so that `files` can tell what it had synced."""
+        """Kill the process in such a way that `files` can report what it had synced."""
 
     def is_running(self, name: str) -> bool:
         """Whether a node has a process, paused or not."""
@@ -104,7 +104,7 @@ class Target(Protocol):
         """Whether a node is frozen."""
 
     def files(self, name: str) -> NodeFiles:
-        """Return a node's files, for damage to be done to them."""
+        """Return a node's files, for disk faults."""
 
     async def set_node_rules(self, rule_id: str, rules: Sequence[NodeRule]) -> None:
         """Apply disk, clock and request rules under an ID, replacing those that had it."""
@@ -154,13 +154,13 @@ class Expandable(Protocol):
 
 @runtime_checkable
 class HasCertificates(Protocol):
-    """A target that can have its nodes show certificates."""
+    """A backend whose nodes can present TLS certificates."""
 
     authority: str
-    """The file that says whose signature clients trust; empty where nothing is encrypted."""
+    """The CA file that clients trust, or empty without TLS."""
 
     def expired_keystores(self, names: Sequence[str]) -> Mapping[str, str]:
-        """Return those of some nodes that show certificates, each with a file that has an expired one.
+        """Return a keystore with an expired certificate for each of these nodes that presents one.
 
         Raises LabError without TLS.
         """
@@ -168,10 +168,10 @@ class HasCertificates(Protocol):
 
 @runtime_checkable
 class Networked(Protocol):
-    """A target whose nodes have a network of their own, which a node can be taken off."""
+    """A backend with its own network, from which a node can be disconnected."""
 
     async def disconnect(self, name: str) -> None:
-        """Take a node off the network: its connections break, and nobody can reach it."""
+        """Disconnect a node, which breaks its connections and makes it unreachable."""
 
     async def reconnect(self, name: str) -> None:
-        """Put it on the network again, where it is found as before."""
+        """Reconnect a node at its previous address."""

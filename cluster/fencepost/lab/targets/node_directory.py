@@ -19,33 +19,33 @@ _DIAGNOSTIC_FILES = (LOG_FILE, TRACE_FILE, UNSYNCED_FILE)
 
 
 class LiveFiles(NodeFiles, Protocol):
-    """The files of a node that has processes."""
+    """The files of a live node."""
 
     def forget_note(self) -> None:
-        """Remove the note of a process that is gone: it says nothing of the next one."""
+        """Remove the synced sizes that an ended process recorded. They do not apply to the next one."""
 
 
 class NodeDirectory:
-    """The files of a node, as `damage` wants them."""
+    """A node's files, with the interface that `damage` uses."""
 
     def __init__(self, root: Path) -> None:
         self._root = root
 
     def sizes(self) -> Mapping[str, tuple[int, int]]:
-        """Each file's length, and what was synced of it by the note that its last process left; all, without one."""
+        """Return each file's length and synced length, as its last process recorded; by default all is synced."""
         note = self._root / UNSYNCED_FILE
         synced: dict[str, int] = json.loads(note.read_text()) if note.exists() else {}
         found: dict[str, tuple[int, int]] = {}
         for file in sorted(self._root.rglob("*")):
             path = file.relative_to(self._root).as_posix()
             if not path.startswith(_DIAGNOSTIC_FILES) and file.is_file():
-                with suppress(FileNotFoundError):  # the node goes on working
+                with suppress(FileNotFoundError):  # the running node may delete files
                     size_bytes = file.stat().st_size
                     found[path] = size_bytes, min(size_bytes, synced.get(path, size_bytes))
         return found
 
     def byte(self, path: str, offset: int) -> int | None:
-        """Return one byte; None when the file is not there or shorter."""
+        """Return one byte, or None if the file is missing or too short."""
         try:
             with (self._root / path).open("rb") as file:
                 file.seek(offset)
@@ -59,7 +59,7 @@ class NodeDirectory:
         return (self._root / path).read_bytes()
 
     def flip(self, path: str, offset: int, mask: int) -> None:
-        """Change the bits of one byte that the mask has."""
+        """XOR one byte with a mask."""
         before = self.byte(path, offset)
         if before is not None:
             with (self._root / path).open("r+b") as file:
@@ -67,7 +67,7 @@ class NodeDirectory:
                 file.write(bytes([before ^ mask]))
 
     def write(self, path: str, offset: int, content: bytes) -> None:
-        """Put other bytes in place of those that are there."""
+        """Overwrite bytes in place."""
         with (self._root / path).open("r+b") as file:
             file.seek(offset)
             file.write(content)
@@ -77,11 +77,11 @@ class NodeDirectory:
         (self._root / path).unlink()
 
     def cut(self, path: str, size_bytes: int) -> None:
-        """Shorten a file."""
+        """Truncate a file."""
         os.truncate(self._root / path, size_bytes)
 
     def clear(self) -> None:
-        """Remove every file of the node's."""
+        """Remove all of the node's files."""
         for entry in self._root.iterdir():
             if entry.is_dir():
                 shutil.rmtree(entry)
@@ -89,5 +89,5 @@ class NodeDirectory:
                 entry.unlink()
 
     def forget_note(self) -> None:
-        """Remove the note of a process that is gone: it says nothing of the next one."""
+        """Remove the synced sizes that an ended process recorded. They do not apply to the next one."""
         (self._root / UNSYNCED_FILE).unlink(missing_ok=True)

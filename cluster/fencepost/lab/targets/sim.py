@@ -51,27 +51,27 @@ _START_S = 120.0
 _RETRY_S = 0.02
 _CALL_S = 2.0
 _STOP_S = 330.0
-"""How long a node may take to stop gracefully before it is killed; Kafka's controlled shutdown gives up sooner."""
+"""How long a graceful stop may take before the node is killed. Kafka's controlled shutdown times out sooner."""
 
 _CLIENT_STOP_S = 30.0
-"""How long a client may take to end; some never do, when the group's coordinator died at a bad moment."""
+"""How long a client may take to stop. Some hang if the group's coordinator failed at the wrong moment."""
 
 
 class RunningNode(Protocol):
-    """What the target needs of a node."""
+    """The interface that the backend needs from a node."""
 
     async def run(self) -> None:
-        """Serve until asked to stop."""
+        """Serve until a stop is requested."""
 
     def request_stop(self) -> None:
-        """Ask it to stop gracefully."""
+        """Request a graceful stop."""
 
 
 NodeFactory = Callable[[NodeConfig, Runtime], RunningNode]
 
 
 def latency_of(spec: ClusterSpec) -> Latency | None:
-    """Return what `run_simulation` is to be given for a cluster's links; None for its default."""
+    """Return the `latency` argument of `run_simulation` for a cluster, or None for the default."""
     if not spec.latency_ms and not spec.jitter_ms:
         return None
     return Latency(spec.latency_ms / 1000, spec.jitter_ms / 1000)
@@ -102,7 +102,7 @@ class SimClient:
         self._raise_error()
 
     async def wait(self) -> None:
-        """Wait until its main coroutine has returned or it was killed; what it raised is raised here."""
+        """Wait until its main coroutine has returned or it was killed, and re-raise its exception."""
         while not self.done:
             await asyncio.wait([self._main], timeout=1.0)
         self._raise_error()
@@ -169,7 +169,7 @@ class SimTarget:
         simulation.subscribe(self._on_event)
         simulation.on_crash = lambda name: self._faulted(name, "killed")
 
-    # --- the cluster's life ---
+    # --- lifecycle ---
 
     async def start(self) -> None:
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that takes too long."""
@@ -179,7 +179,7 @@ class SimTarget:
             async with asyncio.timeout(_START_S):
                 await self._until(lambda: not self._unready())
                 for request in set_users_requests(self.spec.users, True, lambda: b"simulated salt"):
-                    await self._ask_controller("AlterUserScramCredentials", request)
+                    await self._call_controller("AlterUserScramCredentials", request)
                 if self.spec.topics:
                     await self._create_topics(self.spec.topics)
                 await self._until(lambda: all(self._is_full(topic) for topic in self.spec.topics))
@@ -223,12 +223,12 @@ class SimTarget:
         return self._simulation.machine(name).is_alive
 
     async def kill(self, name: str) -> None:
-        """End the process of a node or client at once: what it wrote stays in the page cache."""
+        """Kill the process of a node or client. Its writes stay in the page cache."""
         self._must_run(name).kill()
         self._faulted(name, "killed")
 
     async def stop(self, name: str) -> None:
-        """Stop a node gracefully and wait for its end; by force when that takes too long."""
+        """Stop a node gracefully, and kill it if that times out."""
         machine = self._must_run(name)
         process = machine.process
         assert process is not None
@@ -251,7 +251,7 @@ class SimTarget:
         self._faulted(name, "started")
 
     async def pause(self, name: str) -> None:
-        """Freeze a node or client: its kernel goes on receiving, nothing responds."""
+        """Freeze a node or client. Its kernel keeps receiving, but it does not respond."""
         process = self._must_run(name).process
         assert process is not None
         if process.state is ProcessState.PAUSED:
@@ -260,7 +260,7 @@ class SimTarget:
         self._faulted(name, "paused")
 
     async def resume(self, name: str) -> None:
-        """Let a paused node or client go on."""
+        """Resume a paused node or client."""
         process = self._simulation.machine(name).process
         if process is None or process.state is not ProcessState.PAUSED:
             raise LabError(f"{name} is not paused.", "Only a paused node can be resumed.")
@@ -268,7 +268,7 @@ class SimTarget:
         self._faulted(name, "resumed")
 
     async def power_off(self, name: str) -> None:
-        """Take its power: peers see silence, and it keeps only what it synced or wrote long ago."""
+        """Cut a node's power. Peers get no response, and only synced or written-back data survives."""
         self._simulation.machine(name).power_off()
         self._faulted(name, "powered-off")
 
@@ -290,7 +290,7 @@ class SimTarget:
         self._simulation.emit(LAB, NodeFaulted(name, state))
 
     async def crash(self, name: str) -> None:
-        """End the process at once; the machine's disk knows what was synced."""
+        """Kill the process. The simulated disk tracks what was synced."""
         await self.kill(name)
 
     def is_paused(self, name: str) -> bool:
@@ -299,11 +299,11 @@ class SimTarget:
         return process is not None and process.state is ProcessState.PAUSED
 
     def files(self, name: str) -> NodeFiles:
-        """Return a node's files, for damage to be done to them."""
+        """Return a node's files, for disk faults."""
         return self._simulation.machine(name).disk
 
     def expired_keystores(self, names: Sequence[str]) -> Mapping[str, str]:
-        """Return all of them, without a file: nothing is encrypted. Raises LabError without TLS."""
+        """Return every node without a keystore, because TLS is not simulated. Raises LabError if TLS is off."""
         if not self._uses_tls:
             raise LabError("Nodes of this cluster have no certificates.", "Give it security: both.", USAGE)
         return dict.fromkeys(names, "")
@@ -360,7 +360,7 @@ class SimTarget:
         return read_batches(self._simulation.machine(name).disk, topic_partition)
 
     async def settle(self) -> None:
-        """Return at once: subscribers are told as things happen."""
+        """Return immediately, because events are delivered synchronously."""
 
     # --- topics ---
 
@@ -375,8 +375,8 @@ class SimTarget:
         elif isinstance(event, NodeReady | NodeStarted):
             self._ready[traced.node] = isinstance(event, NodeReady)
 
-    async def _until(self, is_so: Callable[[], bool]) -> None:
-        while not is_so():
+    async def _until(self, condition: Callable[[], bool]) -> None:
+        while not condition():
             self._changed.clear()
             await self._changed.wait()
 
@@ -389,12 +389,12 @@ class SimTarget:
         return all(self._isr_sizes.get(name, (-1, 0))[1] == topic.replication_factor for name in names)
 
     async def _create_topics(self, topics: Sequence[TopicSpec]) -> None:
-        """Create topics. Raises LabError when the controller refuses."""
+        """Create topics. Raises LabError if the controller rejects them."""
         request = create_topics_request(topics, self.node_ids)
-        _raise_refusals((await self._ask_controller("CreateTopics", request)).topics)
+        _raise_topic_errors((await self._call_controller("CreateTopics", request)).topics)
 
-    async def _ask_controller(self, method: str, request: Any) -> Any:
-        """Ask one controller after the other until the active one answers. Raises LabError when it refuses."""
+    async def _call_controller(self, method: str, request: Any) -> Any:
+        """Try each controller until the active one responds. Raises LabError if it rejects the request."""
         lab = self._simulation.machine(LAB).process
         assert lab is not None
         runtime = self._simulation.runtime(lab)
@@ -411,15 +411,15 @@ class SimTarget:
             await asyncio.sleep(_RETRY_S)
 
 
-def _raise_refusals(results: Sequence[controller_pb2.TopicResult]) -> None:
+def _raise_topic_errors(results: Sequence[controller_pb2.TopicResult]) -> None:
     for result in results:
-        # An earlier request whose answer was lost may have created it.
+        # An earlier request whose response was lost may have created it.
         if result.error_code not in (ErrorCode.NONE, ErrorCode.TOPIC_ALREADY_EXISTS):
             why = result.error_message or ErrorCode(result.error_code).name
             raise LabError(f"{result.name}: {why}.", "Change the topic.")
 
 
 def _new_node(config: NodeConfig, runtime: Runtime) -> RunningNode:
-    from fencepost.server.node.node import Node  # here, so that a run of other nodes does not load all of a broker
+    from fencepost.server.node.node import Node  # lazy, so that runs with other node types do not load the broker
 
     return Node(config, runtime)

@@ -12,7 +12,7 @@ from fencepost.protocol.records.header import compute_crc
 
 
 class StoredBatch(Struct, frozen=True, gc=False):
-    """A record batch as it lies on a node's disk."""
+    """A record batch as it is stored on a node's disk."""
 
     base_offset: int
     last_offset: int
@@ -27,21 +27,21 @@ class StoredBatch(Struct, frozen=True, gc=False):
 
     @property
     def values(self) -> tuple[str, ...]:
-        """The record values as text, decoded when asked for: most batches are only compared by their checksums."""
+        """The record values as text, decoded lazily, because most batches are only compared by checksum."""
         return tuple((record.value or b"").decode("utf-8", "replace") for record in self.records)
 
     @property
     def records(self) -> tuple[Record, ...]:
-        """The records, decoded when asked for."""
+        """The records, decoded lazily."""
         return tuple(read_records(self.content))
 
 
 @dataclass(frozen=True, slots=True)
 class StoredReplica:
-    """A replica as it lies on a node's disk: its batches without control batches, oldest first.
+    """A replica as it is stored on a node's disk: its batches, oldest first, without control batches.
 
-    The log claims to begin at `log_start_offset`, its first segment file begins at `head_offset` (-1 without any).
-    `has_gaps`: compaction may have left offsets out.
+    `log_start_offset` is the log's recorded start, and `head_offset` the base offset of its first segment file (-1 if
+    there is none). `has_gaps` means that compaction may have removed offsets.
     """
 
     batches: tuple[StoredBatch, ...] = ()

@@ -11,7 +11,7 @@ from fencepost.lab.spec import TopicSpec
 from fencepost.rpc import controller_pb2
 
 _PASSING = (ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NETWORK_EXCEPTION)
-"""What a controller may answer while another takes over: the call is sent again."""
+"""Retriable errors, which a controller may return during a failover."""
 
 
 def create_topics_request(
@@ -22,7 +22,7 @@ def create_topics_request(
 
 
 def raise_unless_passing(status: controller_pb2.Status) -> None:
-    """Raise LabError when a controller refuses a whole request for a reason that asking again does not change."""
+    """Raise LabError if a controller rejected a whole request with an error that is not retriable."""
     error = ErrorCode(status.error_code)
     if error not in _PASSING:
         cause = f"The controller rejected the request: {error.name} {status.error_message}".rstrip()

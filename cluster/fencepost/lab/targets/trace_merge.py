@@ -74,7 +74,7 @@ class TraceMerge:
         self._has_work.set()
 
     def follow(self, paths: Sequence[Path]) -> None:
-        """Follow other files from their beginnings, in place of those before."""
+        """Replace the followed files, and read the new ones from their start."""
         for file in self._files:
             file.close()
         self._files = [TraceFileReader(path) for path in paths]
@@ -91,7 +91,7 @@ class TraceMerge:
         return bool(self._delayed) or any(file.is_delayed for file in self._files)
 
     def writer_exited(self, path: Path) -> None:
-        """Record that the events are lost which a node's process had not been able to write."""
+        """Record that a node's process has exited, so its unwritten events are lost."""
         for file in self._files:
             if file.path == path and file.is_delayed:
                 self._delayed.add(file)
@@ -103,7 +103,7 @@ class TraceMerge:
         self._task.add_done_callback(lambda _: self._delivered.set())
 
     async def settle(self) -> None:
-        """Return when all events before the call are delivered. Raises what ended the following."""
+        """Wait until all earlier events are delivered. Raises the reader's error, if it failed."""
         before_us = self.now_us()
         while self._delivered_until_us < before_us:
             if self._task is not None and self._task.done():
@@ -113,7 +113,7 @@ class TraceMerge:
             await self._delivered.wait()
 
     async def close(self) -> None:
-        """Deliver what is left and stop following. Raises what ended the following: the trace has holes then."""
+        """Deliver the remaining events and stop. Raises the reader's error, in which case the trace is incomplete."""
         failure: BaseException | None = None
         if self._task is not None:
             self._task.cancel()
@@ -135,7 +135,8 @@ class TraceMerge:
                 await self._has_work.wait()
             self._has_work.clear()
             await asyncio.sleep(pause_s)
-            until_us = self.now_us() - _LAG_US  # before reading: what led to anything older is in the files now
+            # taken before reading, so the causes of all older events are in the files
+            until_us = self.now_us() - _LAG_US
             before = len(self._pending)
             self._read()
             is_busy = self.batches_under_load and len(self._pending) - before > _BUSY_EVENTS_PER_S * pause_s

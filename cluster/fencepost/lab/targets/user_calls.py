@@ -13,7 +13,7 @@ _SALT = b"a salt of a run"
 
 
 def new_password(user: str, mechanism: ScramMechanism, password: str) -> Mapping[str, Any]:
-    """Return a user's new password as AlterUserScramCredentials of the Kafka protocol has it, always the same bytes."""
+    """Return a user's new password as an AlterUserScramCredentials upsertion. The result is deterministic."""
     salted = salted_password(mechanism, password, _SALT, ITERATIONS_MIN)
     given = {"name": user, "mechanism": int(mechanism), "iterations": ITERATIONS_MIN, "salt": _SALT}
     return {**given, "salted_password": salted}
@@ -22,7 +22,7 @@ def new_password(user: str, mechanism: ScramMechanism, password: str) -> Mapping
 def set_users_requests(
     users: Mapping[str, str], keep_existing: bool, new_salt: Callable[[], bytes]
 ) -> Sequence[controller_pb2.AlterUserScramCredentialsRequest]:
-    """Return the requests that give users their passwords: one for each mechanism, as a user changes once in each."""
+    """Return the requests that set users' passwords: one per mechanism, since each may change a user only once."""
     if not users:
         return []
     requests = []

@@ -59,22 +59,18 @@ class LinkedChannel(grpc.aio.Channel):
         self._channel = channel
 
     def unary_unary(self, method: str, *args: Any, **kwargs: Any) -> Any:
-        """Make a callable for one request and one reply."""
         bare = self._channel.unary_unary(method, *args, **kwargs)
         return _SingleRequest(self._table, self._peer, _api(method), bare, is_independent=True)
 
     def unary_stream(self, method: str, *args: Any, **kwargs: Any) -> Any:
-        """Make a callable for one request and a stream of replies."""
         bare = self._channel.unary_stream(method, *args, **kwargs)
         return _SingleRequest(self._table, self._peer, _api(method), bare, is_independent=False)
 
     def stream_unary(self, method: str, *args: Any, **kwargs: Any) -> Any:
-        """Make a callable for a stream of requests and one reply."""
         bare = self._channel.stream_unary(method, *args, **kwargs)
         return _RequestStream(self._table, self._peer, _api(method), bare)
 
     def stream_stream(self, method: str, *args: Any, **kwargs: Any) -> Any:
-        """Make a callable for a stream each way."""
         bare = self._channel.stream_stream(method, *args, **kwargs)
         return _RequestStream(self._table, self._peer, _api(method), bare)
 
@@ -83,7 +79,6 @@ class LinkedChannel(grpc.aio.Channel):
         await self._channel.close(grace)
 
     def get_state(self, try_to_connect: bool = False) -> grpc.ChannelConnectivity:
-        """Return the connectivity state."""
         return self._channel.get_state(try_to_connect)
 
     async def wait_for_state_change(self, last_observed_state: grpc.ChannelConnectivity) -> None:
@@ -91,7 +86,6 @@ class LinkedChannel(grpc.aio.Channel):
         await self._channel.wait_for_state_change(last_observed_state)
 
     async def channel_ready(self) -> None:
-        """Wait until it is connected."""
         await self._channel.channel_ready()
 
     async def __aenter__(self) -> LinkedChannel:
@@ -185,7 +179,6 @@ class HeldCall:
         return bool(self._carried.result().cancel())
 
     def done(self) -> bool:
-        """Whether the call has ended."""
         if not self._carried.done():
             return False
         ended = self._carried.cancelled() or self._carried.exception() is not None

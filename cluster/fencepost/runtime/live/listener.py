@@ -56,19 +56,15 @@ class UnidentifiedConnection(asyncio.Protocol):
             feed(self._inner, data)
 
     def eof_received(self) -> bool | None:
-        """Forward to the wrapped protocol."""
         return _eof(self._inner)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Forward to the wrapped protocol."""
         self._inner.connection_lost(exc)
 
     def pause_writing(self) -> None:
-        """Forward to the wrapped protocol."""
         self._inner.pause_writing()
 
     def resume_writing(self) -> None:
-        """Forward to the wrapped protocol."""
         self._inner.resume_writing()
 
 
@@ -124,11 +120,9 @@ class LinkedTransport(asyncio.Transport):
         self.__dict__.update(write=write, writelines=lambda chunks: write(b"".join(chunks)))
 
     def get_extra_info(self, name: str, default: Any = None) -> Any:
-        """Return information about the socket."""
         return self.bare.get_extra_info(name, default)
 
     def is_closing(self) -> bool:
-        """Whether the connection is about to end."""
         return self.bare.is_closing()
 
     def close(self) -> None:
@@ -141,33 +135,26 @@ class LinkedTransport(asyncio.Transport):
         self.bare.abort()
 
     def is_reading(self) -> bool:
-        """Whether bytes are being received."""
         return self.bare.is_reading()
 
     def pause_reading(self) -> None:
-        """Stop reading from the socket."""
         self.reading_paused = True
         self.bare.pause_reading()
 
     def resume_reading(self) -> None:
-        """Receive again."""
         self.reading_paused = False
         self.bare.resume_reading()
 
     def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
-        """Set when writing pauses."""
         self.bare.set_write_buffer_limits(high, low)
 
     def get_write_buffer_size(self) -> int:
-        """Return how many bytes wait for the socket."""
         return self.bare.get_write_buffer_size()
 
     def can_write_eof(self) -> bool:
-        """Whether the sending half can be closed alone."""
         return self.bare.can_write_eof()
 
     def write_eof(self) -> None:
-        """Close the sending half."""
         self.bare.write_eof()
 
 
@@ -266,9 +253,7 @@ class LinkFilter(asyncio.Protocol):
         self._inner.connection_lost(exc)
 
     def pause_writing(self) -> None:
-        """Forward to the wrapped protocol."""
         self._inner.pause_writing()
 
     def resume_writing(self) -> None:
-        """Forward to the wrapped protocol."""
         self._inner.resume_writing()

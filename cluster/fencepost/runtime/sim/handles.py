@@ -22,7 +22,6 @@ class SimHandle(Struct, eq=False):
         self.arguments = ()
 
     def cancelled(self) -> bool:
-        """Whether it was cancelled."""
         return self.callback is None
 
     def get_context(self) -> Context:

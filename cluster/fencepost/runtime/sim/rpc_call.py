@@ -205,7 +205,6 @@ class SimCall(grpc.aio.Call):
         return self.outcome is not None and self.outcome.code is grpc.StatusCode.CANCELLED
 
     def done(self) -> bool:
-        """Whether it has ended."""
         return self.outcome is not None
 
     def time_remaining(self) -> float | None:
@@ -213,7 +212,6 @@ class SimCall(grpc.aio.Call):
         return None if self.deadline is None else max(0.0, self.deadline - self.loop.time())
 
     def add_done_callback(self, callback: Callable[[Any], None]) -> None:
-        """Call back with this call when it ends."""
         if self.outcome is not None:
             callback(self)
         else:

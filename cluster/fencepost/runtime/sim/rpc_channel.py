@@ -188,7 +188,6 @@ class SimChannel(grpc.aio.Channel):
         self._become(State.SHUTDOWN)
 
     def get_state(self, try_to_connect: bool = False) -> grpc.ChannelConnectivity:
-        """Return the connection's state."""
         if try_to_connect and self._state in (State.IDLE, State.TRANSIENT_FAILURE) and self._may_retry:
             self._connect()
         return self._state
@@ -201,7 +200,6 @@ class SimChannel(grpc.aio.Channel):
             await changed
 
     async def channel_ready(self) -> None:
-        """Return when connected."""
         while (state := self.get_state(try_to_connect=True)) is not State.READY:
             if state is State.TRANSIENT_FAILURE:
                 self._retry_timer = self.network.loop.call_at(self._retry_at, self._connect)

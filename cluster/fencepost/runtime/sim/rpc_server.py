@@ -283,7 +283,6 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         """Do nothing: simulated clients do not wait for initial metadata."""
 
     def set_trailing_metadata(self, trailing_metadata: Any) -> None:
-        """Send this with the status."""
         self._trailing = tuple(trailing_metadata)
 
     def invocation_metadata(self) -> Any:
@@ -295,7 +294,6 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         self._code = code
 
     def set_details(self, details: str) -> None:
-        """Set the details that go with the status."""
         self._details = details
 
     def set_compression(self, compression: grpc.Compression) -> None:
@@ -325,15 +323,12 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         return float("inf") if self._deadline is None else max(0.0, self._deadline - self._loop.time())
 
     def trailing_metadata(self) -> Any:
-        """Return what was set."""
         return grpc.aio.Metadata(*self._trailing)
 
     def code(self) -> grpc.StatusCode:
-        """Return what was set."""
         return self._code
 
     def details(self) -> str:
-        """Return what was set."""
         return self._details
 
     def cancelled(self) -> bool:
@@ -345,7 +340,6 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         return self._outcome is not None or self._is_abandoned
 
     def add_done_callback(self, callback: Callable[[Any], None]) -> None:
-        """Call back when the call has ended."""
         self._callbacks.append(callback)
 
     # --- internals ---

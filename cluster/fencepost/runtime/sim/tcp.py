@@ -58,7 +58,6 @@ class SimTransport(asyncio.Transport):
         self._send(bytes(data))
 
     def writelines(self, list_of_data: Iterable[bytes | bytearray | memoryview[Any]]) -> None:
-        """Send several pieces at once."""
         self.write(b"".join(list_of_data))
 
     def _send(self, data: bytes) -> None:
@@ -98,7 +97,6 @@ class SimTransport(asyncio.Transport):
             self._lane.send(self._ended)
 
     def can_write_eof(self) -> bool:
-        """Streams can be ended in one direction."""
         return True
 
     def _ended(self) -> None:
@@ -154,7 +152,6 @@ class SimTransport(asyncio.Transport):
             protocol.buffer_updated(len(part))
 
     def is_reading(self) -> bool:
-        """Whether the protocol is given what arrives."""
         return self._reading and not self._is_closing
 
     def pause_reading(self) -> None:
@@ -210,11 +207,9 @@ class SimTransport(asyncio.Transport):
             self._server.detach()
 
     def get_protocol(self) -> asyncio.BaseProtocol:
-        """Return the protocol in charge."""
         return self._protocol
 
     def set_protocol(self, protocol: asyncio.BaseProtocol) -> None:
-        """Put another protocol in charge."""
         self._protocol = protocol
         self._buffered = isinstance(protocol, asyncio.BufferedProtocol)
 
@@ -257,11 +252,9 @@ class SimServer(asyncio.AbstractServer):
             self._wake()
 
     def get_loop(self) -> SimLoop:
-        """Return the loop it runs in."""
         return self._network.loop
 
     def is_serving(self) -> bool:
-        """Whether it accepts connections."""
         return self._is_serving
 
     async def start_serving(self) -> None:

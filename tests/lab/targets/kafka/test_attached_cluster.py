@@ -1,4 +1,4 @@
-"""A cluster that others started: what clients and admin calls can do is done, the rest is refused before the run."""
+"""On an external cluster, client and admin operations work, and everything else is rejected before the run."""
 
 import asyncio
 
@@ -46,7 +46,7 @@ def test_a_run_uses_a_cluster_and_leaves_it_as_it_was():
     assert "run-orders" not in topics
 
 
-def test_faults_are_refused_and_so_is_nobody():
+def test_faults_and_unreachable_cluster_are_rejected():
     plan = make_plan(read_document(SCENARIO.replace("reassign: {partition: run-orders-0, to: [b2, b1]}", "kill: b1")))
     with pytest.raises(ScenarioError, match="accepts operator steps only"):
         run_in("kafka", plan, 1, "", bootstrap=NOBODY)

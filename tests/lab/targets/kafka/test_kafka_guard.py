@@ -1,4 +1,4 @@
-"""Nothing of an Apache Kafka outlives the run that started it, however that ended."""
+"""No Apache Kafka process or file outlives its run, however that ends."""
 
 import subprocess
 import sys

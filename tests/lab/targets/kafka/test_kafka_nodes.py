@@ -7,7 +7,7 @@ from fencepost.lab.targets.kafka.node import KafkaNode
 from fencepost.lab.targets.kafka.target import _configs, _features, _layout
 
 
-def test_others_are_sent_to_the_proxies_and_the_node_listens_behind_them(tmp_path):
+def test_node_advertises_proxy_ports_and_listens_behind_them(tmp_path):
     spec = ClusterSpec((BrokerSpec("b1", rack="a"), BrokerSpec("b2")), ("c1",))
     nodes = _layout(spec, tmp_path)
     cluster = KafkaCluster(KafkaDistribution(tmp_path, "java"), tmp_path, nodes=list(nodes.values()))
@@ -31,7 +31,7 @@ def test_a_wiped_disk_keeps_the_identity_that_it_was_formatted_with(tmp_path):
     assert [path.name for path in node.data.iterdir()] == ["meta.properties"]
 
 
-def test_kafka_is_given_what_it_knows_of_a_profile_and_features_as_levels():
+def test_profile_becomes_supported_kafka_configs_and_feature_levels():
     own = {"eligible.leader.replicas.enable": "false", "min.insync.replicas": "2"}
     spec = ClusterSpec((BrokerSpec("b1"),), ("c1",), profile="fast", properties=own)
     configs = _configs(spec)

@@ -1,4 +1,4 @@
-"""The proxies before Apache Kafka's listeners: who speaks, what the rules for links and requests do to it."""
+"""The proxies in front of Apache Kafka's listeners identify peers, and apply link and request rules."""
 
 import asyncio
 import struct
@@ -26,7 +26,7 @@ def request(api, number, client_id):
 
 
 class Broker:
-    """Answers each request with its correlation id, but for one that says it wants no answer, by its number."""
+    """Responds to each request with its correlation ID, except for one whose ID marks it as needing no response."""
 
     async def serve(self, reader, writer):
         self.numbers = []
@@ -42,7 +42,7 @@ class Broker:
 
 
 def talk(story):
-    """Run a story with a proxy before a broker."""
+    """Run a story with a proxy in front of a broker."""
 
     async def main():
         own, front = free_ports(2)
@@ -66,7 +66,7 @@ def talk(story):
 
 
 async def ask(reader, writer, api, number, client_id):
-    """Return how many seconds an answer took."""
+    """Return the response time in seconds."""
     began_s = time.monotonic()
     writer.write(request(api, number, client_id))
     assert struct.unpack(">ii", await reader.readexactly(8)) == (4, number)
@@ -103,7 +103,7 @@ def test_only_the_named_link_and_api_are_slow():
     talk(story)
 
 
-def test_a_cut_link_keeps_what_is_sent_until_it_is_mended():
+def test_cut_link_buffers_frames_until_healed():
     async def story(proxy, broker, port):
         reader, writer = await asyncio.open_connection(HOST, port)
         await ask(reader, writer, PRODUCE, 1, "p1")
@@ -130,7 +130,7 @@ def test_what_a_client_sent_before_it_left_arrives():
     talk(story)
 
 
-def test_a_lost_reply_takes_the_connection_with_it():
+def test_lost_response_closes_connection():
     async def story(proxy, broker, port):
         proxy.requests.replace([RequestRule("b1", apis=("Produce",), loses_reply=True, count=1)])
         reader, writer = await asyncio.open_connection(HOST, port)

@@ -1,4 +1,4 @@
-"""What Apache Kafka cannot be asked for is refused before anything is started, with the reason."""
+"""Scenarios that Apache Kafka cannot run are rejected with a reason before anything starts."""
 
 import pytest
 
@@ -26,14 +26,14 @@ def plan(steps="", cluster=""):
         ("", ", legacy: {truncation: high-watermark}", "no legacy switches"),
     ],
 )
-def test_what_cannot_be_had_is_refused_with_its_reason(steps, cluster, reason):
+def test_unsupported_scenario_is_rejected_with_reason(steps, cluster, reason):
     wanted = plan(steps, cluster)
     assert complaints(wanted, "sim") == complaints(wanted, "local") == []
     with pytest.raises(ScenarioError, match=reason):
         run_in("kafka", wanted, 1, "")
 
 
-def test_controllers_that_nothing_is_about_are_one_process():
+def test_controllers_that_no_fault_targets_run_as_one_process():
     assert with_few_controllers(plan("steps: [{id: crash, at: 1s, kill: b1}]")).cluster.controllers == ("c1",)
     for selector in ("c2", "active-controller", "one(controllers)", "nodes"):
         assert len(with_few_controllers(plan(f"steps: [{{id: x, at: 1s, kill: {selector}}}]")).cluster.controllers) == 3

@@ -1,4 +1,4 @@
-"""What admin calls tell becomes the run's trace: only what changed, and never an older epoch."""
+"""The poller turns admin responses into trace events: only changes, and never a stale epoch."""
 
 import asyncio
 from types import SimpleNamespace as Answer
@@ -23,7 +23,7 @@ IDS = {"b1": NodeId(1), "b2": NodeId(2), "c1": NodeId(101)}
 
 
 class Cluster:
-    """Answers as a cluster would that is as its attributes say."""
+    """A fake cluster that responds according to its attributes."""
 
     def __init__(self):
         self.leader, self.epoch, self.isr = 1, 0, (1, 2)
@@ -64,7 +64,7 @@ class Cluster:
         return Answer(groups=[Answer(group_id="g1", topics=[Answer(name="orders", partitions=[part])])])
 
 
-def test_each_look_tells_what_is_new():
+def test_each_poll_emits_only_changes():
     cluster, told = Cluster(), []
     watch = KafkaPoller(
         cluster, {"b1": "b1", "b2": "b2"}, {"c1": "c1"}, IDS,
@@ -102,7 +102,7 @@ def test_each_look_tells_what_is_new():
     for cluster.unanswered in (*ApiKey, None):
         assert look() == [], "a missing response is not an empty result"
 
-    cluster.leader, cluster.epoch = 1, 0  # a broker that has yet to hear of it
+    cluster.leader, cluster.epoch = 1, 0  # a broker with stale metadata
     assert not [event for _, event in look() if isinstance(event, PartitionMetadataApplied)]
     assert watch.partitions[TopicPartition("orders", 0)].leader == 2
 

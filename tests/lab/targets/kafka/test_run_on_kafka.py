@@ -1,4 +1,4 @@
-"""A scenario on Apache Kafka itself: started, broken, healed, read back and judged, and nothing left behind."""
+"""A scenario on Apache Kafka: start, inject faults, heal, read back, check, and clean up."""
 
 import os
 import tempfile
@@ -74,6 +74,6 @@ expect:
 """
 
 
-def test_clients_log_in_and_are_refused_what_is_revoked():
+def test_clients_authenticate_and_revoked_operations_are_denied():
     result = run_in("kafka", make_plan(read_document(SECURED)), 1, "").result
     assert result.verdict == "as-expected", result

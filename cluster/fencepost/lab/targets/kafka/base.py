@@ -21,7 +21,7 @@ from fencepost.lab.targets.trace_merge import TraceMerge
 from fencepost.protocol.wire import ApiKey, Fields
 
 START_S = 180.0
-"""How long a cluster may take until all replicas are in sync; several processes of Java share this machine."""
+"""The timeout for all replicas to be in sync. It is long because several JVMs share this machine."""
 
 _POLL_S = 0.05
 
@@ -62,16 +62,16 @@ class KafkaBackend:
         self._clients: list[ClientTask] = []
 
     def _is_awake(self, name: str) -> bool:
-        """Whether a node can answer, as far as this run knows."""
+        """Whether a node can respond, as far as this run knows."""
         return True
 
-    def _raise_end(self) -> None:
-        """Raise what ended the watching."""
+    def _raise_if_failed(self) -> None:
+        """Raise the error that stopped the poller, if any."""
         if self._watching is not None and self._watching.done():
             self._watching.result()
 
     async def _begin(self) -> None:
-        """Watch; return when all brokers serve and the topics' replicas are in sync."""
+        """Start polling, and wait until all brokers are ready and the topics' replicas are in sync."""
         self._watching = asyncio.create_task(self._watch.run())
         first = [broker.name for broker in self.spec.brokers if not broker.joins_later]
         try:
@@ -82,24 +82,24 @@ class KafkaBackend:
         except TimeoutError:
             waiting = [name for name in first if not self._watch.is_ready(name)]
             what = f"{', '.join(waiting)} did not become ready" if waiting else "the topics' replicas are not in sync"
-            words = self._last_words(waiting)
+            words = self._log_tails(waiting)
             raise LabError(f"After {START_S:g} s {what}.{words}", "Is the machine busy?") from None
 
-    def _last_words(self, names: Sequence[str]) -> str:
-        """Return what nodes logged last, as far as this run can read it."""
+    def _log_tails(self, names: Sequence[str]) -> str:
+        """Return the tail of the nodes' logs, if they are accessible."""
         return ""
 
     async def _end(self) -> None:
-        """End clients and the watching."""
+        """Stop the clients and the poller."""
         for client in self._clients:
             await client.end()
         if self._watching is not None:
             self._watching.cancel()
             await asyncio.gather(self._watching, return_exceptions=True)
 
-    async def _until(self, is_so: Callable[[], bool]) -> None:
-        while not is_so():
-            self._raise_end()
+    async def _until(self, condition: Callable[[], bool]) -> None:
+        while not condition():
+            self._raise_if_failed()
             await asyncio.sleep(_POLL_S)
 
     async def _create_topics(self, broker: str, topics: Sequence[TopicSpec]) -> None:
@@ -125,7 +125,7 @@ class KafkaBackend:
         return all(each is not None and len(each.isr) == topic.replication_factor for each in known)
 
     def spawn_client(self, name: str, main: Callable[[], Coroutine[Any, Any, None]]) -> ClientTask:
-        """Run a client as a task of this process; link rules know it by its Kafka client.id."""
+        """Run a client as a task of this process. Link rules match its Kafka client.id."""
         client = ClientTask(name, main())
         self._clients.append(client)
         return client
@@ -139,11 +139,11 @@ class KafkaBackend:
         self._trace.subscribe(on_event)
 
     def emit(self, node: str, event: TraceEvent) -> None:
-        """Enter an event of a client or of the lab into the trace, now."""
+        """Add a client's or the lab's event to the trace."""
         self._trace.emit(node, event)
 
     async def settle(self) -> None:
-        """Return when subscribers have been told everything that was seen before the call."""
-        self._raise_end()
+        """Wait until subscribers have received every earlier event."""
+        self._raise_if_failed()
         await self._watch.look()
         await self._trace.settle()

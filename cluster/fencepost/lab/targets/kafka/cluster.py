@@ -24,7 +24,7 @@ from fencepost.lab.targets.kafka.node import HOST, KafkaNode
 
 _START_LIMIT_S = 180.0
 _STOP_LIMIT_S = 30.0
-_LOOK_INTERVAL_S = 0.1
+_POLL_INTERVAL_S = 0.1
 
 _CLASSES = "classes.jsa"
 _IDENTITY = "meta.properties"
@@ -40,7 +40,7 @@ SMALL_MACHINE = {
     "group.coordinator.threads": "1",
     "share.coordinator.threads": "1",
 }
-"""What a node needs less of when three of them share one machine; none of it changes an answer."""
+"""Lower resource settings for nodes that share one machine. None of them changes a response."""
 
 
 @dataclass
@@ -50,16 +50,16 @@ class KafkaCluster:
     distribution: KafkaDistribution
     directory: Path
     ports: Sequence[int] = ()
-    """For each node in combined mode the port of its clients, then for each the port of its controller."""
+    """The client port of each combined node, followed by the controller port of each."""
     configs: Mapping[str, str] = field(default_factory=dict)
     """Added to every server.properties."""
     racks: Sequence[str] = ()
     heap_mb: int = 320
     nodes: Sequence[KafkaNode] = ()
     features: Mapping[str, int] = field(default_factory=dict)
-    """Levels of Kafka's features, where another than the release's own is wanted."""
+    """Feature levels that override the release's defaults."""
     is_full_size: bool = False
-    """Give each node the threads and the JVM that Kafka gives a server, as a measurement of its speed needs."""
+    """Use Kafka's production thread counts and JVM options, as benchmarks require."""
 
     def __post_init__(self) -> None:
         count = len(self.ports) // 2
@@ -113,7 +113,7 @@ class KafkaCluster:
             self._await_serving(node)
 
     def _class_options(self, node: KafkaNode) -> list[str]:
-        """Have a node take its classes from an earlier one, or one of the first nodes write them down."""
+        """Return JVM options that use the class archive, or that make one of the first nodes create it."""
         if written := self.distribution.class_options():
             return written
         if self._archiver in (None, node) and "broker" in node.roles:
@@ -122,7 +122,7 @@ class KafkaCluster:
         return []
 
     def _keep_classes(self) -> None:
-        """Let the node that writes its classes down do so, if there are none yet; that takes it a few seconds."""
+        """Let the archiving node write the class archive if there is none yet, which takes a few seconds."""
         if self._archiver is None or self.distribution.classes.exists():
             return
         self.stop_node(self._archiver, timeout_s=_START_LIMIT_S)
@@ -146,18 +146,18 @@ class KafkaCluster:
         return child is not None and child.poll() is not None
 
     def stop_node(self, node: KafkaNode, *, wait: bool = True, timeout_s: float = _STOP_LIMIT_S) -> None:
-        """Stop one node gracefully; it hands over what it leads. One that takes too long is ended at once."""
+        """Stop one node with a controlled shutdown, and kill it after the timeout."""
         try:
             self._signal(node, signal.SIGTERM, wait=wait, limit_s=timeout_s)
         except LabError:
             self.kill_node(node)
 
     def kill_node(self, node: KafkaNode) -> None:
-        """End one node at once."""
+        """Kill one node."""
         self._signal(node, signal.SIGKILL, wait=True)
 
     def stop(self) -> None:
-        """End all nodes: there is no client left that an orderly end would serve."""
+        """Kill all nodes. No client is left that would benefit from a graceful shutdown."""
         self._keep_classes()
         for node in self.nodes:
             self.kill_node(node)
@@ -199,7 +199,7 @@ class KafkaCluster:
             shutil.copytree(node.data, node.directory / _FORMATTED)
 
     def wipe(self, node: KafkaNode) -> None:
-        """Leave of a node's disk what it was formatted with: it comes back empty, with the same identity."""
+        """Reset a node's disk to its formatted state, so that it restarts empty with the same identity."""
         shutil.rmtree(node.data)
         shutil.copytree(node.directory / _FORMATTED, node.data)
 
@@ -222,7 +222,7 @@ class KafkaCluster:
             if self.has_ended(node) or time.monotonic() > limit_s:
                 end = "\n".join(node.log.read_text(errors="replace").splitlines()[-15:])
                 raise LabError(f"Apache Kafka node {node.node_id} did not become ready:\n{end}", f"See {node.log}.")
-            time.sleep(_LOOK_INTERVAL_S)
+            time.sleep(_POLL_INTERVAL_S)
 
     def _signal(self, node: KafkaNode, number: signal.Signals, *, wait: bool, limit_s: float = _STOP_LIMIT_S) -> None:
         pid = self.pid(node)
@@ -233,11 +233,11 @@ class KafkaCluster:
         while wait and self.pid(node) is not None:
             if time.monotonic() > deadline_s:
                 raise LabError(f"Apache Kafka node {node.node_id}, process {pid}, did not exit.", f"See {node.log}.")
-            time.sleep(_LOOK_INTERVAL_S / 5)
+            time.sleep(_POLL_INTERVAL_S / 5)
 
 
 def free_ports(count: int) -> list[int]:
-    """Return ports of loopback that nothing listens on just now."""
+    """Return loopback ports that are currently free."""
     held = [socket.create_server((HOST, 0)) for _ in range(count)]
     ports: list[int] = [each.getsockname()[1] for each in held]
     for each in held:
@@ -246,7 +246,7 @@ def free_ports(count: int) -> list[int]:
 
 
 def _responds(node: KafkaNode) -> bool:
-    """Whether the node answers ApiVersions: it does once it may serve clients."""
+    """Whether the node responds to ApiVersions, which means that it is ready for clients."""
     question = struct.pack(">hhih", 18, 0, 0, -1)
     port = node.port if "broker" in node.roles else node.controller_port
     try:
@@ -258,7 +258,7 @@ def _responds(node: KafkaNode) -> bool:
 
 
 def _kafka_uuid() -> str:
-    """Return a new id as Kafka writes it. One that begins with a dash reads like an option."""
+    """Return a new ID in Kafka's format. It has no leading dash, which would be parsed as an option."""
     while True:
         written = base64.urlsafe_b64encode(uuid.uuid4().bytes).decode().rstrip("=")
         if not written.startswith("-"):

@@ -42,7 +42,7 @@ SERVER_JVM = (
     "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
     "-XX:+ExplicitGCInvokesConcurrent",
 )  # fmt: skip
-"""What kafka-server-start.sh gives a broker."""
+"""The JVM options that kafka-server-start.sh uses."""
 
 
 @dataclass(frozen=True)
@@ -61,20 +61,20 @@ class KafkaDistribution:
 
     @property
     def classes(self) -> Path:
-        """Return the file with the classes that a node loads, ready to run: with it, a node starts in half the time."""
+        """Return the path of the JVM class archive, which halves a node's startup time."""
         java = Path(self.java).resolve()
         parts = (str(self.libraries.resolve()), str(java), str(java.stat().st_mtime_ns))
         return _cache() / f"classes-{hashlib.sha256(' '.join(parts).encode()).hexdigest()[:16]}.jsa"
 
     def class_options(self) -> list[str]:
-        """Return the options that have a JVM take its classes from that file; none while there is no such file."""
+        """Return the JVM options that use the class archive, or none if it does not exist yet."""
         return [IGNORE_UNKNOWN_OPTIONS, f"-XX:SharedArchiveFile={self.classes}"] if self.classes.exists() else []
 
     def command(
         self, main_class: str, *words: str, heap_mb: int = 256, jvm: Sequence[str] = SMALL_JVM,
         options: Sequence[str] = (),
     ) -> list[str]:  # fmt: skip
-        """Return the command that runs one of its classes, in a small JVM unless told otherwise."""
+        """Return the command that runs one of Kafka's classes, by default in a small JVM."""
         return [self.java, f"-Xmx{heap_mb}m", *jvm, *options, "-cp", f"{self.libraries}/*", main_class, *words]
 
 
@@ -83,9 +83,9 @@ def _cache() -> Path:
 
 
 def find_distribution(home: Path | None = None, *, fetch: bool = False) -> KafkaDistribution:
-    """Find Apache Kafka: where it is unpacked, in KAFKA_HOME, or as Maven's artifacts in the cache. Raises LabError.
+    """Find Apache Kafka in `home`, in KAFKA_HOME, or as cached Maven artifacts. Raises LabError.
 
-    With `fetch`, Maven brings the artifacts that are missing.
+    With `fetch`, Maven downloads missing artifacts.
     """
     java = shutil.which("java")
     if java is None:

@@ -100,10 +100,10 @@ class ExternalTarget(KafkaBackend):
             await self._ownership.delete_topics()
         await self._trace.close()
 
-    # --- what it takes a process, a disk or a link for -----------------------------------------------
+    # --- unsupported: process, disk and link faults -------------------------------------------------
 
     def is_running(self, name: str) -> bool:
-        """Whether a node has a process: all have, as far as this run knows."""
+        """Assume that every node is running."""
         return True
 
     def is_paused(self, name: str) -> bool:
@@ -114,53 +114,43 @@ class ExternalTarget(KafkaBackend):
         raise LabError(f"{what} belongs to an external cluster.", "Run without --bootstrap-server.", USAGE)
 
     async def kill(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def stop(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def start_node(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def pause(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def resume(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def power_off(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     async def crash(self, name: str) -> None:
-        """Raise LabError."""
         self._reject(name)
 
     def files(self, name: str) -> NodeFiles:
-        """Raise LabError."""
         self._reject(name)
 
     async def set_node_rules(self, rule_id: str, rules: Sequence[NodeRule]) -> None:
-        """Raise LabError."""
         self._reject(rules[0].node)
 
     async def clear_node_rules(self, rule_id: str) -> None:
         """Do nothing: there are none."""
 
     async def set_link_rule(self, rule_id: str, rules: Sequence[LinkRule]) -> None:
-        """Raise LabError."""
         self._reject(rules[0].target)
 
     async def clear_link_rule(self, rule_id: str) -> None:
         """Do nothing: there are none."""
 
     async def read_replica(self, name: str, topic_partition: TopicPartition) -> StoredReplica:
-        """Return nothing: its disk is elsewhere."""
+        """Return an empty replica, because the disk is not accessible."""
         return StoredReplica()
 
 
@@ -179,7 +169,7 @@ async def find_brokers(bootstrap: str, security: ClientSecurity) -> Mapping[int,
 
 
 def attached_spec(spec: ClusterSpec, addresses: Mapping[int, str]) -> ClusterSpec:
-    """Return what a scenario wants with the brokers that there are. Raises LabError when these are too few."""
+    """Adapt a scenario's cluster to the existing brokers. Raises LabError if there are too few."""
     if len(addresses) < len(spec.brokers):
         cause = f"That cluster has {len(addresses)} brokers, and the scenario needs {len(spec.brokers)}."
         raise LabError(cause, "Change cluster/brokers with --set.", USAGE)

@@ -24,15 +24,15 @@ log4j.appender.OUT.layout.ConversionPattern=%d{ISO8601} %p %m (%c)%n
 """The same for releases before 4.0."""
 
 LOGIN_LISTENER = "LOGIN"
-"""The name of the listener for clients that log in, by which configs are about it."""
+"""The name of the SASL listener, which prefixes its configs."""
 
 
 @dataclass(frozen=True)
 class KafkaNode:
-    """One process that is a broker, a controller or both, and the directory that holds all there is of it.
+    """One broker, controller or combined process, and the directory with all its files.
 
-    The fronts are the ports that others are told: something may stand before the node's own. With a `login_port` a
-    broker has a second listener, for clients that log in.
+    The front ports are the advertised ones, which may belong to a proxy. With a `login_port`, a broker has a second
+    listener for SASL clients.
     """
 
     node_id: int
@@ -68,7 +68,7 @@ class KafkaNode:
 
     @property
     def log(self) -> Path:
-        """Return the file with what its process prints."""
+        """Return the file with its process's output."""
         return self.directory / "server.log"
 
     @property

@@ -30,12 +30,12 @@ from fencepost.lab.client.kafka_client import KafkaClient, NoResponse
 from fencepost.protocol.wire import ApiKey, Fields
 
 INTERVAL_S = 0.1
-"""How often everything is looked at."""
+"""The polling interval."""
 
 _PARTITIONS_MAX = 2000
 _LATEST = -1
 _CLIENT, _DEBUGGER = -1, -2
-"""Who asks for the end of a log: a client is told the leader's high watermark, a debugger any replica's own end."""
+"""Replica IDs for ListOffsets: a client gets the leader's high watermark, a debugger any replica's log end offset."""
 
 QUORUM_REQUEST = {"topics": [{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}]}
 
@@ -63,7 +63,7 @@ class PollScope:
 
 @dataclass(frozen=True, slots=True)
 class _Replica:
-    """A replica as it was seen last."""
+    """The last observed state of a replica."""
 
     role: str
     leader_epoch: int
@@ -72,10 +72,10 @@ class _Replica:
 
 
 class KafkaPoller:
-    """Looks at one cluster. `brokers` and `controllers` are addresses by name; `is_awake` says which are up.
+    """Polls one cluster. `brokers` and `controllers` are addresses by name; `is_awake` reports which are up.
 
-    `node_ids` are the cluster's own, `trace_ids` the IDs of the same nodes in the trace. Where controllers cannot
-    be reached, brokers are asked about the quorum.
+    `node_ids` are the cluster's own IDs, and `trace_ids` those of the same nodes in the trace. If controllers are
+    unreachable, the quorum is described through the brokers.
     """
 
     def __init__(
@@ -113,13 +113,13 @@ class KafkaPoller:
         self._committed: dict[tuple[str, TopicPartition], int] = {}
 
     async def run(self) -> None:
-        """Look until cancelled."""
+        """Poll until cancelled."""
         while True:
             await self.look()
             await asyncio.sleep(INTERVAL_S)
 
     def forget(self, name: str) -> None:
-        """Take a process for gone: what it says next is a new one's."""
+        """Discard the state of a process that has ended. Later responses come from a new one."""
         self._ready.pop(name, None)
         self._listed_by.pop(name, None)  # after a restart, it may lack topics that still exist
         if self._controller[1] == name:
@@ -128,11 +128,11 @@ class KafkaPoller:
             self._replicas[key] = replace(self._replicas[key], role="offline")
 
     def is_ready(self, name: str) -> bool:
-        """Whether a broker serves clients, by its own word."""
+        """Whether a broker has reported that it serves clients."""
         return name in self._ready
 
     async def look(self) -> None:
-        """Look once."""
+        """Poll once."""
         followed = await self._poll_quorum()
         awake = [name for name in self._brokers if self._is_awake(name)]
         if not awake:
@@ -153,7 +153,7 @@ class KafkaPoller:
     # --- the quorum --------------------------------------------------------------------------------
 
     async def _poll_quorum(self) -> Mapping[str, int]:
-        """Note who is the active controller. Return how far it knows each node to have followed the metadata."""
+        """Record the active controller, and return each node's metadata offset as known to it."""
         asked = self._controllers or self._brokers
         awake = [name for name in asked if self._is_awake(name)]
         responses = await asyncio.gather(
@@ -165,7 +165,7 @@ class KafkaPoller:
             if part is None or part.error_code != ErrorCode.NONE:
                 continue
             if self._controllers and self._name(part.leader_id) != name:
-                continue  # only the leader itself knows that it is one still
+                continue  # only the leader itself can confirm that it still leads
             if newest is None or part.leader_epoch > newest.leader_epoch:
                 newest = part
         if newest is None:
@@ -181,7 +181,7 @@ class KafkaPoller:
         return self._names.get(NodeId(int(number)), str(number))
 
     def _trace_id(self, number: int) -> int:
-        """Return the id by which the trace knows a node."""
+        """Return a node's ID in the trace."""
         return int(self._trace_ids.get(self._name(number), number))
 
     def _trace_id_list(self, numbers: Sequence[int] | None) -> tuple[int, ...]:
@@ -249,7 +249,7 @@ class KafkaPoller:
     # --- groups ------------------------------------------------------------------------------------
 
     def on_joined(self, group: str, generation: int) -> None:
-        """Take note of a generation that a member was told."""
+        """Record a generation that a member received in a JoinGroup response."""
         self._generations[group] = max(generation, self._generations.get(group, -1))
 
     async def _poll_groups(self, coordinator: str) -> None:
@@ -299,7 +299,7 @@ class KafkaPoller:
             self._emit(name, NodeReady(0))
         own = int(self._trace_ids[name])
         mine = [
-            key for key, known in self.partitions.items() if own in known.replicas and self._is_asked_for(name, key)
+            key for key, known in self.partitions.items() if own in known.replicas and self._needs_end_offset(name, key)
         ]
         led = [key for key in mine if self.partitions[key].leader == own]
         deletions = len(self._deleted_ids)  # a concurrent poll may notice one meanwhile
@@ -309,8 +309,8 @@ class KafkaPoller:
             for key, end in ends.items():
                 self._note_replica(name, key, end, committed.get(key))
 
-    def _is_asked_for(self, name: str, key: TopicPartition) -> bool:
-        """Whether to ask for the end of a replica; of internal topics, which have many, only the role matters."""
+    def _needs_end_offset(self, name: str, key: TopicPartition) -> bool:
+        """Whether to request a replica's end offset. For the many internal partitions, only the role matters."""
         known, metadata = self._replicas.get((name, key)), self.partitions[key]
         return (
             known is None
@@ -342,7 +342,7 @@ class KafkaPoller:
         metadata = self.partitions[key]
         role = "follower" if high_watermark is None else "leader"
         if role == "follower" and metadata.leader == int(self._trace_ids[name]):
-            return  # it has yet to learn what is committed
+            return  # it has not learned the high watermark yet
         known = self._replicas.get((name, key))
         committed = (known.high_watermark if known else 0) if high_watermark is None else high_watermark
         now = self._replicas[name, key] = _Replica(role, metadata.leader_epoch, max(end, committed), committed)

@@ -33,7 +33,7 @@ from fencepost.runtime.links import RPC_OF_API
 from fencepost.runtime.live.link_table import ClientConnection, LinkTable
 
 _NODE = re.compile(r"(?:broker|controller|raft-client|node)-(\d+)(?:-.*)?|(\d+)")
-"""Client ids of Kafka's nodes: of fetchers, of Raft, of markers of transactions; a plain number asks controllers."""
+"""Client IDs of Kafka's nodes: fetchers, Raft, transaction markers, and a plain number for controller requests."""
 
 _RAFT = ("Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "Fetch", "FetchSnapshot")
 _FRAME_BYTES_MAX = 104_857_600
@@ -44,7 +44,7 @@ _FRAMES_HELD_MAX = 1000
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """One listener of a node: where it listens itself, and where everybody else is sent."""
+    """One listener of a node: its own address, and the advertised address of its proxy."""
 
     node: str
     host: str
@@ -54,7 +54,7 @@ class Listener:
 
 
 class KafkaProxy:
-    """Stands before one listener. `nodes` has the names of Kafka's nodes by their ids."""
+    """The proxy for one listener. `nodes` maps the IDs of Kafka's nodes to their names."""
 
     def __init__(
         self, listener: Listener, nodes: Mapping[NodeId, str], links: LinkTable, requests: RequestFaults
@@ -63,7 +63,10 @@ class KafkaProxy:
         self.links = links
         self.requests = requests
         self.on_joined: Callable[[str, int], None] = lambda _group, _generation: None
-        """Called with a group and its generation when a member of the classic protocol is told: admin calls are not."""
+        """Called with the group and generation of each classic JoinGroup response.
+
+        Admin APIs do not report generations.
+        """
 
         self._nodes = nodes
         self._server: asyncio.Server | None = None
@@ -75,7 +78,7 @@ class KafkaProxy:
             self._server = await asyncio.start_server(self._serve, self.listener.host, self.listener.front_port)
 
     async def close(self) -> None:
-        """Refuse connections, and end those that there are."""
+        """Stop listening, and close the open connections."""
         if self._server is not None:
             self._server.close()
             self._server = None
@@ -84,7 +87,7 @@ class KafkaProxy:
         await asyncio.gather(*self._connections, return_exceptions=True)
 
     def peer(self, client_id: str | None) -> tuple[str, bool]:
-        """Return who speaks under a client id, and whether that is a node."""
+        """Return the peer name for a client ID, and whether it is a node."""
         match = _NODE.fullmatch(client_id or "")
         name = None if match is None else self._nodes.get(NodeId(int(match[1] or match[2])))
         return (client_id or "", False) if name is None else (name, True)
@@ -98,7 +101,7 @@ class KafkaProxy:
             inner_reader, inner = await asyncio.open_connection(self.listener.host, self.listener.own_port)
             await _Connection(self, reader, writer, inner_reader, inner).run()
         except (OSError, asyncio.IncompleteReadError, MalformedMessage):
-            pass  # one of the two has left: the other is told by the end of its connection
+            pass  # one side disconnected; the other sees its connection close
         finally:
             del self._connections[task]
             for end in (writer, inner):
@@ -107,7 +110,7 @@ class KafkaProxy:
 
 
 class _Pipe:
-    """Frames on their way to one side, in order; sending does not wait for arrival."""
+    """In-flight frames to one side, in order. Sending does not wait for delivery."""
 
     def __init__(
         self, links: LinkTable, source: str, target: str, writer: asyncio.StreamWriter, connection: ClientConnection
@@ -119,12 +122,12 @@ class _Pipe:
         self._frames: asyncio.Queue[tuple[float, str, bytes] | None] = asyncio.Queue(_FRAMES_HELD_MAX)
 
     async def send(self, api: str, frame: bytes) -> None:
-        """Send a frame; it arrives when the rules let it."""
+        """Queue a frame, to be delivered as the rules allow."""
         if not self._connection.drops_message():
             await self._frames.put((self._links.due_s(*self._ends, api, len(frame)), api, frame))
 
     async def end(self) -> None:
-        """Send nothing more; what was sent arrives all the same."""
+        """Stop sending. Queued frames are still delivered."""
         await self._frames.put(None)
 
     async def deliver(self) -> None:
@@ -141,7 +144,7 @@ class _Pipe:
 
 @dataclass(slots=True)
 class _Request:
-    """A request that has no answer yet."""
+    """A request that awaits its response."""
 
     correlation_id: int
     api: str
@@ -151,7 +154,7 @@ class _Request:
 
 
 class _Connection:
-    """One connection, both ways."""
+    """One proxied connection, in both directions."""
 
     def __init__(
         self,
@@ -167,7 +170,7 @@ class _Connection:
         self._asked: deque[_Request] = deque()
 
     async def run(self) -> None:
-        """Carry frames until one of the two ends the connection."""
+        """Forward frames until either side closes the connection."""
         first = await _read_frame(self._reader)
         name, is_node = self._proxy.peer(_header(first).client_id)
         links, node = self._proxy.links, self._proxy.listener.node
@@ -180,7 +183,7 @@ class _Connection:
                 inward.deliver(),
                 outward.deliver(),
                 _read_all(self._ask(first, inward, None if is_node else name), inward),
-                _read_all(self._answer(outward), outward),
+                _read_all(self._forward_responses(outward), outward),
             )
         ]
         async with cancel_on_exit(*tasks):
@@ -195,13 +198,13 @@ class _Connection:
             api = api_name(header.api_key)
             if client is None:
                 api = "Deliver" if is_controller and api in _RAFT else RPC_OF_API.get(api, api)
-            verdict = None if client is None else await self._judged(client, api)
+            verdict = None if client is None else await self._request_verdict(client, api)
             self._asked.append(_Request(header.correlation_id, api, verdict, _joining(header, frame)))
             await lane.send(api, frame)
             frame = await _read_frame(self._reader)
 
-    async def _judged(self, client: str, api: str) -> RequestVerdict | None:
-        """Return what befalls a client's request, once it may go on."""
+    async def _request_verdict(self, client: str, api: str) -> RequestVerdict | None:
+        """Return the verdict for a client's request, after waiting out any holds."""
         faults = self._proxy.requests
         while faults.active:
             verdict = faults.judge(client, api)
@@ -211,24 +214,24 @@ class _Connection:
             await self._until_healed(verdict.holds)
         return None
 
-    async def _answer(self, lane: _Pipe) -> None:
+    async def _forward_responses(self, lane: _Pipe) -> None:
         while True:
             frame = await _read_frame(self._inner_reader)
             (correlation_id,) = struct.unpack_from(">i", frame, 4)
             asked = self._asked.popleft()
-            while asked.correlation_id != correlation_id:  # a produce with acks=0 has no answer
+            while asked.correlation_id != correlation_id:  # a produce with acks=0 has no response
                 asked = self._asked.popleft()
             if asked.joining is not None:
-                self._tell_generation(asked.joining, frame)
+                self._report_generation(asked.joining, frame)
             if asked.verdict is not None:
                 if asked.verdict.loses_reply:
-                    return  # and the connection with it: replies come in the order of requests
+                    return  # drop the connection too, because responses must stay in request order
                 if asked.verdict.holds_reply:
                     await self._until_healed(asked.verdict.holds_reply)
                 await asyncio.sleep(asked.verdict.reply_delay_ms / 1000)
             await lane.send(asked.api, frame)
 
-    def _tell_generation(self, joining: tuple[str, int], frame: bytes) -> None:
+    def _report_generation(self, joining: tuple[str, int], frame: bytes) -> None:
         group, version = joining
         answer = decode_response(ApiKey.JOIN_GROUP, version, memoryview(frame)[4:])
         if answer.error_code == ErrorCode.NONE:
@@ -241,7 +244,7 @@ class _Connection:
 
 
 async def _read_all(reading: Awaitable[None], lane: _Pipe) -> None:
-    """Read one side until it leaves or speaks no Kafka; what it said before still arrives."""
+    """Read one side until it disconnects or sends an invalid frame. Earlier frames are still delivered."""
     with suppress(OSError, asyncio.IncompleteReadError, MalformedMessage):
         await reading
     await lane.end()

@@ -15,7 +15,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-_LOOK_INTERVAL_S = 0.05
+_POLL_INTERVAL_S = 0.05
 _TIMEOUT_S = 10.0
 _MAIN_CLASS = re.compile(r"[\0 ]kafka\.(Kafka|tools\.StorageTool)[\0 ]")
 
@@ -35,13 +35,13 @@ def processes_of(directory: str) -> list[int]:
 
 
 def end(directory: str) -> None:
-    """End them all and remove their files."""
+    """Kill the cluster's processes and remove its files."""
     deadline_s = time.monotonic() + _TIMEOUT_S
     while (left := processes_of(directory)) and time.monotonic() < deadline_s:
         for pid in left:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
-        time.sleep(_LOOK_INTERVAL_S)
+        time.sleep(_POLL_INTERVAL_S)
     shutil.rmtree(directory, ignore_errors=True)
 
 

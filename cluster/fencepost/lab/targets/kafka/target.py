@@ -47,7 +47,7 @@ _HOST = "127.0.0.1"
 _ELR_CONFIG, _ELR_FEATURE = "eligible.leader.replicas.enable", "eligible.leader.replicas.version"
 _ELR_SINCE = (4, 0)
 _QUORUM_TIMEOUTS = "controller.quorum."
-"""A profile's short timeouts of the quorum are left out: a pause of the JVM is longer."""
+"""A profile's short quorum timeouts are omitted, because JVM pauses exceed them."""
 
 
 class KafkaFiles(NodeDirectory):
@@ -107,7 +107,7 @@ class KafkaTarget(KafkaBackend):
         self._node_rules: dict[str, tuple[RequestRule, ...]] = {}
         self._is_closed = False
 
-    # --- the cluster's life ------------------------------------------------------------------------
+    # --- lifecycle ---------------------------------------------------------------------------------
 
     async def start(self) -> None:
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that fails."""
@@ -120,7 +120,7 @@ class KafkaTarget(KafkaBackend):
         await apply_topology(self)
 
     async def _set_users(self) -> None:
-        """Give the users their passwords. Raises LabError when Apache Kafka refuses."""
+        """Set the users' passwords. Raises LabError if Apache Kafka rejects them."""
         broker = next(iter(self._addresses.values()))
         for mechanism in ScramMechanism if self.spec.users else ():
             given = [new_password(name, mechanism, password) for name, password in self.spec.users.items()]
@@ -142,20 +142,20 @@ class KafkaTarget(KafkaBackend):
         try:
             await asyncio.to_thread(self._cluster.stop)
         finally:
-            await asyncio.to_thread(self._guard.communicate)  # it ends what is left, and removes the files
+            await asyncio.to_thread(self._guard.communicate)  # the reaper kills the rest and removes the files
             for proxies in self._proxies.values():
                 for proxy in proxies:
                     await proxy.close()
         await self._trace.close()
 
-    def _raise_end(self) -> None:
-        """Raise what ended the watching, and LabError when a node has ended that should run."""
-        super()._raise_end()
+    def _raise_if_failed(self) -> None:
+        """Raise the poller's error, or LabError if a node has exited unexpectedly."""
+        super()._raise_if_failed()
         for name, node in self._nodes.items():
             if name not in self._down and self._cluster.has_ended(node):
-                raise LabError(f"Apache Kafka node {name} exited.{self._last_words([name])}", "Its log is shown above.")
+                raise LabError(f"Apache Kafka node {name} exited.{self._log_tails([name])}", "Its log is shown above.")
 
-    def _last_words(self, names: Sequence[str]) -> str:
+    def _log_tails(self, names: Sequence[str]) -> str:
         logs = [self._nodes[name].log for name in names]
         lines = [line for log in logs if log.exists() for line in log.read_text(errors="replace").splitlines()[-10:]]
         return "".join(f"\n{line}" for line in lines)
@@ -188,13 +188,13 @@ class KafkaTarget(KafkaBackend):
             await proxy.close()
 
     async def kill(self, name: str) -> None:
-        """End the process at once: what it wrote stays in the page cache."""
+        """Kill the process. Its writes stay in the page cache."""
         self._must_run(name)
         await asyncio.to_thread(self._cluster.kill_node, self._nodes[name])
         await self._ended(name, "killed")
 
     async def stop(self, name: str) -> None:
-        """Stop it gracefully (controlled shutdown) and wait for its end; by force when that takes too long."""
+        """Stop a node with a controlled shutdown, and kill it if that times out."""
         self._must_run(name)
         if self.is_paused(name):
             raise LabError(f"{name} is paused and cannot stop gracefully.", "Resume it first, or kill it.")
@@ -218,7 +218,7 @@ class KafkaTarget(KafkaBackend):
         self._trace.emit(LAB, NodeFaulted(name, "paused"))
 
     async def resume(self, name: str) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node."""
         if not self.is_paused(name):
             raise LabError(f"{name} is not paused.", "Only a paused node can be resumed.")
         self._signal(name, signal.SIGCONT)
@@ -228,7 +228,7 @@ class KafkaTarget(KafkaBackend):
     def _signal(self, name: str, number: signal.Signals) -> None:
         pid = self._cluster.pid(self._nodes[name])
         if pid is None:
-            raise LabError(f"{name} has exited unexpectedly.{self._last_words([name])}", "Its log is shown above.")
+            raise LabError(f"{name} has exited unexpectedly.{self._log_tails([name])}", "Its log is shown above.")
         os.kill(pid, number)
 
     def _must_run(self, name: str) -> None:
@@ -236,15 +236,15 @@ class KafkaTarget(KafkaBackend):
             raise LabError(f"{name} is not running.", "Start it first.")
 
     async def power_off(self, name: str) -> None:
-        """Refuse: nobody knows what the process has synced."""
+        """Raise LabError: Apache Kafka does not report what it has synced."""
         raise LabError(f"Apache Kafka node {name} does not report what it has synced.", "Kill it.")
 
     async def crash(self, name: str) -> None:
-        """Refuse, for the same reason."""
+        """Raise LabError, as `power_off` does."""
         await self.power_off(name)
 
     def files(self, name: str) -> KafkaFiles:
-        """Return a node's files, for damage to be done to them."""
+        """Return a node's files, for disk faults."""
         return KafkaFiles(self._cluster, self._nodes[name])
 
     # --- rules about requests and links ------------------------------------------------------------
@@ -282,12 +282,12 @@ class KafkaTarget(KafkaBackend):
     # --- clients and the trace ---------------------------------------------------------------------
 
     async def read_replica(self, name: str, topic_partition: TopicPartition) -> StoredReplica:
-        """Read a replica straight from the node's disk: Kafka's files have the form of ours."""
+        """Read a replica directly from the node's disk. Kafka uses the same file format as Fencepost."""
         return read_stored_batches(self._nodes[name].data, topic_partition)
 
 
 def _layout(spec: ClusterSpec, directory: Path) -> dict[str, KafkaNode]:
-    """Return every node with its ports: its own, and those of the proxies before it."""
+    """Return every node with its ports: its own, and those of the proxies in front of it."""
     ports = iter(free_ports(6 * len(spec.node_names)))
     racks = {broker.name: broker.rack for broker in spec.brokers}
     nodes = {}
@@ -313,7 +313,7 @@ def _listeners(name: str, node: KafkaNode) -> list[Listener]:
 
 
 def _configs(spec: ClusterSpec) -> dict[str, str]:
-    """Return what every node is configured with: a profile's values, except for what only Fencepost has."""
+    """Return the configs of every node: the profile's values, without the Fencepost-only ones."""
     profile = {
         name: _at_least(name, value)
         for name, value in PROFILES[spec.profile].items()
@@ -324,7 +324,7 @@ def _configs(spec: ClusterSpec) -> dict[str, str]:
 
 
 def _login_configs(spec: ClusterSpec) -> dict[str, str]:
-    """Return what lets users log in at a listener of their own. Nodes and the lab have the others, without a name."""
+    """Return the configs of the SASL listener. Nodes and the lab use the other listeners, unauthenticated."""
     if not spec.users:
         return {}
     module = "org.apache.kafka.common.security"
@@ -344,7 +344,7 @@ def _login_configs(spec: ClusterSpec) -> dict[str, str]:
 
 
 def _at_least(name: str, value: str) -> str:
-    """Return a value of a profile, or the least that Apache Kafka takes: ours may be shorter in the lab."""
+    """Return a profile's value, raised to Apache Kafka's minimum, which may be higher than Fencepost's."""
     ranges = DEFINITIONS[name].ranges
     return str(max(int(value), ranges[0][0])) if ranges else value
 

@@ -25,9 +25,9 @@ _POLL_S = 0.05
 
 
 class DataDirectory:
-    """An opened and locked directory. The lock goes with the process that holds it, however that ends.
+    """An opened and locked directory. The lock is released when its process ends, for any reason.
 
-    `owner` is the name of the cluster, empty for one that has none.
+    `owner` is the name of the cluster, or empty for an unnamed one.
     """
 
     def __init__(self, path: Path, spec: ClusterSpec, owner: str = "") -> None:
@@ -35,7 +35,7 @@ class DataDirectory:
         self._owner = owner
         try:
             path.mkdir(parents=True, exist_ok=True)
-            self._refuse_strangers()
+            self._reject_foreign_files()
             self._lock = os.open(path / _LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError as error:
             raise self._unusable(error) from error
@@ -60,10 +60,10 @@ class DataDirectory:
         _write(self.path / _FILE, {"cluster_id": self.cluster_id, "name": self._owner, **_shape(spec)})
 
     def close(self) -> None:
-        """Let others use the directory."""
+        """Release the lock."""
         os.close(self._lock)
 
-    def _refuse_strangers(self) -> None:
+    def _reject_foreign_files(self) -> None:
         strangers = sorted(entry.name for entry in self.path.iterdir() if entry.name != _LOCK)
         if strangers and _known(self.path) is None and not _nodes(self.path):
             cause = f"{self.path} is not empty and holds no Fencepost cluster: {', '.join(strangers[:5])}."
@@ -88,11 +88,11 @@ class DataDirectory:
             raise LabError(cause, remedy)
         if found != shape:
             remedy = f"Start it the same way, choose another --data-dir, or remove it: {_purge(owner)}."
-            raise LabError(f"{self.path} holds a cluster with a different topology: {_said(found)}.", remedy)
+            raise LabError(f"{self.path} holds a cluster with a different topology: {_describe_shape(found)}.", remedy)
         return cluster_id
 
     def _id_of_nodes(self, spec: ClusterSpec) -> str:
-        """Return the id that the nodes of a cluster without `cluster.json` know; a fresh one when there are none."""
+        """Recover a missing `cluster.json`'s ID from the nodes, or generate one if there are no nodes."""
         nodes = _nodes(self.path)
         if not nodes:
             return new_cluster_id()
@@ -108,7 +108,7 @@ class DataDirectory:
 
 
 def stored_topology(path: Path) -> ClusterSpec | None:
-    """Return the nodes of the cluster in a directory; None if it holds none, or does not say which."""
+    """Return the topology of the cluster in a directory, or None if there is none or it is unknown."""
     try:
         known = _known(path)
     except OSError:
@@ -120,7 +120,7 @@ def stored_topology(path: Path) -> ClusterSpec | None:
 
 
 def _known(path: Path) -> dict[str, Any] | None:
-    """Return what `cluster.json` says; None when it is missing or damaged."""
+    """Return the content of `cluster.json`, or None if it is missing or corrupt."""
     try:
         found = json.loads((path / _FILE).read_text())
     except (FileNotFoundError, ValueError):
@@ -130,7 +130,7 @@ def _known(path: Path) -> dict[str, Any] | None:
 
 
 def _write(file: Path, content: dict[str, Any]) -> None:
-    """Replace the file as a whole: half of one would have to be recreated."""
+    """Replace the file atomically, because a partial one would have to be rebuilt."""
     fresh = file.with_suffix(".new")
     try:
         fresh.write_text(json.dumps(content, indent=2) + "\n")
@@ -141,7 +141,7 @@ def _write(file: Path, content: dict[str, Any]) -> None:
 
 
 def _nodes(path: Path) -> dict[str, str]:
-    """Return the nodes that have a directory here, each with the id of its cluster; empty where that is not said."""
+    """Return the cluster ID of each node that has a directory here, empty if it is unknown."""
     nodes = {}
     for file in sorted(path.glob(f"*/{IDENTITY_PATH}")):
         lines = file.read_text(errors="replace").splitlines()
@@ -151,10 +151,10 @@ def _nodes(path: Path) -> dict[str, str]:
 
 
 def remove_data(path: Path, owner: str = "", timeout_s: float = 0.0) -> None:
-    """Remove what a cluster that is down has stored; where nothing is, nothing happens.
+    """Delete a stopped cluster's data, if there is any.
 
-    `timeout_s`: how long its supervisor may take to let go, which it does last. Raises LabError when the directory is
-    used by another cluster or belongs to one by now, when it is no cluster's, and when it cannot be removed.
+    `timeout_s` is how long to wait for the lock, which the supervisor releases last. Raises LabError if another cluster
+    uses or now owns the directory, if it is not a cluster's directory, or if it cannot be removed.
     """
     if not path.exists():
         return
@@ -194,7 +194,7 @@ def _remove_own_files(path: Path) -> None:
 
 
 def _owner(path: Path) -> str:
-    """Return the name of the cluster whose data a directory holds; empty where none is said, or none can be read."""
+    """Return the name of the cluster that owns a directory, or an empty string if it is unknown or unreadable."""
     try:
         return str((_known(path) or {}).get("name", ""))
     except OSError:
@@ -221,7 +221,7 @@ def _shape(spec: ClusterSpec) -> dict[str, Any]:
     return {"brokers": brokers, "controllers": list(spec.controllers), "combined": spec.combined}
 
 
-def _said(shape: dict[str, Any]) -> str:
+def _describe_shape(shape: dict[str, Any]) -> str:
     brokers, controllers = len(shape.get("brokers", ())), len(shape.get("controllers", ()))
     how = f"-n {brokers} -c {controllers}"
     return f"{how} --combined" if shape.get("combined") else how

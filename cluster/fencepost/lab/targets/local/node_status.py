@@ -12,7 +12,7 @@ from fencepost.rpc import inspect_pb2
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """The replies of all nodes that answered, by name. It is what `ClusterFacts` asks for."""
+    """The responses of all nodes that responded, by name. Implements `ClusterFacts`."""
 
     spec: ClusterSpec
     replies: Mapping[str, inspect_pb2.DescribeReply]
@@ -34,7 +34,7 @@ class Observation:
         return {name: rack for name, rack in self.spec.racks.items() if name in (*self.spec.node_names, *self.clients)}
 
     def active_controller(self) -> str | None:
-        """The controller that the node with the highest controller epoch believes in, if it answers."""
+        """The active controller according to the node with the highest controller epoch, if it responded."""
         beliefs = [reply for reply in self.replies.values() if reply.active_controller >= 0]
         if not beliefs:
             return None
@@ -60,7 +60,7 @@ class Observation:
         return self.topics().get(topic, 0)
 
     def leader(self, partition: TopicPartition) -> str | None:
-        """The running broker that leads, None when nobody does."""
+        """The running leader, or None."""
         state = self.state(partition)
         name = None if state is None else self._name(state.leader)
         return name if name in self.replies else None
@@ -96,15 +96,15 @@ class Observation:
 
 
 def unready_brokers(observation: Observation) -> list[str]:
-    """Return the brokers that do not accept clients yet: those that do not answer or are fenced."""
+    """Return the brokers that do not accept clients yet, because they are unresponsive or fenced."""
     first = [broker.name for broker in observation.spec.brokers if not broker.joins_later]
     return [name for name in first if name not in observation.replies or observation.replies[name].fenced]
 
 
 def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[str]:
-    """Return the partitions of some topics that lack a leader or a replica in sync, on any broker's view.
+    """Return the partitions of these topics that lack a leader or a full ISR in any broker's view.
 
-    A topic that a broker does not know yet counts by its name.
+    A topic that a broker does not know yet is listed by its name.
     """
     missing: dict[str, None] = {}
     for name in [broker.name for broker in observation.spec.brokers if not broker.joins_later]:
@@ -121,7 +121,7 @@ def unready_partitions(observation: Observation, topics: Sequence[str]) -> list[
 
 
 def leaderless_partitions(observation: Observation) -> list[str]:
-    """Return the partitions that nobody leads, on any broker's view."""
+    """Return the partitions that have no leader in at least one broker's view."""
     views = [observation.replies[name].known for name in observation.brokers if name in observation.replies]
     states = [state for view in views for state in view if state.leader < 0]
     return list(dict.fromkeys(f"{state.topic}-{state.partition}" for state in states))

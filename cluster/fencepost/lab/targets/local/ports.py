@@ -1,7 +1,7 @@
-"""Which ports a local cluster listens on: those that were asked for, or free ones.
+"""Assigns a local cluster's ports: the requested ones, or free ones.
 
-Free ports are taken from below the range from which systems lend ports to outgoing connections: a port within it may
-be free now and lent a moment later. They stay the cluster's while a node is down: another cluster finds them taken.
+Free ports come from below the ephemeral range, in which an outgoing connection could take a port at any moment. They
+stay reserved while a node is down, so that another cluster does not take them.
 """
 
 from __future__ import annotations
@@ -34,12 +34,11 @@ def assign_addresses(
     taken: Sequence[int] = (),
     kafka_host: str = "",
 ) -> Mapping[str, NodeAddress]:
-    """Give every node its ports: brokers' Kafka ports count up from the first, or are free ones when it is 0.
+    """Assign every node's ports. Brokers' Kafka ports count up from the first, or are free ports if that is 0.
 
-    Among free ones, those that brokers had before come first, so that clients find them again. Those that are `taken`
-    are other listeners' of the same cluster. `kafka_host` is where brokers listen for clients, if not on `host`.
-
-    Raises LabError when a port that was asked for is taken, and (usage) when it is none.
+    Among free ports, the brokers' previous ones are preferred, so that clients can reconnect. `taken` are the ports of
+    the cluster's other listeners. `kafka_host` is where brokers listen for clients, if not on `host`. Raises LabError
+    if a requested port is in use, and LabError (usage) if it is invalid.
     """
     _check_range(first_kafka_port, len(spec.brokers))
     rng = random.Random(os.urandom(8))
@@ -72,10 +71,10 @@ def bootstrap_servers(spec: ClusterSpec, addresses: Mapping[str, NodeAddress]) -
 
 
 class HeldPorts:
-    """A cluster's ports, bound beside the nodes that listen on them, so that nobody else is given them.
+    """Reserves a cluster's ports by binding them alongside the nodes that listen on them.
 
-    Linux lets several sockets that all say SO_REUSEADDR bind an address as long as only one listens. Other systems do
-    not: nothing is held there, and a node that restarts may find that its port was given away.
+    Linux lets several sockets with SO_REUSEADDR bind an address as long as only one listens. Other systems do not, so
+    nothing is reserved there, and a restarting node may find its port taken.
     """
 
     def __init__(self, addresses: Mapping[str, NodeAddress]) -> None:
@@ -94,11 +93,11 @@ class HeldPorts:
         held = _socket(host)
         self._sockets.append(held)
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        with suppress(OSError):  # taken since it was assigned: the node that wants to listen says so
+        with suppress(OSError):  # taken since it was assigned; the node reports that when it binds
             held.bind((host, port))
 
     def close(self) -> None:
-        """Let others have them."""
+        """Release the ports."""
         for held in self._sockets:
             held.close()
 
@@ -139,7 +138,7 @@ def _check_port(host: str, port: int, name: str) -> None:
 
 
 def _bind_error(host: str, port: int, *, reuse: bool) -> OSError | None:
-    """Return why nobody can listen there. `reuse`: where only connections that have ended are left, one can."""
+    """Return the error from binding an address, if any. With `reuse`, connections in TIME_WAIT do not block it."""
     with _socket(host) as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, reuse)
         try:

@@ -33,14 +33,14 @@ _OPTIONS = (
     ("grpc.use_local_subchannel_pool", 1),  # two clusters in one process share nothing
 )
 _CALL_S = 2.0
-_RULES_S = 10.0  # a node that has just been started answers when it listens
+_RULES_S = 10.0  # a node that has just started responds only once it listens
 _CONTROLLER_RETRY_S = 0.03
 
-_Reply = TypeVar("_Reply", bound="Any")  # one of the replies, which all have a status
+_Reply = TypeVar("_Reply", bound="Any")  # any response type; all have a status
 
 
 class NodeCalls:
-    """Channels from the lab to all nodes of one cluster, which know it by the `identity` that they have, if any."""
+    """Channels from the lab to all nodes of one cluster, authenticated with their shared `identity`, if any."""
 
     def __init__(
         self, addresses: Mapping[str, NodeAddress], node_ids: Mapping[str, NodeId], identity: str = ""
@@ -57,7 +57,7 @@ class NodeCalls:
         self._names[node_id] = name
 
     async def move(self, name: str, host: str, rpc_port: int) -> None:
-        """Ask a node at another address from now on."""
+        """Switch a node's channel to a new address."""
         before, self._channels[name] = self._channels[name], self._channel(host, rpc_port)
         await before.close()
 
@@ -67,7 +67,7 @@ class NodeCalls:
     async def describe(
         self, name: str, timeout_s: float = _CALL_S, *, brief: bool = False
     ) -> inspect_pb2.DescribeReply | None:
-        """Return what a node knows; None when it does not answer."""
+        """Return a node's state, or None if it does not respond."""
         stub = inspect_pb2_grpc.InspectStub(self._channels[name])
         try:
             return await stub.Describe(inspect_pb2.DescribeRequest(brief=brief), timeout=timeout_s)
@@ -77,14 +77,14 @@ class NodeCalls:
     async def describe_all(
         self, names: Sequence[str], timeout_s: float = _CALL_S, *, brief: bool = False
     ) -> dict[str, inspect_pb2.DescribeReply]:
-        """Return what nodes know, by name; those that do not answer are left out."""
+        """Return the state of each node that responds, by name."""
         replies = await asyncio.gather(*(self.describe(name, timeout_s, brief=brief) for name in names))
         return {name: reply for name, reply in zip(names, replies, strict=True) if reply is not None}
 
     async def set_rules(
         self, name: str, links: Sequence[LinkRule], node: Sequence[NodeRule] = (), timeout_s: float = _RULES_S
     ) -> bool:
-        """Activate rules in one node's process, in place of all that were. Returns whether it answered."""
+        """Replace all rules in one node's process. Returns whether it responded."""
         stub = lab_pb2_grpc.LabStub(self._channels[name])
         request = lab_pb2.SetLinkRulesRequest(rules=[rule_to_message(rule) for rule in links])
         try:
@@ -115,22 +115,22 @@ class NodeCalls:
         return True
 
     async def lose_power(self, name: str) -> None:
-        """Have a process note what it synced and end. It does not answer: whether it ended, its parent knows."""
+        """Make a process record its synced sizes and exit. There is no response; the launcher reports the exit."""
         stub = lab_pb2_grpc.LabStub(self._channels[name])
         with suppress(grpc.aio.AioRpcError):
             await stub.LosePower(lab_pb2.LosePowerRequest(), timeout=_RULES_S, wait_for_ready=True)
 
     async def create_topics(self, names: Sequence[str], topics: Sequence[TopicSpec], timeout_s: float) -> None:
-        """Have the active controller create topics. Raises LabError when it refuses or nobody is active."""
+        """Create topics through the active controller. Raises LabError if there is none or it rejects the request."""
         request = create_topics_request(topics, self._node_ids)
 
         async def create(stub: controller_pb2_grpc.ControllerAsyncStub) -> controller_pb2.CreateTopicsReply:
             return await stub.CreateTopics(request, timeout=_CALL_S)
 
-        _raise_refusals((await self._on_active(names, create, timeout_s)).topics)
+        _raise_topic_errors((await self._on_active(names, create, timeout_s)).topics)
 
     async def delete_topics(self, names: Sequence[str], topics: Sequence[str], timeout_s: float) -> None:
-        """Have the active controller delete topics. Raises LabError when it refuses or nobody is active."""
+        """Delete topics through the active controller. Raises LabError if there is none or it rejects the request."""
         request = controller_pb2.DeleteTopicsRequest(
             topics=[controller_pb2.DeleteTopic(name=topic) for topic in topics]
         )
@@ -138,14 +138,14 @@ class NodeCalls:
         async def delete(stub: controller_pb2_grpc.ControllerAsyncStub) -> controller_pb2.DeleteTopicsReply:
             return await stub.DeleteTopics(request, timeout=_CALL_S)
 
-        _raise_refusals((await self._on_active(names, delete, timeout_s)).topics)
+        _raise_topic_errors((await self._on_active(names, delete, timeout_s)).topics)
 
     async def set_users(
         self, names: Sequence[str], users: Mapping[str, str], keep_existing: bool, timeout_s: float
     ) -> None:
-        """Have the active controller keep the passwords of users. Raises LabError when nobody is active.
+        """Set users' passwords through the active controller. Raises LabError if there is none.
 
-        `keep_existing`: a user that has a password keeps it.
+        With `keep_existing`, a user that already has a password keeps it.
         """
         for request in set_users_requests(users, keep_existing, lambda: os.urandom(16)):
 
@@ -170,7 +170,7 @@ class NodeCalls:
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + timeout_s
         while loop.time() < deadline_s:
-            for name in await self._believed_active(names):
+            for name in await self._controller_candidates(names):
                 stub = controller_pb2_grpc.ControllerStub(self._channels[name])
                 try:
                     reply = await call(stub)
@@ -183,8 +183,8 @@ class NodeCalls:
         cause = f"No controller was active within {timeout_s:g} s."
         raise ClusterStateError(cause, "Heal the faults that break the controller quorum: `fencepost faults`.")
 
-    async def _believed_active(self, names: Sequence[str]) -> list[str]:
-        """Return who is thought to be the active controller; the belief of the highest epoch comes first."""
+    async def _controller_candidates(self, names: Sequence[str]) -> list[str]:
+        """Return the controllers that nodes consider active, highest epoch first."""
         replies = await self.describe_all(names, brief=True)
         beliefs = sorted(replies.values(), key=lambda reply: reply.controller_epoch, reverse=True)
         found = [self._names[NodeId(reply.active_controller)] for reply in beliefs if reply.active_controller >= 0]
@@ -199,7 +199,7 @@ class TooFewBrokers(ClusterStateError):
     """A topic needs more replicas than there are usable brokers."""
 
 
-def _raise_refusals(results: Sequence[controller_pb2.TopicResult]) -> None:
+def _raise_topic_errors(results: Sequence[controller_pb2.TopicResult]) -> None:
     remedies = {
         ErrorCode.TOPIC_ALREADY_EXISTS: "Look at it with `fencepost topic describe`.",
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION: "`fencepost topic ls` lists the topics.",

@@ -18,7 +18,7 @@ _log = logging.getLogger(__name__)
 
 
 class StandaloneController:
-    """A node with the users of its cluster, by name and password. `identity` is the file by which nodes know it."""
+    """A node with the users of its cluster, by name and password. `identity` is the file with the nodes' shared key."""
 
     def __init__(self, config: NodeConfig, runtime: Runtime, *, users: Mapping[str, str], identity: str) -> None:
         self._node = Node(config, runtime)
@@ -38,7 +38,7 @@ class StandaloneController:
             await asyncio.wait([telling])
 
     async def _tell(self) -> None:
-        """Tell the active controller of the users, as soon as there is one."""
+        """Send the users to the active controller as soon as there is one."""
         ids = {str(voter.node_id): voter.node_id for voter in self._voters}
         addresses = {str(voter.node_id): NodeAddress(voter.host, voter.rpc_port) for voter in self._voters}
         calls = NodeCalls(addresses, ids, self._identity)

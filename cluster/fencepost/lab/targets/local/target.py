@@ -52,10 +52,10 @@ from fencepost.runtime.live.zygote_start import NODE, StartedZygote, start_zygot
 from fencepost.runtime.node_rules import NodeRule
 
 START_S = 60.0
-"""How long a cluster may take until it accepts acks=all."""
+"""The timeout for a starting cluster to accept acks=all writes."""
 
 _CONTROLLER_S = 15.0  # longer than any election takes: without a controller by then there is no quorum
-_DESCRIBE_S = 5.0  # on a busy machine a late response must not pass for a node that is not ready
+_DESCRIBE_S = 5.0  # so that a slow response on a busy machine is not mistaken for an unready node
 _POLL_S = 0.015
 _STOP_S = 20.0  # a controlled shutdown that takes longer is ended by force
 _STOP_ALL_S = 5.0
@@ -200,7 +200,7 @@ class LocalTarget:
                 await self._rules.clear()  # a node that is cut off could not shut down gracefully
         brokers = [broker.name for broker in self.spec.brokers if self.is_running(broker.name)]
         self._expected.update(dict.fromkeys(brokers))
-        for name in brokers if self.kind == "local" else ():  # an image may be older, and die of the signal
+        for name in brokers if self.kind == "local" else ():  # an older image may not handle the signal
             await self._launcher.signal(name, signal.SIGUSR1)
         await self._stop_together(brokers)
         voters = [name for name in self.spec.controllers if self.is_running(name)]
@@ -221,7 +221,7 @@ class LocalTarget:
             voters_running = sum(self.is_running(name) for name in self.spec.controllers)
             if left_s <= 0 or 2 * voters_running <= len(self.spec.controllers):
                 for name in filter(self.is_running, ending):
-                    await self._launcher.signal(name, signal.SIGTERM)  # again: do not wait for a hand-over
+                    await self._launcher.signal(name, signal.SIGTERM)  # a second signal skips the leadership transfer
                 break
             waiting = [task for task in ending.values() if not task.done()]
             await asyncio.wait(waiting, timeout=left_s, return_when=asyncio.FIRST_COMPLETED)
@@ -272,7 +272,7 @@ class LocalTarget:
         return self._configs[name].roles
 
     def pid(self, name: str) -> int | None:
-        """Return the process id of a node that runs."""
+        """Return the process ID of a running node."""
         return self._launcher.pid(name)
 
     def directory(self, name: str) -> Path:
@@ -336,7 +336,7 @@ class LocalTarget:
     # --- faults of machines ------------------------------------------------------------------------
 
     async def kill(self, name: str) -> None:
-        """End the process at once: what it wrote stays in the page cache."""
+        """Kill the process. Its writes stay in the page cache."""
         await self._collector.collect(name)
         self._must_run(name)
         self._expected[name] = None
@@ -345,7 +345,7 @@ class LocalTarget:
         self._ended(name, "killed")
 
     async def stop(self, name: str) -> None:
-        """Stop it gracefully and wait for its end; by force when that takes too long."""
+        """Stop a node gracefully, and kill it if that times out."""
         await self._collector.collect(name)
         self._must_run(name)
         if name in self.paused:
@@ -390,14 +390,14 @@ class LocalTarget:
             self._trace.emit(LAB, NodeFaulted(name, "powered-off"))
 
     async def crash(self, name: str) -> None:
-        """End the process at once, so that `files` knows what it had synced. Raises LabError when it hangs."""
+        """Kill the process so that `files` can report what it had synced. Raises LabError if it hangs."""
         await self._crash(name, "killed")
 
     async def _crash(self, name: str, state: str) -> None:
         await self._collector.collect(name)
         self._must_run(name)
         if name in self.paused:
-            await self.resume(name)  # it has to write its note
+            await self.resume(name)  # it must run to record its synced sizes
         self._expected[name] = None
         await self._calls.lose_power(name)
         try:
@@ -454,7 +454,7 @@ class LocalTarget:
     # --- clients and the trace ---------------------------------------------------------------------
 
     def spawn_client(self, name: str, main: Callable[[], Coroutine[Any, Any, None]]) -> ClientTask:
-        """Run a client as a task of this process; link rules know it by its Kafka client.id."""
+        """Run a client as a task of this process. Link rules match its Kafka client.id."""
         client = ClientTask(name, main())
         self._clients.append(client)
         return client
