@@ -1,8 +1,8 @@
-"""`make bench`: Fencepost beside Apache Kafka, then the simulator, as tables for docs/performance.md. Not part of CI.
+"""`make bench`: compares Fencepost with Apache Kafka and times the simulator, for docs/performance.md. Not part of CI.
 
-The state of the machine decides absolute figures (cold pages and one busy core halve them). The two clusters are
-therefore measured in turn, pages are touched first, and the ratio of the medians is what counts. Kafka is measured
-twice: new JVMs in their first minute, as a test or a laptop meets them, and the same JVMs after five minutes of load.
+Absolute figures depend on the machine's state (cold pages and one busy core halve them). The two clusters are
+therefore measured alternately, pages are touched first, and the result is the ratio of the medians. Kafka is measured
+twice: new JVMs in their first minute, as in a test or on a laptop, and the same JVMs after five minutes of load.
 
 `--rows TEXT...` runs only the Kafka comparison, and only the rows whose names contain one of the texts.
 """
@@ -45,7 +45,7 @@ PACKAGE_SHARE_MIN = 0.02
 
 @dataclass(frozen=True)
 class Row:
-    """One or several figures that one measurement gives."""
+    """A measurement and the names of the figures that it returns."""
 
     figures: tuple[str, ...]
     measure: Callable[[Peer, str], tuple[float, ...]]
@@ -73,14 +73,14 @@ ROWS = (
 
 
 class Comparison:
-    """What was measured of two clusters, and its table."""
+    """The measurements of two clusters."""
 
     def __init__(self) -> None:
         self._seen: dict[str, tuple[list[float], list[float]]] = {}
         self._times: set[str] = set()
 
     def add(self, figure: str, ours: float, theirs: float, *, is_time: bool) -> None:
-        """Remember one pair of figures."""
+        """Record one pair of figures."""
         kept = self._seen.setdefault(figure, ([], []))
         kept[0].append(ours)
         kept[1].append(theirs)
@@ -88,7 +88,7 @@ class Comparison:
             self._times.add(figure)
 
     def measure(self, peers: tuple[Peer, Peer], rows: Sequence[Row], prefix: str) -> None:
-        """Measure every row once, the two clusters in turn."""
+        """Measure every row once, alternating between the clusters."""
         for number, row in enumerate(rows):
             topic = f"{prefix}-{number}"
             ours, theirs = (_measured(row, peer, topic) for peer in peers)
@@ -172,7 +172,7 @@ def _measured(row: Row, peer: Peer, topic: str) -> tuple[float, ...]:
 
 
 def _warm_up(peer: Peer, rows: Sequence[Row], duration_s: float) -> None:
-    """Load a cluster with everything that is measured, so that its JVMs have compiled what they need."""
+    """Run every workload against a cluster, to warm up the JIT compilers of its JVMs."""
     begun = time.perf_counter()
     rounds = 0
     while time.perf_counter() - begun < duration_s:

@@ -1,7 +1,7 @@
-"""The clusters that a benchmark compares: Fencepost's processes, and Apache Kafka's as they are shipped.
+"""The clusters that the benchmarks compare: Fencepost and an unmodified Apache Kafka.
 
-Both have three nodes that are broker and controller, their defaults for everything else, and are measured in turn.
-Only ratios taken in one run mean anything.
+Both have three combined nodes and otherwise default configs, and are measured alternately.
+Only ratios from the same run are meaningful.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ FENCEPOST = str(Path(sys.executable).with_name("fencepost"))
 NODES = 3
 PARTITIONS = 3
 KAFKA_HEAP_MB = 1024
-"""What kafka-server-start.sh gives a broker."""
+"""The default heap size of kafka-server-start.sh."""
 
 
 @dataclass(frozen=True)
@@ -80,8 +80,8 @@ def create_topic(peer: Peer, topic: str, partitions: int = PARTITIONS) -> None:
 
 
 def delete_topic(peer: Peer, topic: str) -> None:
-    """Free the disk that a measurement filled."""
-    admin = AdminClient({"bootstrap.servers": peer.bootstrap})  # must outlive the answer
+    """Delete a topic, to free the disk space that a measurement used."""
+    admin = AdminClient({"bootstrap.servers": peer.bootstrap})  # must stay alive until the response arrives
     admin.delete_topics([topic])[topic].result(30)
 
 

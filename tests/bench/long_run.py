@@ -1,4 +1,4 @@
-"""What a cluster with `--http` costs early and late in a long run under load. Not part of CI.
+"""Measures the cost of a cluster with `--http` early and late in a long run under load. Not part of CI.
 
     python -m tests.bench.long_run                                                  5 and 30 minutes
     python -m tests.bench.long_run --early 40 --late 120 --trace-limit 3MB --retention-mb 2 --samples 5

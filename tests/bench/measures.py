@@ -1,4 +1,4 @@
-"""What is measured of a cluster: throughput, latency, the first answer, memory and processor time.
+"""Cluster measurements: throughput, latency, time to the first response, memory and CPU time.
 
 The client is librdkafka, the same for both clusters. A throughput is measured for a fixed time, not for a fixed
 number of records: a slow cluster costs no more time than a fast one, and a JVM can be measured in its first minute.
@@ -19,12 +19,12 @@ from tests.clients.java_tools import JavaTools
 MEASURED_S = 4.0
 RECORDS_AT_ONCE = 1000
 READ_BYTES = 64_000_000
-"""What a consumer reads, as often as the time permits: half of its topic."""
+"""The bytes that a consumer reads in each round: half of its topic."""
 
 
 @dataclass(frozen=True)
 class Load:
-    """One setting of a producer."""
+    """A producer configuration to measure."""
 
     name: str
     record_bytes: int
@@ -33,7 +33,7 @@ class Load:
 
 
 class DeliveryFailed(Exception):
-    """A benchmark lost records, so its figure means nothing."""
+    """A benchmark lost records, so its result is invalid."""
 
 
 def _refuse_errors(error: KafkaError | None, message: Message) -> None:
@@ -51,7 +51,7 @@ def _producer(peer: Peer, load: Load, linger_ms: int) -> Producer:
             "batch.num.messages": 1_000_000,
             "linger.ms": linger_ms,
             "queue.buffering.max.messages": 1_000_000,
-            "queue.buffering.max.kbytes": 32_768,  # what is still queued at the end is waited for
+            "queue.buffering.max.kbytes": 32_768,  # limits the final flush
             "delivery.report.only.error": True,
         }
     )
@@ -61,7 +61,7 @@ def produced_mb_per_s(peer: Peer, topic: str, load: Load) -> float:
     """Produce with acks=all over all partitions; return MB/s until everything is acknowledged."""
     producer = _producer(peer, load, linger_ms=5)
     producer.list_topics(topic, timeout=10)
-    # Handed over one by one, small records would measure how fast Python calls the client.
+    # Producing small records one by one would measure Python's call overhead.
     records = [{"value": b"x" * load.record_bytes} for _ in range(RECORDS_AT_ONCE)]
     begun = time.perf_counter()
     sent = turn = 0
@@ -101,9 +101,9 @@ def answered_ms(peer: Peer, topic: str) -> list[float]:
 
 
 def consumed_mb_per_s(peer: Peer, topic: str) -> float:
-    """Read a topic of 1 KiB records from the beginning, as often as the time permits; return MB/s.
+    """Read a topic of 1 KiB records from the beginning, repeatedly for a fixed time; return MB/s.
 
-    The topic is twice as long as what is read: at the end of a partition a consumer waits for more.
+    Only the first half is read, because a fetch at the end of a partition waits for more data.
     """
     producer = _producer(peer, Load("", 1024, 1_000_000), linger_ms=5)
     records = READ_BYTES // 1024
@@ -149,7 +149,7 @@ def first_answer(peer: Peer) -> None:
 
 
 def resident_mb(peer: Peer) -> float:
-    """Sum the proportional set size of all its processes: memory that forks share is counted once."""
+    """Sum the proportional set size of the cluster's processes, so that shared memory is counted once."""
     total_kib = 0
     for pid in peer.pids:
         rollup = Path(f"/proc/{pid}/smaps_rollup").read_text()
@@ -158,7 +158,7 @@ def resident_mb(peer: Peer) -> float:
 
 
 def processor_s(peer: Peer) -> float:
-    """Return the processor seconds, user and system, that its processes have used so far."""
+    """Return the CPU seconds, user and system, that the cluster's processes have used so far."""
     ticks = 0
     for pid in peer.pids:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()

@@ -18,12 +18,12 @@ from tests.bench.simulator import simulate_steady_load
 SAMPLE_EVERY_S = 0.001
 
 SPLIT_PACKAGES = ("fencepost.analysis", "fencepost.protocol", "fencepost.runtime", "fencepost.server")
-"""Packages whose parts are told apart."""
+"""Packages that are reported by subpackage."""
 
 
 @contextmanager
 def sampled_packages() -> Iterator[Counter[str]]:
-    """Count in which package the main thread is while the block runs, each millisecond of processor time."""
+    """Sample the main thread's current package once per millisecond of CPU time while the block runs."""
     counts: Counter[str] = Counter()
 
     def sample(_: int, frame: FrameType | None) -> None:
@@ -40,7 +40,7 @@ def sampled_packages() -> Iterator[Counter[str]]:
 
 
 def package_of(module: str) -> str:
-    """Return the package of a module: a package of ours, or a library's name."""
+    """Return a module's Fencepost package, or the name of its library."""
     parts = module.split(".")
     if parts[0] != "fencepost":
         return parts[0]
@@ -49,7 +49,7 @@ def package_of(module: str) -> str:
 
 
 def main() -> None:
-    """Sample and print; the first run, which loads what is loaded late, does not count."""
+    """Profile and print. The first run triggers lazy imports and is not sampled."""
     logging.disable(logging.CRITICAL)
     simulate_steady_load()
     with sampled_packages() as counts:

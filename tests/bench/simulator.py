@@ -1,7 +1,7 @@
-"""How fast the simulator alone runs: 3 brokers, 3 controllers, 100 records/s produced and consumed, nobody listening.
+"""Measures the simulator alone: 3 brokers, 3 controllers, and 100 records/s produced and consumed.
 
-It prints virtual seconds
-per second of wall time. Nothing is traced, hashed or checked; what that costs is seen beside it, in a scenario's run.
+It prints virtual seconds per second of wall time. Nothing is traced, hashed or checked. Compare it with a scenario
+run to see what those cost.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ STEADY = Path(__file__).with_name("steady.yaml")
 RECORDS = 6_000
 RECORDS_PER_S = 100
 ROUNDS = 2
-"""The first round loads what is loaded late; the best counts."""
+"""The first round includes lazy imports, so the best round is reported."""
 
 
 async def steady_load(simulation: Simulation) -> None:
-    """Start the scenario's cluster, and send and read every record, one batch each."""
+    """Start the scenario's cluster, then produce and consume every record, one per batch."""
     target = SimTarget(simulation, make_plan(read_document(STEADY.read_text())).cluster)
     await target.start()
     simulation.stop_tracing()
@@ -60,7 +60,7 @@ async def steady_load(simulation: Simulation) -> None:
 
 
 def simulate_steady_load() -> SimulationResult[None]:
-    """Run it once in the current process."""
+    """Run the steady load once in the current process."""
     latency = latency_of(make_plan(read_document(STEADY.read_text())).cluster)
     return run_simulation(steady_load, 1, latency=latency, is_hashing=False)
 

@@ -1,4 +1,4 @@
-"""How fast the simulator runs: alone, and when it explores."""
+"""Measures the speed of the simulator, alone and during exploration."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ import time
 
 from tests.bench.clusters import FENCEPOST
 
-EXPLORED = 1000  # a start takes a second
+EXPLORED = 1000  # enough to amortize a start-up of one second
 
 
 def simulator_speed() -> float:
-    """Return virtual seconds per wall second of the simulator alone, with nobody listening."""
+    """Return virtual seconds per wall second of the simulator alone, without tracing."""
     run = [sys.executable, "-m", "tests.bench.simulator"]
     return float(subprocess.run(run, capture_output=True, text=True, check=True).stdout)
 

@@ -1,4 +1,4 @@
-"""What observing a cluster costs: `python -m tests.bench.tracing`.
+"""Measures the cost of tracing a cluster: `python -m tests.bench.tracing`.
 
 Two clusters run side by side, one with `--trace`. Short bursts of the same load alternate between them, so that changes
 in the machine's speed affect both alike.
@@ -67,7 +67,7 @@ def tracing_cost() -> None:
     """Print the change in throughput, and the extra CPU time as a share of the untraced nodes' time."""
     with fencepost_cluster() as plain, fencepost_cluster("--trace") as traced:
         while psutil.Process(traced.pids[0]).cpu_percent(0.5) > _IDLE_PERCENT:
-            pass  # it imports the scenario language once, after the start
+            pass  # the supervisor imports the scenario language once, after it starts
         print("| traced, idempotent, 1 KiB records | throughput (quartiles) | CPU of nodes | CPU of supervisor |")
         print("| --- | ---: | ---: | ---: |")
         for index, (name, load) in enumerate(LOADS.items()):

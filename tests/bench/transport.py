@@ -13,7 +13,7 @@ import grpc
 import grpc.aio
 
 MESSAGE = bytes(300)
-"""As long as a follower's fetch, or the answer with one small record."""
+"""The size of a follower's fetch request, or of a response with one small record."""
 
 EXCHANGES = 3000
 METHOD = "/bench.Echo/Echo"
@@ -22,7 +22,7 @@ _SIZE = Struct(">i")
 
 
 def round_trip_ms() -> dict[str, float]:
-    """Return the median time of a message and its answer, for each way."""
+    """Return the median round-trip time for each transport."""
     return {way: asyncio.run(_measure(way)) for way in SERVERS}
 
 

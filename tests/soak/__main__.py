@@ -1,6 +1,6 @@
-"""A live cluster under kills and careless clients, for as many minutes as one likes: nothing acknowledged may be lost.
+"""Soak test: a live cluster must lose no acknowledged record under repeated kills and misbehaving clients.
 
-`python -m tests.soak [MINUTES] [SEED]`. It ends with exit code 1 and the records that are missing.
+Usage: `python -m tests.soak [MINUTES] [SEED]`. If records are lost, it lists them and exits with code 1.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ PAUSE_S = 0.01
 
 
 class Writer(threading.Thread):
-    """Sends numbered records with acks=all, and remembers which were acknowledged."""
+    """Sends numbered records with acks=all, and tracks which were acknowledged."""
 
     def __init__(self, bootstrap: str, name: str) -> None:
         super().__init__()
@@ -29,7 +29,7 @@ class Writer(threading.Thread):
         self.stopping = threading.Event()
         self._name = name
         config = {"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True}
-        self._producer = Producer({**config, "log_level": 0})  # lost connections are the point of the exercise
+        self._producer = Producer({**config, "log_level": 0})  # lost connections are expected
 
     def run(self) -> None:
         number = 0
@@ -47,7 +47,7 @@ class Writer(threading.Thread):
 
 
 def be_careless(address: str, rng: random.Random) -> None:
-    """Connect as a careless client does: half a frame, a frame that is none, or many requests and no reading."""
+    """Misbehave as a client: send a partial frame, random bytes, or many requests without reading responses."""
     host, _, port = address.rpartition(":")
     try:
         with socket.create_connection((host, int(port)), 2) as line:
@@ -60,7 +60,7 @@ def be_careless(address: str, rng: random.Random) -> None:
                     api_versions = struct.pack(">hhih", 18, 0, 7, -1)
                     line.sendall((struct.pack(">i", len(api_versions)) + api_versions) * 5_000)
     except OSError:
-        return  # the broker is down just now, or has closed the connection: both are right
+        return  # the broker is down or has closed the connection; both are expected
 
 
 def read_all(bootstrap: str) -> set[str]:
@@ -81,7 +81,7 @@ def read_all(bootstrap: str) -> set[str]:
 
 
 def main() -> None:
-    """Break and heal until the time is up, then read everything back."""
+    """Kill and restart nodes until the time is up, then read all records back."""
     minutes = float(sys.argv[1]) if len(sys.argv) > 1 else 10
     seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.randrange(2**32)
     rng = random.Random(seed)
