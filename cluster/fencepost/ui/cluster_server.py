@@ -58,7 +58,7 @@ class ClusterServer:
 
     @asynccontextmanager
     async def serving(self, supervisor: Supervisor, bootstrap: str) -> AsyncIterator[None]:
-        """Serve from the time that the cluster is ready. Earlier connections wait in the socket's backlog."""
+        """Start serving once the cluster is ready. Earlier connections wait in the socket's backlog."""
         supervisor.http = self.access(supervisor.name)
         routes = api_routes(ClusterApi(supervisor, bootstrap))
         app = make_app(self._port, self.token, routes=routes, cluster=supervisor.name, any_host=not self._is_local)

@@ -1,4 +1,4 @@
-"""Exports the course as a static site: the web UI with every lesson's runs recorded. It also opens from a disk."""
+"""Exports the course as a static site: the web UI with every lesson's runs recorded. It needs no web server."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from fencepost.ui.notes import teachers_notes
 
 @dataclass(frozen=True, slots=True)
 class CourseLesson:
-    """A lesson or an exercise, and its name in the course. `is_own`: it is the user's file."""
+    """A lesson or an exercise, and its name in the course. `is_own` is set for a user's file."""
 
     path: Path
     name: str

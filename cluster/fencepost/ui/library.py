@@ -1,4 +1,4 @@
-"""What the home screen offers: the course, scenarios, saved runs and running clusters, and the catalogue of faults."""
+"""The home screen's data: the course, scenarios, saved runs, running clusters and the fault catalogue."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def _defaults(kind: FaultKind) -> dict[str, Any]:
 
 
 def library(cluster: str = "") -> dict[str, Any]:
-    """Return everything as one object. With a `cluster`, other clusters are left out."""
+    """Return the home screen's data. If `cluster` is given, other clusters are omitted."""
     running = _running([cluster] if cluster else cluster_names())
     return {
         "scenarios": _bundled(),

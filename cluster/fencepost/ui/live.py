@@ -1,4 +1,4 @@
-"""Follows the trace of a running cluster and turns it into frames. The clock starts with its current state."""
+"""Tails the trace of a running cluster and turns it into frames. Time zero is the moment that tailing starts."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from fencepost.ui.recordings import Recording
 _POLL_S = 0.04
 _TICK_US = 250_000
 _LINGER_S = 10.0
-"""How long a cluster is followed after the last browser has left, because it may only be reloading."""
+"""How long tailing continues after the last browser disconnects, because the page may just be reloading."""
 
 
 async def follow_cluster(name: str, recording: Recording) -> None:
-    """Add frames for as long as a browser follows. Raises LabError if the cluster is not running."""
+    """Add frames to the recording while a browser is connected. Raises LabError if the cluster is not running."""
     start = await asyncio.to_thread(ask, name, "watch")
     known = await asyncio.to_thread(ask, name, "ps")
     recording.add({"head": {"name": name, "target": "live", "bootstrap": known["bootstrap"]}})
@@ -59,7 +59,7 @@ class _LiveFrames:
         recording.add({"state": self._frames.state})
 
     def take(self, events: Sequence[Traced]) -> None:
-        """Fold new events."""
+        """Convert new events to frames and add them to the recording."""
         shifted = []
         for traced in events:
             self._event_us = traced.time_us - self._origin_us

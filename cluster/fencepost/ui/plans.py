@@ -19,7 +19,7 @@ from fencepost.ui.sources import Source
 
 
 def scenario_path(source: Source) -> Path:
-    """Return the file of a source's scenario. Raises LabError."""
+    """Return the path of the source's scenario file. Raises LabError."""
     return Path(source.run) / "scenario.yaml" if source.run else scenario_file(Path(source.scenario))
 
 

@@ -11,7 +11,7 @@ from fencepost.analysis.report.player import encode_message
 
 
 class Recording:
-    """Numbered messages. Beyond `bytes_max`, the oldest are replaced by the state that they add up to."""
+    """A sequence of numbered messages. Above `bytes_max`, the oldest are compacted into a state snapshot."""
 
     def __init__(self, bytes_max: int | None = None) -> None:
         self._bytes_max = bytes_max
@@ -31,7 +31,6 @@ class Recording:
         return self._followers > 0
 
     def add(self, message: Mapping[str, Any]) -> None:
-        """Append a message."""
         self.add_encoded(encode_message(message))
 
     def add_encoded(self, text: str) -> None:
@@ -46,7 +45,8 @@ class Recording:
 
     async def follow(self, after: int = -1) -> AsyncIterator[tuple[int, str]]:
         """Yield the messages after a given number, with their numbers, until the recording ends."""
-        number = after + 1 if after < self._first + len(self._messages) else 0  # a number of an earlier recording
+        # a number past the end is from an earlier recording, so start over
+        number = after + 1 if after < self._first + len(self._messages) else 0
         self._followers += 1
         try:
             while True:

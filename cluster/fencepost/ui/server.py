@@ -164,7 +164,7 @@ async def _progress(request: Request) -> Response:
 async def _watch(request: Request) -> Response:
     source = _source(request)
     recording = _streams(request).open(source)
-    # A cluster may have a new recording by now, with other numbers.
+    # A cluster's recording may have been replaced, and its messages renumbered, so Last-Event-ID is ignored.
     after = "" if source.cluster else request.headers.get("last-event-id", "")
 
     async def events() -> AsyncIterator[str]:

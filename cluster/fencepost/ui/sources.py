@@ -21,7 +21,7 @@ _SEED_DIGITS_MAX = 100
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """One thing to watch. `changes` and `steps` are what the user added to a scenario."""
+    """A run or cluster to display. `changes` and `steps` are the user's additions to the scenario."""
 
     run: str = ""
     scenario: str = ""
@@ -40,7 +40,7 @@ class Source:
 
 
 def read_source(parameters: Iterable[tuple[str, str]]) -> Source:
-    """Read the parameters of a URL. Raises LabError (usage) unless they name exactly one thing."""
+    """Parse URL parameters. Raises LabError (usage) unless they name exactly one run, scenario or cluster."""
     given: dict[str, list[str]] = {}
     for name, value in parameters:
         given.setdefault(name, []).append(value)

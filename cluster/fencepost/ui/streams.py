@@ -52,7 +52,7 @@ class Streams:
         return self.recordings.get((Source(cluster=name), b""))
 
     async def close(self) -> None:
-        """Stop all work."""
+        """Cancel the recording tasks and wait for them to end."""
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
@@ -75,14 +75,14 @@ class Streams:
             recording.add({"error": problem_of(error)})
         finally:
             del self._tasks[recording]
-            if not recording.has_ended:  # a browser must not go on showing it as current
+            if not recording.has_ended:  # otherwise the browser would keep showing stale state as current
                 recording.add({"error": {"cause": "The updates have stopped.", "remedy": "Reload the page."}})
             if not is_reusable and self.recordings.get(key) is recording:
                 del self.recordings[key]
 
 
 def _content_hash(source: Source) -> bytes:
-    """Hash the scenario of a source, and the result if it is a saved run, whose folder may be written again."""
+    """Hash the source's scenario file and, for a saved run, its result, because the folder may be overwritten."""
     if source.cluster:
         return b""
     digest = sha256()

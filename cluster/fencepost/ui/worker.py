@@ -127,7 +127,7 @@ def _bundled_exercise(source: Source) -> str:
 
 
 def _grade(source: Source) -> None:
-    plan = planned(Source(scenario=source.scenario, answer=source.answer or "{}"))  # other changes do not count
+    plan = planned(Source(scenario=source.scenario, answer=source.answer or "{}"))  # ignore the source's other changes
     lesson = plan.scenario.lesson
     assert lesson is not None and lesson.exercise is not None, "applying the answer has checked this"
     exercise, decisive, done = lesson.exercise, None, 0
