@@ -14,14 +14,14 @@ from types import BuiltinFunctionType, CellType, FunctionType, ModuleType
 from typing import Any
 
 _REAL_TIME = frozenset({*sys.stdlib_module_names, "_pytest", "coverage", "fencepost"} - {"__main__", "timeit"})
-"""Packages that keep the real clock: a blocking wait with a timeout would never end under a clock that stands still."""
+"""Packages that keep the real clock, because a blocking wait would never time out while virtual time is frozen."""
 
 _Place = tuple[Callable[[], Any], Callable[[Any], None]]
-"""How to read and how to write one reference."""
+"""The getter and setter of one reference."""
 
 
 class Aliases:
-    """The references to some functions and classes in all imported modules."""
+    """The references to the given functions and classes in all imported modules."""
 
     def __init__(self, stand_ins: Mapping[Any, Any]) -> None:
         self._stand_ins = stand_ins
@@ -39,7 +39,7 @@ class Aliases:
             yield
 
     def _matches(self, value: object) -> bool:
-        # type() rather than isinstance(), which would wake lazy proxies
+        # Use type() because isinstance() would make lazy proxies load their target.
         return type(value) in (BuiltinFunctionType, FunctionType, type) and value in self._stand_ins
 
     def _places(self) -> Iterator[_Place]:

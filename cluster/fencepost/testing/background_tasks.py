@@ -1,4 +1,4 @@
-"""Detects background tasks and callbacks of a simulated application that crashed without anything noticing.
+"""Detects unhandled exceptions in the background tasks and callbacks of a simulated application.
 
 asyncio only logs such an exception when the task is destroyed, and not at all once `cancel()` was called on the task.
 """
@@ -18,7 +18,7 @@ from fencepost.runtime.sim.tasks import Origin, SimTask, label_of
 
 _PLUMBING = ("asyncio.", "fencepost.runtime.sim.")
 _LIBRARIES = ("aiokafka.", "fencepost.")
-"""aiokafka abandons failed tasks whenever a connection breaks, and reports what matters through its API."""
+"""aiokafka abandons failed tasks whenever a connection breaks, and reports relevant errors through its API."""
 
 
 class _ApplicationTask(SimTask[Any]):
@@ -51,7 +51,7 @@ class BackgroundTasks:
         self._callbacks: list[tuple[str, BaseException]] = []
 
     def watch(self, loop: SimLoop) -> None:
-        """Begin to watch."""
+        """Install the task, callback and executor hooks on the loop."""
         report = loop.on_error
         assert report is not None
 
@@ -93,7 +93,7 @@ class BackgroundTasks:
         loop.run_in_executor = run_in_executor  # type: ignore[method-assign, assignment]
 
     def crashes(self) -> list[tuple[str, BaseException]]:
-        """Return what has crashed unnoticed so far, with its exception."""
+        """Return a label and the exception for each unhandled crash so far."""
         errors = [(label_of(task), task._exception) for task in self._failed if _is_unnoticed(task)]
         errors += [("in an executor", job._exception) for job in self._failed_jobs if job._log_traceback]
         return [(f"background task {name}", error) for name, error in errors if error is not None] + self._callbacks
@@ -104,7 +104,7 @@ def _module(frame: FrameType) -> str:
 
 
 def _is_application(frame: FrameType) -> bool:
-    """Whether application code asked for a task. The loop itself asks for those of servers."""
+    """Whether application code created the task. The tasks of servers are created by the loop itself."""
     while frame.f_back is not None and _module(frame).startswith(_PLUMBING):
         frame = frame.f_back
     return not _module(frame).startswith(_LIBRARIES)

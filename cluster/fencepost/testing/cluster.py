@@ -49,12 +49,12 @@ class Fault:
         self.targets: tuple[str, ...] = tuple(row["targets"])
 
     def heal(self) -> None:
-        """Heal it, unless it has ended."""
+        """Heal the fault, unless it has already ended."""
         ask(self._cluster.name, "heal", what=self.id, if_active=True)
 
     @property
     def hits(self) -> int | None:
-        """How many messages, requests or disk operations it has affected; None if its verb does not count them."""
+        """The number of messages, requests or disk operations affected, or None if this verb does not count them."""
         hits: int | None = ask(self._cluster.name, "fault", id=self.id)["hits"]
         return hits
 
@@ -112,7 +112,7 @@ class Cluster(FaultVerbs[Fault]):
         self._words = [*words, "--trace-limit", trace_limit]
 
     def open(self) -> Self:
-        """Start it; it accepts acks=all when this returns. Raises LabError."""
+        """Start the cluster. It accepts acks=all writes when this returns. Raises LabError."""
         command = python_command("fencepost", "up", "--detach", "--json", "--trace", "--rm")
         command += ["--until-exit-of", str(os.getpid()), *self._words]
         started = subprocess.run(command, env=python_environment(), capture_output=True, text=True, check=False)
@@ -124,7 +124,7 @@ class Cluster(FaultVerbs[Fault]):
         return self
 
     def close(self) -> None:
-        """End it and remove its data; nothing happens when it is closed already."""
+        """Stop the cluster and delete its data. Does nothing if it is already closed."""
         if self.bootstrap:
             self.bootstrap = ""
             await_process_end(ask(self.name, "down")["supervisor_pid"], _END_S)
@@ -150,7 +150,7 @@ class Cluster(FaultVerbs[Fault]):
 
     @property
     def aio(self) -> AioCluster:
-        """The same calls, to be awaited: a blocking one would stop a program's event loop."""
+        """The asynchronous version of this API. The blocking calls would stall an application's event loop."""
         return AioCluster(self)
 
     def fault(
@@ -264,7 +264,7 @@ class Cluster(FaultVerbs[Fault]):
         ask(self.name, "processed", topic=event.topic, partition=event.partition, offset=event.offset, group=group)
 
     def warn_of_misses(self) -> None:
-        """Warn of the faults since the last check that hit nothing. The end of a test or `with` block calls this."""
+        """Warn about faults since the last check that had no effect. Called at the end of a test or `with` block."""
         ids, self._unchecked = self._unchecked, []
         for text in ask(self.name, "misses", ids=ids) if ids and self.bootstrap else ():
             warnings.warn(f"{text}. Pass optional=True if that is intended.", FaultMissed, stacklevel=3)
@@ -282,12 +282,12 @@ class Cluster(FaultVerbs[Fault]):
         return file
 
     def account(self, last_s: float | None = None) -> str:
-        """Return the faults, cluster events and log lines since the mark, or of the last seconds, as text."""
+        """Return the faults, cluster events and log lines as text, since the mark or for the last `last_s` seconds."""
         return str(ask(self.name, "account", last_s=last_s))
 
 
 class AioCluster(FaultVerbs[PendingFault[Fault]]):
-    """A cluster whose calls are awaited. `cluster` is the same with calls that block."""
+    """The asynchronous API of a cluster. `cluster` is the blocking API."""
 
     _default_victim = "victim"
 
@@ -302,7 +302,7 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
 
     @property
     def client_properties(self) -> Mapping[str, Mapping[str, str]]:
-        """What clients need to log in."""
+        """The properties that clients need in order to authenticate."""
         return self.cluster.client_properties
 
     def fault(
@@ -315,7 +315,7 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
         client_ids: Sequence[str] = (),
         **options: Any,
     ) -> PendingFault[Fault]:
-        """Inject a fault, with `await` or for the length of an `async with`."""
+        """Inject a fault with `await`, or for the duration of an `async with` block."""
         return self._inject(verb, targets, {"as_": as_, "for_": for_, "client_ids": client_ids, **options})
 
     def _inject(self, verb: str, argument: Any, options: dict[str, Any]) -> PendingFault[Fault]:
@@ -334,7 +334,7 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
     def processed(
         self, record: object, partition: int | None = None, offset: int | None = None, *, group: str = ""
     ) -> None:
-        """Report that the application has finished a record. It is not awaited, so no other task runs in between."""
+        """Report that the application has finished a record. This is synchronous, so no other task runs in between."""
         self.cluster.processed(record, partition, offset, group=group)
 
     async def mark(self) -> None:
@@ -376,7 +376,7 @@ class AioCluster(FaultVerbs[PendingFault[Fault]]):
 
 
 def config_text(value: object) -> str:
-    """Write a config's value as Kafka does."""
+    """Format a config value as Kafka does."""
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     return str(value).lower() if isinstance(value, bool) else str(value)

@@ -68,12 +68,12 @@ class ConditionService:
         self._target.subscribe(self._on_event)
 
     def on_ready(self) -> None:
-        """Leave the cluster's start-up out of checks and reports."""
+        """Exclude the cluster's startup from checks and reports."""
         self._since_us = self._target.now_us()
         self._load()
 
     def _load(self) -> asyncio.Future[ModuleType]:
-        """Begin to import the scenario language."""
+        """Start importing the scenario language in the background."""
         self._loading = self._loading or asyncio.ensure_future(asyncio.to_thread(import_module, "fencepost.scenario"))
         return self._loading
 
@@ -85,7 +85,7 @@ class ConditionService:
         await asyncio.wait([self._load()])
         from fencepost.scenario.language.expressions import Vocabulary
 
-        await self._target.settle()  # a topic that was created before the call is known
+        await self._target.settle()  # so that topics created before this call are known
         topics: dict[str, int] = {}
         for partition in self.state.partitions:
             topics[partition.topic] = max(topics.get(partition.topic, 0), partition.partition + 1)
@@ -93,7 +93,7 @@ class ConditionService:
         return Vocabulary(self._target.node_names, (), topics, racks, any_client=True)
 
     async def _wait(self, request: dict[str, Any]) -> dict[str, Any]:
-        """Wait until a condition is true. If it is not in time, also return its values and the partitions' state."""
+        """Wait until a condition is true. On timeout, return its current values and the partitions' state."""
         vocabulary = await self._vocabulary()
         from fencepost.scenario.language.expressions import Scope, parse_expression
 
@@ -160,7 +160,7 @@ class ConditionService:
         return {}
 
     async def _misses(self, request: dict[str, Any]) -> list[str]:
-        """Describe those of the given faults that have had no effect."""
+        """Describe each of the given faults that has had no effect."""
         await self._supervisor.faults.refresh()
         faults = [one.fault for one in self._supervisor.faults.history if one.fault_id in request["ids"]]
         return [f"{fault.verb} {describe_miss(fault.report())}" for fault in faults if fault.has_missed]
@@ -174,7 +174,7 @@ class ConditionService:
         return prometheus_text(self.state, self._target.now_us(), request.get("node"))
 
     async def _account(self, request: dict[str, Any]) -> str:
-        """Return the faults, events and log lines since the mark or of the last seconds, and the current state."""
+        """Return the faults, events and log lines since the mark or for the last `last_s`, and the current state."""
         last_s = request.get("last_s")
         since_us = self._since_us if last_s is None else self._target.now_us() - int(last_s * US_PER_SECOND)
         await self._target.settle()
@@ -196,7 +196,7 @@ class ConditionService:
         return [*lines, f"internal partitions that are offline or under-replicated: {internal}"] if internal else lines
 
     def _log_entries(self) -> list[Entry]:
-        """Return each node's last log lines. A line without a time belongs to the one before it."""
+        """Return each node's last log lines. A line without a timestamp takes that of the previous line."""
         began_s = time.time() - self._target.now_us() / US_PER_SECOND
         entries = []
         for name in self._target.node_names:

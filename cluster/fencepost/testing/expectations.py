@@ -37,14 +37,14 @@ class CheckFailed(AssertionError):
 
 
 class Inconclusive(AssertionError):
-    """A check had no evidence, or a fault hit nothing. It is not a CheckFailed, so it cannot pass for one."""
+    """A check had no evidence, or a fault had no effect. Not a CheckFailed, so tests cannot mistake it for one."""
 
     __module__ = "fencepost"
     result: Mapping[str, Any] = {}
 
 
 class FaultMissed(UserWarning):
-    """A fault on real brokers hit nothing, and no check has reported that."""
+    """A fault on real brokers had no effect, and no check has reported that."""
 
     __module__ = "fencepost"
 
@@ -59,7 +59,7 @@ def verdict_error(result: Mapping[str, Any], text: str) -> AssertionError | None
 
 
 def expectations(statements: Sequence[str], keywords: Mapping[str, Any]) -> list[dict[str, Any]]:
-    """Return the entries of a scenario's `expect:` that a call of `check` stands for. Raises TypeError."""
+    """Convert the arguments of `check` to entries of a scenario's `expect:`. Raises TypeError."""
     if not all(isinstance(statement, str) for statement in statements):
         raise TypeError('check() takes invariants or conditions as strings, such as check("no-lost-acks")')
     if keywords.keys() <= {"topic", "client", "group"}:

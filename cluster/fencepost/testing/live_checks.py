@@ -60,7 +60,7 @@ class LiveChecks:
         start: Checkpoint,
         timeout_s: float,
     ) -> dict[str, Any]:
-        """Evaluate entries of `expect:`, and wait for elections and replication that decide them. Raises LabError."""
+        """Evaluate entries of `expect:`, retrying while an election or replication is pending. Raises LabError."""
         planner = StepPlanner(vocabulary, [fault.fault_id for fault in self._supervisor.faults.history], bindings)
         checks = [_plan(entry, planner) for entry in entries]
         self._latest = {start.time_us: (checks, bindings)}
@@ -86,7 +86,7 @@ class LiveChecks:
         cluster = {"brokers": len(spec.brokers), "controllers": len(spec.controllers), "topics": topics}
         document = {"lab": "v1", "name": self._supervisor.name, "cluster": cluster | {"profile": spec.profile}}
         index = bisect_left(run.trace, since_us, key=lambda traced: traced.time_us)
-        began = Traced(since_us, LAB, PhaseBegan("faults"))  # the report's 0 s
+        began = Traced(since_us, LAB, PhaseBegan("faults"))  # time zero in the report
         trace = [*run.trace[:index], began, *run.trace[index:]]
         return await asyncio.to_thread(render_report, document, Run(run.result, trace))
 
@@ -127,7 +127,7 @@ class LiveChecks:
     async def _read_logs(
         self, checks: Sequence[PlannedCheck], first_offsets: Mapping[TopicPartition, int]
     ) -> dict[TopicPartition, dict[str, StoredReplica]]:
-        """Read the new batches from each leader, or all running replicas whole for a check that compares disks."""
+        """Read the new batches from each leader, or the full log of each running replica if a check compares disks."""
         needs_disks = any(check.invariant and INVARIANTS[check.invariant].needs_disks for check in checks)
         logs = {}
         for partition, first_offset in sorted(first_offsets.items()):
@@ -151,7 +151,7 @@ def _first_offsets(events: Sequence[Traced], since_us: int) -> dict[TopicPartiti
 
 
 def _without_history(result: RunResult, cause: str) -> RunResult:
-    """Return a result in which nothing is decided."""
+    """Return the result with every check marked unknown, because the trace is incomplete."""
     remedy = "Set a mark before the activity to check; a longer history needs a higher --trace-limit"
     detail = f"the history since the last mark is incomplete: {cause}. {remedy}"
     checks = tuple(

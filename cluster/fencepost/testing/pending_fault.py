@@ -19,15 +19,12 @@ class PendingFault(Coroutine[Any, Any, F]):
         return self._inject.__await__()
 
     def send(self, value: Any) -> Any:
-        """Resume the coroutine."""
         return self._inject.send(value)
 
     def throw(self, *error: Any) -> Any:
-        """Raise an exception in the coroutine."""
         return self._inject.throw(*error)
 
     def close(self) -> None:
-        """Discard the coroutine."""
         self._inject.close()
 
     async def __aenter__(self) -> F:

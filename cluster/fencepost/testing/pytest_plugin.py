@@ -28,13 +28,11 @@ _open_clusters: list[Cluster] = []
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Register the command-line option."""
     text = "where to write the HTML reports of failed tests (default: pytest's temporary directory)"
     parser.getgroup("fencepost").addoption("--fencepost-reports", metavar="DIR", help=text)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Register the marker."""
     text = "arguments of fencepost.Cluster for this test's fencepost_cluster; partitions=N for its fencepost_topic"
     config.addinivalue_line("markers", f"{MARKER}(...): {text}")
 
@@ -53,7 +51,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 @pytest.fixture(scope="session")
 def fencepost_settings() -> Mapping[str, Any]:
-    """Override this one to configure the session's cluster: arguments of fencepost.Cluster."""
+    """The arguments of fencepost.Cluster for the session's cluster. Override this fixture to configure it."""
     return {}
 
 
@@ -80,7 +78,7 @@ def fencepost_topic(request: pytest.FixtureRequest, fencepost_cluster: Cluster) 
 def fencepost_faults(fencepost_cluster: Cluster) -> Iterator[Cluster]:
     """The cluster, with all faults healed and all replicas in sync again after the test."""
     yield fencepost_cluster
-    if fencepost_cluster.was_faulted or fencepost_cluster.faults():  # a fault that has ended leaves replicas behind too
+    if fencepost_cluster.was_faulted or fencepost_cluster.faults():  # replicas may still lag after a fault has ended
         fencepost_cluster.heal()
         fencepost_cluster.wait("all-partitions-led == true", timeout="60s")
         fencepost_cluster.wait("isr-full == true", timeout="60s")
@@ -99,7 +97,7 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 
 @pytest.hookimpl(trylast=True)  # runs after the test, and only if that passed
 def pytest_runtest_call() -> None:
-    """Fail a test that did not await a fault or a check, and warn of faults that hit nothing."""
+    """Fail a test that did not await a fault or a check, and warn about faults that had no effect."""
     for cluster in _open_clusters:
         if error := cluster.unawaited.take_error():
             raise error
@@ -117,12 +115,13 @@ def pytest_runtest_makereport(item: pytest.Item, call: Any) -> Generator[None, A
     if report.when != "call":
         return
     for shared in _open_clusters:
-        shared.unawaited.take_error()  # a test that failed must not leave them to the next
+        shared.unawaited.take_error()  # a failed test's unawaited calls must not fail the next test
     if setup is not None and setup.failed_run is not None:
         run, setup.failed_run = setup.failed_run, None
         if report.failed:
             parts = [lambda: _lead_with(report, run.headline, run.summary)]
-            if not setup.has_report or item.config.getoption("fencepost_reports"):  # a thousand seeds may fail
+            # by default, write one report per test, because a thousand seeds may fail
+            if not setup.has_report or item.config.getoption("fencepost_reports"):
                 setup.has_report = True
                 parts.append(lambda: _write_report(item, run.report))
             _add_section(report, "Fencepost simulation", parts)
@@ -169,7 +168,7 @@ def _safe_name(item: pytest.Item) -> str:
 
 
 def _marker_arguments(node: pytest.Item | Any) -> dict[str, Any]:
-    """Return the marker's arguments: those of the test go before those of its class and module."""
+    """Return the marker's arguments. The test's own override those of its class and module."""
     wanted: dict[str, Any] = {}
     for marker in reversed(list(node.iter_markers(MARKER))):
         wanted |= marker.kwargs

@@ -1,4 +1,4 @@
-"""`Sim`: the cluster as a simulated test sees it."""
+"""`Sim`: the cluster API of a simulated test."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
         self.crashed_clients: list[tuple[str, BaseException]] = []
         self._lab = lab
         self._injected: dict[str, Broken] = {}
-        self._context = copy_context()  # of the lab's machine, whose work outlives the test's
+        self._context = copy_context()  # the lab machine's context, whose tasks outlive the test's
         self._checks: list[dict[str, Any]] = []
         self.unawaited = Unawaited()
 
@@ -47,7 +47,7 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
 
     def _inject(self, verb: str, argument: Any, options: dict[str, Any]) -> PendingFault[Broken]:
         async def perform() -> Broken:
-            await asyncio.sleep(0)  # lets a client start whose task was created just before
+            await asyncio.sleep(0)  # let a client task that was just created start first
             broken = await self._lab.do(verb, argument, **options)
             if broken.error is not None:  # the cluster rejected an operator step
                 raise broken.error
@@ -108,13 +108,13 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
                 self._checks.append(entry)
 
     def _assert_now(self, statement: str) -> bool:
-        """Raise CheckFailed for a false condition. Returns False for a statement that only the run's end decides."""
+        """Raise CheckFailed for a false condition. Return False if it can only be evaluated when the run ends."""
         __tracebackhide__ = True
         if not set(TOTALS).isdisjoint(re.findall(r"[\w:(-]+", statement)):
             return False
         try:
             is_true = self._lab.is_true(statement)
-        except SelectorError:  # an invariant, or a mistake that Lab.check reports
+        except SelectorError:  # an invariant, or an invalid statement that Lab.check reports
             return False
         if not is_true:
             raise CheckFailed(f"It is not true that {statement}{self._values(statement)}.")
@@ -140,14 +140,14 @@ class Sim(FaultVerbs[PendingFault[Broken]]):
 
     @must_await
     async def client(self, name: str, main: Callable[[], Coroutine[Any, Any, None]]) -> None:
-        """Run `main()` on a machine of its own, which faults can target by name, and return when it has ended."""
+        """Run `main()` on its own simulated machine, which faults can target by name, and wait for it to end."""
 
         async def watched() -> None:
             try:
                 await main()
             except (asyncio.CancelledError, GeneratorExit):
                 raise
-            except BaseException as error:  # after a restart, nothing may be waiting for it
+            except BaseException as error:  # after a restart, there may be no task awaiting the client
                 self.crashed_clients.append((f"client {name}", error))
                 raise
 

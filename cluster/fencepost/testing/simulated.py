@@ -37,7 +37,7 @@ class Setup:
     has_report: bool = False
 
     def numbers(self) -> tuple[int, ...]:
-        """Return the seeds to run. Raises ValueError if there are none, because the test would pass unrun."""
+        """Return the seeds to run. Raises ValueError if there are none, because the test would pass without running."""
         if os.environ.get(SEED_VARIABLE):
             return (_number(SEED_VARIABLE, os.environ[SEED_VARIABLE], 0),)
         override = os.environ.get(SEEDS_VARIABLE)

@@ -1,7 +1,7 @@
-"""Runs a simulated test with one seed, and turns whatever went wrong into one exception.
+"""Runs a simulated test with one seed, and turns any failure into one exception.
 
-The run is that of a scenario without workloads: after the test, all faults are healed, every record is read back, and
-the checks are evaluated. That also happens after the test has failed, so that its report can explain lost records.
+The test runs as a scenario without workloads: after it, all faults are healed, every record is read back, and the
+checks are evaluated. This also happens after a failure, so that the report can explain lost records.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ class SimulatedRun:
         self._run: Run | None = None
 
     def execute(self) -> BaseException | None:
-        """Run the test, and return the exception with which it fails."""
+        """Run the test and return the exception that fails it, or None if it passes."""
         try:
             with application_guards():
                 self._run = run_story(self._document, self._story, seed=self._seed)
@@ -73,7 +73,7 @@ class SimulatedRun:
         return write_report(path, self._document, run)
 
     def _aborted_run(self, lab: Lab) -> Run:
-        """Evaluate the trace as far as it got, like that of a running cluster."""
+        """Evaluate the partial trace of an aborted run, as for a running cluster."""
         name = self._document["name"]
         result = evaluate_trace(lab.target.spec, lab.trace, (), since_us=self._began_us, name=name, backend="sim")
         return Run(replace(result, seed=self._seed, replay=f"seed {self._seed}"), lab.trace)
@@ -96,7 +96,7 @@ class SimulatedRun:
             nonlocal outcome
             try:
                 await self._test(sim)
-                await asyncio.sleep(0)  # a task that was just created starts
+                await asyncio.sleep(0)  # let newly created tasks start
                 outcome = sim.unawaited.take_error()
             except (KeyboardInterrupt, GeneratorExit):
                 raise
@@ -108,7 +108,7 @@ class SimulatedRun:
         self._end_test(outcome)
 
     def _end_test(self, error: BaseException | None) -> None:
-        """Record how things stand, before healing changes them."""
+        """Record the test's error, crashes and timeline before healing changes them."""
         if self._error is None:
             self._error = error
         elif error is not None and error is not self._error:

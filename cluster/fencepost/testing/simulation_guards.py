@@ -1,6 +1,6 @@
-"""Patches for what applications do and brokers do not: threads, processes, real sockets, librdkafka and anyio.
+"""Guards against things that applications use and brokers do not: threads, processes, sockets, librdkafka, anyio.
 
-What no seed could replay is rejected with SimEscape and a remedy. Otherwise it would block forever without a message.
+A call that cannot be replayed from a seed raises SimEscape with a remedy. Otherwise it would hang without a message.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _OWN_THREADS = "It runs threads of its own. Use aiokafka in the simulation, or f
 
 @contextmanager
 def application_guards() -> Iterator[None]:
-    """Apply the patches for the length of a run."""
+    """Apply the patches for the duration of a run."""
     with patched([*_rejections(), *_anyio_patches(), *PROCESS_PATCHES]), _aliases().replaced(), virtual_datetime():
         yield
 
@@ -80,7 +80,7 @@ def _anyio_patches() -> Iterator[Patch]:
         return function(*arguments)
 
     def scope_hash(_loop: SimLoop, scope: object) -> int:
-        """anyio cancels nested scopes in the order of a set, which would follow their addresses."""
+        """Hash by first use. anyio cancels nested scopes in set order, which would otherwise depend on addresses."""
         return scopes.setdefault(id(scope), (len(scopes), scope))[0]
 
     yield backend, "run_sync_in_worker_thread", staticmethod(stand_in(backend.run_sync_in_worker_thread, run_in_loop))

@@ -38,7 +38,7 @@ class Entry(NamedTuple):
 
 
 class Timeline:
-    """Follows a trace. Faults are kept apart from other events, so that no number of those can push them out."""
+    """Collects notable events from a trace. Faults have their own buffer, so that other events cannot evict them."""
 
     def __init__(self, node_name: Callable[[int], str]) -> None:
         self._node_name = node_name
@@ -78,7 +78,7 @@ class Timeline:
         internal = Counter(entry.text for entry in self._internal_elections if entry.time_us >= since_us)
         shown = []
         for text, same in groupby((one for one in self._events if one.time_us >= since_us), lambda one: one.text):
-            first, *repeats = same  # a client that retries gets the same error again and again
+            first, *repeats = same  # a retrying client gets the same error repeatedly
             shown.append(Entry(first.time_us, f"{text} ({len(repeats) + 1} times)") if repeats else first)
         omitted = [count(len(shown) - _EVENTS_SHOWN_MAX, "earlier event")] if len(shown) > _EVENTS_SHOWN_MAX else []
         omitted += [f"{count(number, 'leader election')} in {topic}" for topic, number in internal.items()]

@@ -18,12 +18,12 @@ class Unawaited:
         self._calls: list[tuple[str, Coroutine[Any, Any, Any]]] = []
 
     def track(self, call: str, coroutine: C) -> C:
-        """Remember a coroutine, and return it."""
+        """Track a coroutine, and return it."""
         self._calls = [*self._unstarted(), (call, coroutine)]
         return coroutine
 
     def take_error(self) -> RuntimeError | None:
-        """Return an error for the first call that was never awaited, and forget all calls."""
+        """Return an error for the first call that was never awaited, and clear the tracked calls."""
         missed, self._calls = self._unstarted(), []
         return RuntimeError(f"`{missed[0][0]}` had no effect, because it was never awaited.") if missed else None
 
