@@ -23,19 +23,19 @@ _FIGURES = (
 )
 _ABOUT_RECORDS = {"lost": ("unseen", "vanished", "lost-write", "moved"), "duplicates": ("duplicate", "moved")}
 _SLOW_START_S = 3.0
-"""A node that takes so much longer to start than another may miss what is expected soon after."""
+"""A node whose startup is slower by more than this may miss a check's deadline."""
 
 
 @dataclass(frozen=True, slots=True)
 class Difference:
-    """A check or a figure that is not the same everywhere. `reason` is empty when nothing explains it."""
+    """A check or count that differs between targets. `reason` is empty if the difference is unexplained."""
 
     what: str
     values: tuple[tuple[str, str], ...]
     reason: str
 
     def because(self, reason: str) -> Difference:
-        """Return it with a reason that somebody gave, if it has none of its own."""
+        """Return the difference with the given reason, unless it already has one."""
         return self if self.reason or not reason else replace(self, reason=reason)
 
     @property
@@ -98,7 +98,7 @@ def _reason(check_id: str, results: Sequence[RunResult]) -> str:
 
 
 def _permission(results: Sequence[RunResult], anomalies: Sequence[str]) -> str:
-    """Return the promise that was not made, if all that was found is permitted."""
+    """Return the reason that the anomalies are permitted, or an empty string unless all of them are."""
     found = [one for result in results for one in result.anomalies if one.name in anomalies]
     if not found or not all(one.permitted for one in found):
         return ""

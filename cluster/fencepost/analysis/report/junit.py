@@ -14,7 +14,7 @@ CaseStatus = Literal["passed", "failure", "error", "skipped"]
 
 _COUNTS: Mapping[str, CaseStatus] = {"failures": "failure", "errors": "error", "skipped": "skipped"}
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
-"""Characters that no XML document may hold, not even escaped (XML 1.0, section 2.2)."""
+"""Characters that XML forbids, even when escaped (XML 1.0, section 2.2)."""
 
 
 @dataclass(frozen=True, slots=True)

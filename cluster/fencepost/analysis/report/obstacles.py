@@ -1,4 +1,4 @@
-"""Describe what kept clients or brokers from working, where the trace shows it: a failed login, a full disk."""
+"""Describe failures in the trace that blocked clients or brokers, such as a failed login or a full disk."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _REJECTIONS = (
     "GROUP_MAX_SIZE_REACHED",
     "FENCED_INSTANCE_ID",
 )
-"""Errors that name their own cause, which a client often hides behind a timeout."""
+"""Error codes that identify the cause, which clients often hide behind a timeout."""
 
 
 def obstacles(trace: Sequence[Traced], since_us: int, start_us: int) -> tuple[str, ...]:

@@ -29,7 +29,7 @@ ASSETS = Path(str(files("fencepost.analysis.report") / "player"))
 _FRAMES_PER_MESSAGE = 400
 _CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "commit")
 _CLIENT_CONFIGS = ("batch.size", "linger.ms", "enable.idempotence", "isolation.level", "transaction.timeout.ms")
-"""What the views need of a client. The rest, such as passwords and a program's environment, stays out of HTML files."""
+"""The client configs that the views need. Others, such as passwords and environments, stay out of HTML files."""
 
 _EMBEDDED = "<!-- embedded -->"
 _ICON = re.compile(r'<link rel="icon"[^>]*>\n')
@@ -58,7 +58,7 @@ def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def head_of(scenario: Mapping[str, Any], *, variant: str | None, seed: int, target: str) -> dict[str, Any]:
-    """Return the facts about a run that precede its frames. `scenario` is the resolved document."""
+    """Return the run's metadata, which precedes its frames. `scenario` is the resolved document."""
     brokers = (scenario.get("cluster") or {}).get("brokers")
     named = [one for one in brokers if isinstance(one, dict)] if isinstance(brokers, list) else []
     return {

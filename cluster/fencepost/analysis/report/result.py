@@ -14,7 +14,7 @@ Verdict = Literal["as-expected", "different", "inconclusive"]
 
 @dataclass(frozen=True, slots=True)
 class ViolationLocation:
-    """Where a violation can be looked up: seconds since the faults began; a record's place when it is about one."""
+    """The location of a violation: seconds since the faults began, and the record's position if there is one."""
 
     at_s: float
     partition: str = ""
@@ -24,7 +24,7 @@ class ViolationLocation:
 
 @dataclass(frozen=True, slots=True)
 class CheckResult:
-    """One check: what came out and what was expected. `expected` may be `any`."""
+    """One check's actual and expected outcome. `expected` may be `any`."""
 
     id: str
     kind: str
@@ -36,7 +36,7 @@ class CheckResult:
     violation_count: int = 0
     sightings: tuple[ViolationLocation, ...] = ()
     unseen: bool = False
-    """Unknown because the cluster cannot be looked into; the verdict is made of the other checks, and says so."""
+    """The target cannot be observed for this check. The verdict uses the other checks, and reports this one."""
 
     evidence: str = ""
     """What an invariant was checked on, such as "3,000 acknowledged records checked"."""
@@ -54,13 +54,13 @@ class CheckResult:
 
     @property
     def is_as_expected(self) -> bool:
-        """Whether it came out as the scenario says; `any` accepts everything."""
+        """Whether the outcome matches the scenario's expectation. `any` accepts every outcome."""
         return self.unseen or self.expected in ("any", self.outcome)
 
 
 @dataclass(frozen=True, slots=True)
 class Anomaly:
-    """Something that clients saw and should not: how often, whether the configuration permits it, and why."""
+    """A client-visible anomaly: its count, whether the configuration permits it, and why."""
 
     name: str
     count: int
@@ -101,16 +101,17 @@ class RecordHistory:
 
     @property
     def subject(self) -> str:
-        """`orders-0@5 and @7 (p1-000005)`."""
+        """The record's label, such as `orders-0@5 and @7 (p1-000005)`."""
         place = self.partition + " and ".join(f"@{offset}" for offset in self.offsets)
         return f"{place} ({self.value})" if self.value else place
 
 
 @dataclass(frozen=True, slots=True)
 class TopicResult:
-    """For how long at least one partition of a topic was unavailable while faults ran, and what the topic lost.
+    """A topic's availability during the fault phase, and its lost records.
 
-    Writable means with acks=all. `lost` is None if there is no evidence either way.
+    A topic is unavailable while any of its partitions is. Writable means with acks=all. `lost` is None if there is no
+    evidence either way.
     """
 
     topic: str
@@ -127,7 +128,7 @@ class TopicResult:
 
 @dataclass(frozen=True, slots=True)
 class RunResult:
-    """One run of one variant. Times are seconds; offsets and counts are whole numbers."""
+    """The result of one run of one variant. Times are in seconds."""
 
     scenario: str
     variant: str | None
@@ -150,14 +151,14 @@ class RunResult:
     wall_s: float = 0.0
     anomalies: tuple[Anomaly, ...] = ()
     changes: tuple[str, ...] = ()
-    """What its variant changes, as `--set` would be given it."""
+    """The variant's changes, in the syntax of `--set`."""
 
     unfired: tuple[str, ...] = ()
-    """Steps that the run ended without, and why, in words."""
+    """A description of each step that never fired, with the reason."""
 
     given_up: tuple[UnacknowledgedRecords, ...] = ()
     slowest_start_s: float = 0.0
-    """The longest that a broker took from its start under faults until it served."""
+    """The longest time that a broker took from starting to serving during the fault phase."""
 
     history: RecordHistory | None = None
     """The history of the first record that was lost, duplicated or reordered. `story` is the same as one line."""
@@ -167,11 +168,11 @@ class RunResult:
     records: tuple[TopicRecords, ...] = ()
     groups: tuple[GroupRecords, ...] = ()
     obstacles: tuple[str, ...] = ()
-    """What kept clients or brokers from working, such as a failed login or a full disk."""
+    """Failures that blocked clients or brokers, such as a failed login or a full disk."""
 
     @property
     def is_read_back(self) -> bool:
-        """Whether the end was read back, without which nobody knows what is lost."""
+        """Whether the logs were read back at the end of the run. If not, the number of lost records is unknown."""
         return not any(check.id == "contract" and check.outcome == "unknown" for check in self.checks)
 
     def to_json(self) -> dict[str, Any]:
@@ -180,7 +181,7 @@ class RunResult:
 
 
 def verdict_of(checks: tuple[CheckResult, ...]) -> Verdict:
-    """Add checks up: one that differs decides; one that is unknown leaves the run inconclusive, never green."""
+    """Combine the checks into a verdict. Any mismatch is `different`; otherwise any unknown is `inconclusive`."""
     if any(not check.is_as_expected and check.outcome != "unknown" for check in checks):
         return "different"
     if any(not check.is_as_expected for check in checks):
@@ -189,4 +190,4 @@ def verdict_of(checks: tuple[CheckResult, ...]) -> Verdict:
 
 
 EXIT_CODES: dict[Verdict, int] = {"as-expected": 0, "different": 1, "inconclusive": 3}
-"""What a process ends with; 2 is a usage error, 4 a cluster that did not start, 130 an interrupt."""
+"""The exit code for each verdict. Also, 2 is a usage error, 4 a failed cluster start, and 130 an interrupt."""

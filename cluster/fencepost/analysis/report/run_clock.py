@@ -12,7 +12,7 @@ from fencepost.base.units import US_PER_SECOND
 
 @dataclass(frozen=True, slots=True)
 class RunClock:
-    """The frame of a run in the trace's microseconds: when its faults began, when they were healed, when it ended."""
+    """The trace times, in microseconds, at which a run's faults began, its faults were healed, and it ended."""
 
     start_us: int
     heal_us: int
@@ -20,7 +20,7 @@ class RunClock:
 
     @classmethod
     def of(cls, trace: Sequence[Traced]) -> RunClock:
-        """Read the phases of a run. A run that was cut short ends with its last event."""
+        """Read the phase times from a trace. An aborted run ends at its last event."""
         phases = {one.event.phase: one.time_us for one in select(trace, PhaseBegan) if type(one.event) is PhaseBegan}
         last_us = trace[-1].time_us if trace else 0
         start_us = phases.get("faults", trace[0].time_us if trace else 0)
@@ -32,5 +32,5 @@ class RunClock:
 
     @property
     def end_s(self) -> float:
-        """The run's length after the faults began; never zero, so that it can be a scale."""
+        """The run's duration since the faults began. It is never zero, so it is safe to divide by."""
         return max(self.seconds(self.end_us), 0.001)

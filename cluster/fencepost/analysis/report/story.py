@@ -64,7 +64,7 @@ class Story:
 
 @dataclass(frozen=True, slots=True)
 class ObservedAppend:
-    """Identifies a record whose producer only the brokers report: by when the leader appended it."""
+    """Identifies a record from an external producer by its client ID and the time of the leader's append."""
 
     client: str
     time_us: int
@@ -79,9 +79,9 @@ def tell_story(
     *,
     observed: ObservedAppend | None = None,
 ) -> Story:
-    """Return the history of a value that was seen at some offsets, in seconds since `start_us`.
+    """Return the history of a value that was seen at the given offsets, in seconds since `start_us`.
 
-    The leader epoch of the append tells the record's copies from another record that reuses its offset.
+    The leader epoch of the append distinguishes the record's copies from another record that reuses its offset.
     """
     places = [_Place(offset, _acknowledged_epoch(trace, partition, offset, value)) for offset in offsets]
     builder = _HistoryBuilder(partition, places, value, start_us, observed)
@@ -91,9 +91,10 @@ def tell_story(
 
 
 def _acknowledged_epoch(trace: Iterable[Traced], partition: TopicPartition, offset: int, value: str) -> int | None:
-    """The epoch of what was last appended at an offset when the record was acknowledged there; None when it was not.
+    """Return the leader epoch of the last append at an offset before the record was acknowledged there, or None.
 
-    A record may get the same offset twice: from a leader that is lost with it, and from the next when it is sent again.
+    A record can get the same offset twice: from a leader that fails before replicating it, and from the next leader
+    when the producer retries.
     """
     epoch: int | None = None
     for traced in select(trace, BatchAppended, RecordAcknowledged):

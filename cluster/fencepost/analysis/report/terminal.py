@@ -28,7 +28,7 @@ _CONSEQUENCES = (
     "poll-skip",
     "nonmonotonic-poll",
 )
-"""Anomalies that follow from the loss of a record."""
+"""Anomalies that are side effects of a lost record."""
 
 
 def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
@@ -96,7 +96,7 @@ def _records(result: RunResult) -> str:
 
 
 def wrapped(text: str, indent: int = 2, hanging: int = 4) -> list[str]:
-    """Break text between words so that it fits the width."""
+    """Wrap text to the terminal width."""
     first, rest = " " * indent, " " * hanging
     return textwrap.wrap(
         text, WIDTH, initial_indent=first, subsequent_indent=rest, break_long_words=False, break_on_hyphens=False
@@ -110,13 +110,13 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def told_anomalies(anomalies: Sequence[Anomaly]) -> list[Anomaly]:
-    """Return the anomalies without those that only follow from a listed loss with the same reason."""
+    """Return the anomalies, omitting side effects of a listed loss that has the same reason."""
     lost = {anomaly.reason: anomaly.name for anomaly in reversed(anomalies) if anomaly.name in ("vanished", "unseen")}
     return [one for one in anomalies if one.name not in _CONSEQUENCES or lost.get(one.reason, one.name) == one.name]
 
 
 def title(result: RunResult) -> str:
-    """Return the verdict as the first word of a report shows it."""
+    """Return the verdict label that starts a report."""
     fails_on_purpose = result.verdict == "as-expected" and any(
         one.expected == one.outcome == "violated" for one in result.checks
     )
@@ -169,7 +169,7 @@ def _one_check(check: CheckResult, verbose: bool) -> Iterator[str]:
 
 def _history_lines(result: RunResult, verbose: bool) -> list[str]:
     if result.history is None:
-        return wrapped(result.story)  # a run that an earlier release saved has only this
+        return wrapped(result.story)  # runs saved by earlier releases have only `story`
     entries = [wrapped(f"{entry.at_s:7.3f}s  {entry.text}", 3, 13) for entry in result.history.entries]
     if not verbose and len(entries) > _HISTORY_SHOWN_MAX + 1:
         half = _HISTORY_SHOWN_MAX // 2

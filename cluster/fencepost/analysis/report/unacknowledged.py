@@ -13,9 +13,10 @@ from fencepost.base.units import US_PER_SECOND
 
 @dataclass(frozen=True, slots=True)
 class UnacknowledgedRecords:
-    """Records of one client that ended with one error. `outcome` is `failed` (not stored) or `unknown`.
+    """The records of one client that ended with the same error. `outcome` is `failed` (not stored) or `unknown`.
 
-    The client was told of the first and the last so many seconds after the faults began, and had waited for so long.
+    `first_s` and `last_s` are the times of the first and last error, in seconds since the faults began. `waited_s` is
+    the median time from send to error.
     """
 
     client: str
@@ -38,7 +39,7 @@ class UnacknowledgedRecords:
 
 
 def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedRecords, ...]:
-    """Return what clients gave up, in the order of its beginning."""
+    """Return the unacknowledged records, grouped by client, outcome and error, in order of first occurrence."""
     if not any(select(trace, RecordFailed, RecordUnknown)):
         return ()
     sent_us: dict[tuple[str, str], int] = {}

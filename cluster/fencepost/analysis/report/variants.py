@@ -1,4 +1,4 @@
-"""Tables that compare the variants of a scenario: their verdicts, and what each meant for every topic."""
+"""Tables that compare the variants of a scenario: their verdicts, and each topic's availability and losses."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ _TYPICAL_RATES_SHOWN = 2
 
 @dataclass(frozen=True, slots=True)
 class Tick:
-    """A label on an axis, percent along it."""
+    """An axis label. `place` is its position as a percentage of the axis."""
 
     place: float
     label: str
@@ -30,9 +30,9 @@ class Tick:
 
 @dataclass(frozen=True, slots=True)
 class ClientPanel:
-    """One client's drawings. `latency`, `failed` and `unknown` are paths of points, `rate` is that of an area.
+    """One client's charts. `latency`, `failed` and `unknown` are paths of points, and `rate` is an area.
 
-    It is drawn up to `rate_top`: what was held up and came all at once would press the rest to the ground.
+    The rate is clipped at `rate_top`, because the burst after a stall would otherwise flatten the rest of the chart.
     """
 
     name: str
@@ -78,13 +78,12 @@ def metric_charts(rows: Sequence[tuple[float, Sample]], end_s: float) -> tuple[M
 
 
 def time_ticks(end_s: float) -> tuple[Tick, ...]:
-    """Return round seconds along an axis from 0 to the end."""
+    """Return ticks at round numbers of seconds, from 0 to `end_s`."""
     step = next((step for step in _STEPS_S if end_s / step <= _TICKS_MAX), _STEPS_S[-1])
     return tuple(Tick(round(100 * at / end_s, 3), f"{at} s") for at in range(0, ceil(end_s), step))
 
 
 def client_panel(client: ClientPoints, end_s: float) -> ClientPanel:
-    """Return the drawings of one client."""
     scale = _LatencyScale.of([latency for _, latency in client.latencies])
     per_second = client.acked_per_second if client.is_producer else client.consumed_per_second
     rate_max = max(per_second.values(), default=0)
@@ -162,7 +161,7 @@ def _points(places: Iterable[tuple[float, float]]) -> str:
 
 
 def _crosses(times_s: Iterable[float], end_s: float) -> str:
-    """A stroke through the whole height: what failed has no latency to be placed at."""
+    """Return a full-height stroke for each time, because failed records have no latency to plot."""
     grid = dict.fromkeys(round(_x(at_s, end_s)) for at_s in times_s)
     return "".join(f"M{x} 0V{HEIGHT}" for x in grid)
 

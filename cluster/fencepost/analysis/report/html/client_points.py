@@ -22,7 +22,7 @@ from fencepost.base.trace.selection import select
 
 @dataclass(slots=True)
 class ClientPoints:
-    """One client. `latencies` are (when it was acknowledged, milliseconds since it was sent)."""
+    """One client's data points. `latencies` are pairs of acknowledgement time and latency in milliseconds."""
 
     name: str
     latencies: list[tuple[float, float]] = field(default_factory=list)
@@ -35,12 +35,12 @@ class ClientPoints:
 
     @property
     def is_producer(self) -> bool:
-        """Whether it sent anything."""
+        """Whether the client sent any record."""
         return self.sent > 0
 
 
 def client_points(trace: Iterable[Traced], clock: RunClock) -> tuple[ClientPoints, ...]:
-    """Return every client that did something, by name; what reads back at the end is no client."""
+    """Return the points of each active client, sorted by name. The final read-back is excluded."""
     clients: dict[str, ClientPoints] = {}
     pending: defaultdict[str, dict[str, int]] = defaultdict(dict)  # when each client sent its unacknowledged values
     events = select(trace, RecordSent, RecordAcknowledged, RecordFailed, RecordUnknown, RecordConsumed)

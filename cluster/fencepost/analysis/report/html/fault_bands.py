@@ -14,7 +14,7 @@ from fencepost.base.trace.selection import select
 
 @dataclass(frozen=True, slots=True)
 class FaultBand:
-    """One step that fired. `end_s` equals `begin_s` for a moment such as a `when` that came true."""
+    """One step that fired. `end_s` equals `begin_s` for an instantaneous step, such as a `when`."""
 
     step: str
     action: str
@@ -26,12 +26,12 @@ class FaultBand:
 
     @property
     def is_moment(self) -> bool:
-        """Whether the step broke nothing."""
+        """Whether the step has no lasting effect."""
         return not effect(self.action).lasts
 
 
 def fault_bands(trace: Iterable[Traced], clock: RunClock, notes: Mapping[str, str]) -> tuple[FaultBand, ...]:
-    """Return every step that fired, in that order. `notes` are the scenario's words about its steps."""
+    """Return a band for each step, in firing order. `notes` maps step IDs to their notes in the scenario."""
     bands: dict[str, FaultBand] = {}
     for traced in select(trace, StepFired, StepEnded):
         event = traced.event

@@ -1,8 +1,8 @@
-"""Chooses the events of a Lamport diagram around a violation, and joins causes to their effects.
+"""Selects the events of a Lamport diagram around a violation, and links causes to their effects.
 
-The arrows do not come from traced messages. An append, a follower's copy of it and the leader's knowledge of that copy
-are three events whose order the protocol forces, and the arrows show that order (Lamport, "Time, Clocks, and the
-Ordering of Events in a Distributed System", 1978). Traffic for other records is counted, not drawn.
+The arrows do not come from traced messages. The protocol forces an order on the leader's append, the follower's append
+and the follower's next fetch, and the arrows show that order (Lamport, "Time, Clocks, and the Ordering of Events in a
+Distributed System", 1978). Traffic for other records is counted, not drawn.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ from fencepost.base.trace.selection import select
 ROWS_MAX = 56
 LATER_ROWS_MAX = 14
 HALF_US = 500_000
-"""Half of the second that is shown."""
+"""Half of the one-second window that is shown."""
 
 _Traffic = (
     RecordSent
@@ -70,7 +70,7 @@ _LATER = (
     LogTruncated,
     PartitionRoleChanged,
 )
-"""The events that can still concern the record after the second."""
+"""The events after the window that can still affect the record."""
 
 _HIDDEN = (RaftCommitted, NodeReady, PhaseBegan)
 _LAB = (StepFired, StepEnded)
@@ -78,7 +78,7 @@ _LAB = (StepFired, StepEnded)
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """What a diagram is about: a moment, and a record's place when the violation names one."""
+    """The focus of a diagram: a time, and a record's partition and offset if the violation names one."""
 
     time_us: int
     partition: TopicPartition | None = None
@@ -88,7 +88,7 @@ class Subject:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One event. `lane` is empty for what happened to no node; `elided` counts records that are not drawn."""
+    """One event. `lane` is empty if it belongs to no node. `elided` counts the records omitted before it."""
 
     at_s: float
     lane: str
@@ -108,7 +108,7 @@ class Arrow:
 
 @dataclass(frozen=True, slots=True)
 class Diagram:
-    """Rows from early to late, the lanes that have any, and the messages between them."""
+    """The rows in time order, the lanes that have rows, and the arrows between them."""
 
     lanes: tuple[str, ...]
     rows: tuple[Row, ...]
@@ -118,7 +118,7 @@ class Diagram:
 def draw_second(
     trace: Sequence[Traced], clock: RunClock, subject: Subject, clients: Sequence[str], names: Mapping[int, str]
 ) -> Diagram:
-    """Return the diagram of the second around a moment, and of what became of its record later."""
+    """Return the diagram of the one-second window around the subject, plus later events that affect its record."""
     chosen = _Chooser(subject, names)
     first = bisect_left(trace, subject.time_us - HALF_US, key=lambda traced: traced.time_us)
     end_us = subject.time_us + HALF_US
@@ -132,7 +132,7 @@ def draw_second(
 
 
 def _later(trace: Sequence[Traced], subject: Subject, after_us: int) -> Iterator[Traced]:
-    """Return the events after a time, without most of those about other records."""
+    """Return the events after a time, skipping most of those about other records."""
     if subject.offset < 0:
         return iter(())
     value, offset = subject.value, subject.offset
@@ -151,7 +151,7 @@ class _Chosen:
 
 
 class _Chooser:
-    """Takes what a reader needs: control events, and of the traffic only what concerns the record."""
+    """Selects the events to draw: control events, and the traffic that concerns the subject's record."""
 
     def __init__(self, subject: Subject, names: Mapping[int, str]) -> None:
         self.events: list[_Chosen] = []
@@ -163,7 +163,7 @@ class _Chooser:
         self._known: list[tuple[str, str]] = []
 
     def take(self, traced: Traced, *, is_later: bool) -> bool:
-        """Take an event or pass it over; False when the diagram is full."""
+        """Add the event if it is relevant. Return False once the diagram is full."""
         event = traced.event
         if isinstance(event, _Traffic):
             wanted = self._concerns(traced, event)
@@ -194,7 +194,7 @@ class _Chooser:
         return event.high_watermark > subject.offset and self._first(traced.node, "hw")
 
     def _is_fate(self, event: TraceEvent) -> bool:
-        """Whether an event after the second still decides what becomes of the record."""
+        """Whether an event after the window can still affect the record."""
         partition = self._subject.partition
         if partition is None or self._subject.offset < 0:
             return False
@@ -235,7 +235,7 @@ class _Chooser:
 
 
 class _Joiner:
-    """Finds, for each event, the earlier event on another node that it cannot have happened without."""
+    """Finds each event's cause: the earlier event on another node that it depends on."""
 
     def __init__(self, events: Sequence[_Chosen], names: Mapping[int, str]) -> None:
         self._events = [chosen.traced for chosen in events]
@@ -255,7 +255,7 @@ class _Joiner:
         if isinstance(event, BatchAppended):
             if event.role != "leader":
                 return self._last(target, BatchAppended, _is_leaders)
-            # Under a later epoch another record may be given the offset: that one was not sent in this diagram.
+            # A later epoch may reuse the offset for another record, whose send is not in this diagram.
             is_first = not self._last(target, BatchAppended, _is_leaders)
             return self._last(target, RecordSent) if is_first else ()
         if isinstance(event, FollowerProgressed):
@@ -294,7 +294,7 @@ class _Joiner:
         node: str = "",
         other_than: str = "",
     ) -> tuple[int, ...]:
-        """The last event of a kind before another, as a tuple of at most one; on one node, or not on one."""
+        """Return the index of the last matching event before `before`, as a tuple of at most one element."""
         for index in range(before - 1, -1, -1):
             traced = self._events[index]
             is_there = (not node or traced.node == node) and traced.node != other_than
@@ -303,7 +303,7 @@ class _Joiner:
         return ()
 
     def _first_applier(self, before: int, metadata_offset: int) -> tuple[int, ...]:
-        """The node that first knew a metadata record: the active controller, or close to it."""
+        """Find the first event that applied a metadata record, which is usually on the active controller."""
         for index, traced in enumerate(self._events[:before]):
             event = traced.event
             if isinstance(event, PartitionMetadataApplied) and event.metadata_offset == metadata_offset:

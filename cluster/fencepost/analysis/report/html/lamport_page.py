@@ -14,7 +14,7 @@ LANE_PX = 26
 ROW_PX = 42
 NOTE_PX = 26
 LATER_S = 0.75
-"""A pause of at least so long is said in words."""
+"""A gap between rows of at least this long gets a text note."""
 
 _HEAD_PX = 7.0
 _DOT_PX = 5.5
@@ -22,7 +22,7 @@ _DOT_PX = 5.5
 
 @dataclass(frozen=True, slots=True)
 class PlacedRow:
-    """A row and its height; a note stands for what is not drawn, and has no event."""
+    """A row and its height. A note row has no event, and summarizes omitted records or time."""
 
     height: int
     row: Row | None
@@ -40,7 +40,7 @@ class Dot:
 
 @dataclass(frozen=True, slots=True)
 class PlacedDiagram:
-    """A diagram ready to be written down. `lines` and `heads` are SVG path data."""
+    """A diagram that is laid out for rendering. `lines` and `heads` are SVG path data."""
 
     heading: str
     about: str
@@ -59,12 +59,12 @@ class PlacedDiagram:
 
     @property
     def head_height(self) -> int:
-        """How high the longest name stands."""
+        """The height of the header, which fits the longest lane name."""
         return min(12 + 8 * max((len(name) for name, _ in self.lanes), default=0), 126)
 
 
 def place_diagram(diagram: Diagram, heading: str, about: str) -> PlacedDiagram:
-    """Return a diagram with everything in its place."""
+    """Compute the pixel coordinates of a diagram's rows, dots and arrows."""
     x_of = {name: LANE_PX * (index + 0.5) for index, name in enumerate(diagram.lanes)}
     placed: list[PlacedRow] = []
     centres: list[float] = []
@@ -112,7 +112,7 @@ def _note(row: Row) -> str:
 
 
 def _arrow(x0: float, y0: float, x1: float, y1: float) -> tuple[str, str]:
-    """Return the path of a line between two dots, and of the head at its end."""
+    """Return the SVG paths of a line between two dots and of its arrowhead."""
     length = hypot(x1 - x0, y1 - y0)
     along_x, along_y = (x1 - x0) / length, (y1 - y0) / length
     start_x, start_y = x0 + along_x * _DOT_PX, y0 + along_y * _DOT_PX

@@ -58,12 +58,12 @@ from fencepost.base.units import US_PER_SECOND
 DIAGRAMS_MAX = 4
 
 _SEVERE = ("kill", "stop", "power-off", "isolate", "partition", "pause")
-"""Faults that say more about a cluster than a slow link does."""
+"""Faults that are preferred for a diagram over milder ones, such as a slow link."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leaderless:
-    """A stretch without a leader, in seconds since the faults began."""
+    """A period without a leader, in seconds since the faults began."""
 
     partition: str
     begin_s: float
@@ -72,7 +72,7 @@ class Leaderless:
 
 @dataclass(frozen=True, slots=True)
 class RunPage:
-    """What the report shows of one run."""
+    """The data that the report shows for one run."""
 
     name: str
     result: RunResult
@@ -90,10 +90,10 @@ class RunPage:
     diagrams_hidden: int
     anomalies: tuple[Anomaly, ...]
     packed: str
-    """The run as the player unpacks it; empty when it is too long for that."""
+    """The run in the player's packed format, or empty if the run is too long to embed."""
 
     def percent(self, at_s: float) -> float:
-        """Where a time stands on the axis of the whole run."""
+        """Return a time's position on the run's time axis, as a percentage."""
         return round(100 * min(max(at_s / self.end_s, 0.0), 1.0), 3)
 
 
@@ -104,7 +104,7 @@ def boil_down(
     messages: Iterable[Traced] = (),
     replay: Replay | None = None,
 ) -> RunPage:
-    """Return what the report shows of a run. `scenario` is the resolved document; `replay` saves folding it."""
+    """Reduce a run to the report's data. `scenario` is the resolved document; `replay` avoids refolding the trace."""
     clock = RunClock.of(trace)
     topics: Mapping[str, Any] = scenario.get("cluster", {}).get("topics", {})
     notes = {step["id"]: step.get("note", "") for step in scenario.get("steps", ())}
@@ -154,7 +154,7 @@ def boil_down(
 
 
 def leaderless(gaps: Sequence[LeaderGap], clock: RunClock, topics: Sequence[str]) -> tuple[Leaderless, ...]:
-    """Return the stretches without a leader of the partitions of some topics, between the faults and the heal."""
+    """Return the leaderless periods of the given topics' partitions, clipped to the fault phase."""
     found = []
     for gap in gaps:
         begin_us = max(gap.begin_us, clock.start_us)
@@ -165,7 +165,7 @@ def leaderless(gaps: Sequence[LeaderGap], clock: RunClock, topics: Sequence[str]
 
 
 def render_page(scenario: Mapping[str, Any], runs: Sequence[RunPage]) -> str:
-    """Return the HTML of the runs of one scenario. All text of users is escaped."""
+    """Return the HTML report for the runs of one scenario. All user-supplied text is escaped."""
     from jinja2 import Environment, FunctionLoader, StrictUndefined  # noqa: PLC0415 - most importers render nothing
 
     environment = Environment(
@@ -193,7 +193,7 @@ def render_page(scenario: Mapping[str, Any], runs: Sequence[RunPage]) -> str:
 
 
 def _lesson(scenario: Mapping[str, Any]) -> Mapping[str, Any] | None:
-    """The words of a lesson, every key there; None when the scenario teaches nothing."""
+    """Return the lesson's texts with every key present, or None if the scenario has no lesson."""
     lesson = scenario.get("lesson")
     keys = ("teaches", "predict", "choices", "answer", "observe", "explains", "in-production", "read")
     return {key: lesson.get(key) for key in keys} if lesson else None
@@ -208,7 +208,7 @@ def _seconds(value: float) -> str:
 
 
 def _all_checks(runs: Sequence[RunPage]) -> list[CheckResult]:
-    """Every check that any run had, once; a variant may have added some."""
+    """Return the distinct checks of all runs. A variant may add its own."""
     found: dict[str, CheckResult] = {}
     for run in runs:
         for check in run.result.checks:
@@ -221,7 +221,7 @@ def _same(result: RunResult, wanted: CheckResult) -> CheckResult | None:
 
 
 def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, str, ViolationLocation]]:
-    """What diagrams are drawn of: each second with a violation, or the first fault when nothing was violated."""
+    """Return a diagram subject for each second with a violation, or for the first fault if there is no violation."""
     found: list[tuple[str, str, ViolationLocation]] = []
     for check in result.checks:
         groups: list[list[ViolationLocation]] = []
@@ -246,7 +246,7 @@ def _subjects(result: RunResult, bands: Sequence[FaultBand]) -> list[tuple[str, 
 def _subject(
     trace: Sequence[Traced], clock: RunClock, sighting: ViolationLocation, partitions: Sequence[TopicPartition]
 ) -> Subject:
-    """A sighting's moment and record; without one, the record that was acknowledged last before it."""
+    """Return a violation's time and record. If it names no record, use the last one acknowledged before it."""
     at_us = clock.start_us + round(sighting.at_s * US_PER_SECOND)
     if sighting.partition and sighting.offset >= 0:
         return Subject(at_us, TopicPartition.parse(sighting.partition), sighting.offset, sighting.value)

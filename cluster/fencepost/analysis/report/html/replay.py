@@ -24,7 +24,7 @@ from fencepost.base.trace.selection import select
 PARTITIONS_MAX = 4
 
 PLAYED_EVENTS_MAX = 200_000
-"""How long a trace may be to be played inside the report; `fencepost ui` plays longer ones."""
+"""The maximum trace length that is embedded in the report's player. `fencepost ui` plays longer ones."""
 
 _ONLY_IN_FRAMES = frozenset((RecordSent, RecordConsumed, FollowerProgressed))
 """Frequent events that no metric or snapshot depends on."""
@@ -34,7 +34,7 @@ _NEVER = 2**63
 
 @dataclass(frozen=True, slots=True)
 class Replay:
-    """`packed` is the run as the player unpacks it, or empty if the run is too long."""
+    """The folded run. `packed` is in the player's format, or empty if the run is too long."""
 
     packed: str
     metric_rows: Sequence[tuple[float, Sample]]
@@ -85,7 +85,7 @@ class StateSampler:
 
     @property
     def start_us(self) -> int | None:
-        """When the fault phase began, once it has."""
+        """The start time of the fault phase, or None before it begins."""
         return None if self._snapshots.start_us == _NEVER else self._snapshots.start_us
 
     def observe(self, events: Iterable[Traced]) -> Iterator[Traced]:
@@ -102,7 +102,7 @@ class StateSampler:
                     self._snapshots.start_us = traced.time_us
 
     def finish(self, end_us: int) -> Replay:
-        """Return the replay."""
+        """Take the final snapshots and return the replay."""
         self._snapshots.finish(end_us)
         return Replay("", self._metrics.rows, self._cluster.leader_gaps.gaps, self._snapshots.taken)
 

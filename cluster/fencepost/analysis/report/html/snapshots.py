@@ -23,7 +23,7 @@ from fencepost.base.units import US_PER_SECOND
 SNAPSHOTS_MAX = 9
 _MERGE_S = 0.25
 _ISR, _NODE, _LEADER, _REMOVAL, _END = range(5)
-"""Priorities. The lowest snapshots are dropped first."""
+"""Snapshot priorities. Snapshots with the lowest priority are dropped first."""
 
 _KINDS = frozenset(one.kind for one in (LogTruncated, PartitionRoleChanged, PartitionMetadataApplied, NodeFaulted))
 
@@ -93,7 +93,7 @@ class Snapshots:
         at_s, taken, captions = (time_us - self.start_us) / US_PER_SECOND, self.taken[key], [caption]
         if at_s < 0 or self._cluster.metadata(key) is None:
             return
-        # A removal is never merged into the next snapshot, in which new records already have its offsets.
+        # A removal is never merged into the next snapshot, where new records may already have reused its offsets.
         if taken and at_s - taken[-1].at_s < _MERGE_S and priority != _END and taken[-1].priority != _REMOVAL:
             last = taken.pop()
             at_s, captions, priority = last.at_s, [*last.captions, caption], max(priority, last.priority)
