@@ -1,4 +1,4 @@
-"""The state of a cluster, folded once from its trace, and the steps in which it changed."""
+"""The cluster state that is derived from a trace, and the frames that describe its changes."""
 
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.frames import Frame, Frames, Mark, merged, read_trace

@@ -1,4 +1,4 @@
-"""The offsets of one partition that brokers acknowledged, as ranges, and those of them that a log lacks."""
+"""The acknowledged offsets of one partition, as ranges, and which of them are missing from a log."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class AckedRange(NamedTuple):
 
 
 class AckedRanges:
-    """Adjacent batches merge, so the size follows the number of faults and not the number of records."""
+    """Acknowledged offsets by leader epoch. Adjacent batches merge, so memory grows with faults, not records."""
 
     def __init__(self) -> None:
         self._by_epoch: dict[int, Ranges] = {}
@@ -52,14 +52,14 @@ class AckedRanges:
         return sum(len(self._by_epoch[epoch].within(max(first, start), end)) for start, end, epoch in runs)
 
     def missing_from(self, log: EpochRuns) -> list[AckedRange]:
-        """Return what a leader's log lacks. Records that were deleted from its start are not missing."""
+        """Return the acknowledged ranges missing from a leader's log. Records deleted from its start do not count."""
         missing = list(self._lost_below_start)
         for epoch, offsets in self._by_epoch.items():
             missing += [AckedRange(epoch, gap.start, gap.stop) for gap in log.lacks(epoch, offsets.within(self._start))]
         return missing
 
     def deleting_below(self, offset: int, log: EpochRuns) -> None:
-        """Remember the losses in the part of a leader's log that is about to be deleted."""
+        """Record the losses below `offset` before that part of the leader's log is deleted."""
         if offset > self._start:
             lost = self.missing_from(log)
             self._lost_below_start = [each._replace(end=min(each.end, offset)) for each in lost if each.first < offset]

@@ -1,8 +1,8 @@
 """Counts, rates and latencies of any client.
 
-A built-in workload reports what its application saw, which is more than a broker knows, so its own numbers are used.
-Every other client has the brokers' numbers. A client that has not been seen has none, so a misspelled name cannot
-satisfy `failed(name) == 0`.
+Built-in workloads report application-level outcomes, which brokers cannot see, so their own numbers are used. Other
+clients are measured at the brokers. A client that has not been seen has no values, so a misspelled name cannot satisfy
+`failed(name) == 0`.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def count(state: ClusterState, name: str, counter: str) -> int | None:
 
 
 def total(state: ClusterState, counter: str) -> int:
-    """Return a count over all clients, except those of the run itself."""
+    """Return a counter's sum over all clients, except the run's internal ones."""
     observed = (one for name, one in state.observed.items() if not (one.is_verifier or state.reports_itself(name)))
     return sum(getattr(client, counter) for client in (*state.workloads.values(), *observed))
 
@@ -61,14 +61,14 @@ def latency_ms(state: ClusterState, name: str, fraction: float, now_us: int, win
 
 
 def errors(state: ClusterState, name: str, wanted: Collection[str]) -> int | None:
-    """Return the error responses to a client that match all wanted API and error names."""
+    """Count the error responses to a client that match all API and error names in `wanted`."""
     clients = _observed(state, name)
     counts = (n for client in clients for key, n in client.errors.items() if all(each in key for each in wanted))
     return sum(counts) if clients else None
 
 
 def assigned(state: ClusterState, name: str) -> int | None:
-    """Return how many partitions a consumer has: from its groups, or else those that it chose itself."""
+    """Return the number of partitions assigned to a consumer, by its groups or else manually."""
     clients = _observed(state, name)
     if any(client.groups for client in clients):
         return sum(

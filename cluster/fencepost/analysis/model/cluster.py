@@ -1,9 +1,9 @@
-"""The state of a cluster, folded from its trace: feed it every event, in order.
+"""The state of a cluster, built by applying every event of its trace in order.
 
-The model is omniscient, as an experimenter is: a partition's leader is the one of the newest committed metadata that
-any node has applied. What one node believes is in its `beliefs`. A restarted node's log is what it says when it takes
-its role. A topic that was deleted is forgotten at once, and what slower nodes still say about it is ignored until they
-have learned of the deletion.
+The model has a global view: a partition's leader comes from the newest committed metadata that any node has applied.
+Each node's own view is in its `beliefs`. A restarted node's log end offset is the one that it reports when it becomes
+leader or follower. A deleted topic is removed immediately, and events about it from lagging nodes are ignored until
+those nodes have applied the deletion.
 """
 
 from __future__ import annotations
@@ -19,11 +19,10 @@ class ClusterState(ClusterView):
     """A view of a cluster that events update."""
 
     def restore(self, other: ClusterState) -> None:
-        """Take over the state of another, which must not be used afterwards. The setting stays."""
+        """Take over the state of `other`, which must not be used afterwards. `setting` is kept."""
         vars(self).update(vars(other), setting=self.setting)
 
     def apply(self, traced: Traced) -> None:
-        """Apply one event."""
         self.now_us = traced.time_us
         event = traced.event
         update = _UPDATES.get(event.kind)

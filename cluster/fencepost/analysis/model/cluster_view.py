@@ -32,7 +32,7 @@ from fencepost.base.trace.transactions import TransactionStateChanged
 
 
 class ClusterView:
-    """Nodes and clients may be declared; those that first appear in the trace are added."""
+    """Cluster state and its queries. Nodes and clients may be declared, or are added when the trace names them."""
 
     def __init__(
         self,
@@ -54,10 +54,10 @@ class ClusterView:
         self.names |= self.setting.names
         self.nodes: dict[str, Node] = {name: Node(name) for name in self.names.values()}
         self.workloads: dict[str, Client] = {name: Client(name) for name in (*clients, *passing)}
-        """The clients that were announced. `passing` come for one errand: they count, but no condition names them."""
+        """The declared clients. `passing` clients do one task: they are counted, but conditions cannot name them."""
 
         self.visitors: dict[str, Client] = {}
-        """All other clients, such as those of the reading back."""
+        """All other clients, such as the consumers of the final read-back."""
 
         self.declared = frozenset(self.workloads)
         self.observed: dict[str, ObservedClient] = {}
@@ -72,7 +72,7 @@ class ClusterView:
         self.transactions: dict[str, TransactionStateChanged] = {}
         self.broker_states: dict[int, BrokerStateChanged] = {}
         self.in_force: dict[str, StepFired] = {}
-        """Steps of the scenario that broke something, which is not healed yet."""
+        """The scenario's active faults, by step ID."""
 
         self.hosted: dict[str, list[Any]] | None = None
         """Each broker's replicas, shared by the gauges while a sample is taken."""
@@ -90,17 +90,15 @@ class ClusterView:
         self.lost_unsynced: dict[str, None] = {}
         self.damaged: dict[str, None] = {}
 
-    # --- parts, made when they are first named ------------------------------------------------------
+    # --- entities, created on first use -------------------------------------------------------------
 
     def node(self, name: str) -> Node:
-        """A node."""
         known = self.nodes.get(name)
         if known is None:
             known = self.nodes[name] = Node(name)
         return known
 
     def partition(self, topic: str, number: int) -> Partition:
-        """A partition."""
         # A plain tuple is an equal key, and much cheaper to build for every event.
         known: Partition | None = self.partitions.get((topic, number))  # type: ignore[call-overload]
         if known is None:
@@ -109,7 +107,6 @@ class ClusterView:
         return known
 
     def replica_of(self, topic: str, number: int, node: str) -> Replica:
-        """A replica."""
         replicas = self.partition(topic, number).replicas
         known = replicas.get(node)
         if known is None:
@@ -117,14 +114,14 @@ class ClusterView:
         return known
 
     def client(self, name: str) -> Client:
-        """A client, announced or not."""
+        """Return a client, creating it in `visitors` if it was not declared."""
         known = self.workloads.get(name) or self.visitors.get(name)
         if known is None:
             known = self.visitors[name] = Client(name)
         return known
 
     def observed_client(self, client_id: str) -> ObservedClient:
-        """A client as brokers saw it."""
+        """Return the brokers' view of a client, and mark the client as active."""
         known = self.observed.get(client_id)
         if known is None:
             known = self.observed[client_id] = ObservedClient(client_id, is_verifier=self.is_verifying)
@@ -132,7 +129,6 @@ class ClusterView:
         return known
 
     def group(self, name: str) -> Group:
-        """A group."""
         known = self.groups.get(name)
         if known is None:
             known = self.groups[name] = Group(name)
@@ -143,17 +139,17 @@ class ClusterView:
         self.meters[metric][labels].mark(self.now_us, amount)
 
     def name(self, number: int) -> str:
-        """A node's name by its id."""
+        """Return the name of the node with this ID."""
         return self.names.get(number) or str(number)
 
     def named(self, numbers: Iterable[int]) -> tuple[str, ...]:
-        """The names of nodes by their ids."""
+        """Return the names of the nodes with these IDs."""
         return tuple([self.names.get(number) or str(number) for number in numbers])
 
-    # --- questions about the cluster ----------------------------------------------------------------
+    # --- cluster queries ----------------------------------------------------------------------------
 
     def active_controller(self) -> str | None:
-        """The controller of the highest epoch that has not resigned and whose process runs."""
+        """The controller with the highest epoch, unless it has resigned or its process has ended."""
         return self.controller
 
     def controller_epoch(self) -> int | None:
@@ -161,7 +157,7 @@ class ClusterView:
         return None if self.highest_controller_epoch == NO_EPOCH else self.highest_controller_epoch
 
     def behind(self) -> tuple[str, ...]:
-        """The running nodes that do not know the newest metadata of every partition."""
+        """The running nodes that have not applied the newest metadata of every partition."""
         newest = [(key, known.metadata.metadata_offset) for key, known in self.partitions.items() if known.metadata]
         return tuple(
             name
@@ -172,7 +168,7 @@ class ClusterView:
         )
 
     def all_partitions_led(self) -> bool:
-        """Whether every known partition has a running leader that has taken up its role."""
+        """Whether every known partition has a running leader that has completed its transition to leader."""
         return all(self.acting_leader(key) is not None for key, known in self.partitions.items() if known.metadata)
 
     def isr_full(self) -> bool:
@@ -184,17 +180,17 @@ class ClusterView:
         """How many partitions of a topic are known."""
         return sum(key.topic == topic and known.metadata is not None for key, known in self.partitions.items())
 
-    # --- questions about a partition ----------------------------------------------------------------
+    # --- partition queries --------------------------------------------------------------------------
 
     def metadata(self, partition: TopicPartition) -> PartitionMetadataApplied | None:
-        """The newest committed metadata of a partition; None when no node knows any."""
+        """The newest committed metadata of a partition, or None if no node has applied any."""
         known = self.partitions.get(partition)
         return None if known is None else known.metadata
 
     def leader(self, partition: TopicPartition) -> str | None:
-        """The leader by the newest committed metadata, if it is running.
+        """The leader in the newest committed metadata, if it is running.
 
-        A restarted broker stays the elected leader until its old session expires, but serves nothing meanwhile.
+        A restarted broker stays the elected leader until its old session expires, but serves no requests meanwhile.
         """
         known = self.metadata(partition)
         if known is None or known.leader == NO_NODE:
@@ -206,7 +202,7 @@ class ClusterView:
         return name if node.is_running else None
 
     def acting_leader(self, partition: TopicPartition) -> Replica | None:
-        """The replica of the leader, once it has taken up its role."""
+        """The leader's replica, once it has completed its transition to leader."""
         leader = self.leader(partition)
         replica = None if leader is None else self.partitions[partition].replicas.get(leader)
         return replica if replica is not None and replica.role == "leader" else None
@@ -222,17 +218,17 @@ class ClusterView:
         return () if known is None else self.named(known.replicas)
 
     def isr(self, partition: TopicPartition) -> tuple[str, ...]:
-        """The in-sync replicas by the newest committed metadata."""
+        """The in-sync replicas in the newest committed metadata."""
         known = self.metadata(partition)
         return () if known is None else self.named(known.isr)
 
     def elr(self, partition: TopicPartition) -> tuple[str, ...]:
-        """The eligible leader replicas (KIP-966) by the newest committed metadata."""
+        """The eligible leader replicas (KIP-966) in the newest committed metadata."""
         known = self.metadata(partition)
         return () if known is None else self.named(known.elr)
 
     def replica(self, node: str, partition: TopicPartition) -> Replica | None:
-        """One replica as its own node reports it; None when that node never said anything about it."""
+        """A replica as its own node reports it, or None if that node has reported nothing about it."""
         known = self.partitions.get(partition)
         return None if known is None else known.replicas.get(node)
 
@@ -241,26 +237,26 @@ class ClusterView:
         return () if known is None else known.replicas.values()
 
     def compacting(self, partition: TopicPartition) -> tuple[str, ...]:
-        """The running nodes that are compacting their replica just now."""
+        """The running nodes that are currently compacting their replica."""
         compacting = [one.node for one in self._replicas_of(partition) if one.is_compacting]
         return tuple(name for name, node in self.nodes.items() if name in compacting and node.is_running)
 
     def compactions(self, partition: TopicPartition) -> int:
-        """How often replicas have been compacted, of all nodes together."""
+        """The total number of compactions over all replicas."""
         return sum(replica.compactions for replica in self._replicas_of(partition))
 
     def last_stable_offset(self, partition: TopicPartition) -> int | None:
-        """Where read_committed consumers stop; None without a leader."""
+        """The offset at which read_committed consumers stop, or None without a leader."""
         leader = self.acting_leader(partition)
         return None if leader is None else self.partitions[partition].stable_offset(leader)
 
     def believed_leader(self, node: str, partition: TopicPartition) -> str | None:
-        """The leader that one node believes in, from the metadata it has applied."""
+        """The leader according to the metadata that one node has applied."""
         known = self.nodes[node].beliefs.get(partition)
         return None if known is None or known.leader == NO_NODE else self.name(known.leader)
 
     def zombie_leader(self, partition: TopicPartition) -> str | None:
-        """A running node that acts as leader under an epoch that the cluster has left; the first by name."""
+        """The first running node that still acts as leader in a stale leader epoch, or None."""
         known = self.metadata(partition)
         if known is None:
             return None
@@ -269,7 +265,7 @@ class ClusterView:
         return next((name for name in zombies if self.nodes[name].is_running), None)
 
     def replica_lag(self, partition: TopicPartition) -> int | None:
-        """How far the log of the replica that is furthest behind is from its leader's; None without a leader."""
+        """How many offsets the slowest replica is behind the leader, or None without a leader."""
         leader = self.leader(partition)
         own = None if leader is None else self.replica(leader, partition)
         if own is None:
@@ -278,12 +274,12 @@ class ClusterView:
         return own.log.end - min(one.log.end if one else 0 for one in others)
 
     def member(self, partition: Partition, number: int) -> Replica | None:
-        """The replica on a broker, when its process runs and its log is known."""
+        """The replica on a broker, if the broker is running and has loaded the log."""
         replica = partition.replicas.get(self.names.get(number, ""))
         return replica if replica is not None and replica.is_open else None
 
     def min_isr(self, node: str, topic: str, replica_count: int) -> int:
-        """How many copies a commit needs as a node knows it, never more than there are replicas."""
+        """The effective min.insync.replicas as one node sees it, capped at the number of replicas."""
         known = self.nodes.get(node)
         configured = None if known is None else known.min_isr.get(topic)
         if configured is None and known is not None and known.static_configs is not None:
@@ -293,18 +289,18 @@ class ClusterView:
         return min(configured, replica_count)
 
     def is_ignored(self, node: str, topic: str) -> bool:
-        """Whether a node still speaks of a topic that has been deleted."""
+        """Whether a node's events about a topic are stale, because it has not yet applied the topic's deletion."""
         return bool(self.stale) and (node, topic) in self.stale
 
     def life(self, topic: str, metadata_offset: int) -> int:
-        """How many deletions of topics of this name lie below a metadata offset."""
+        """The topic's incarnation at a metadata offset: the number of earlier deletions of this topic name."""
         return sum(offset < metadata_offset for offset in self.deleted_at.get(topic, ()))
 
     def last_life(self, topic: str) -> int:
-        """How many topics of this name have been deleted."""
+        """The topic's current incarnation: the number of deletions of this topic name."""
         return len(self.deleted_at.get(topic, ()))
 
-    # --- questions about clients --------------------------------------------------------------------
+    # --- client queries -----------------------------------------------------------------------------
 
     def reports_itself(self, client_id: str) -> bool:
         """Whether this is a built-in workload, whose records appear in its own events as well as in the brokers'."""
@@ -312,7 +308,7 @@ class ClusterView:
         return own is not None and bool(own.sent or own.acked or own.failed or own.consumed or own.owned is not None)
 
     def lost_batches(self) -> dict[TopicPartition, list[AckedRange]] | None:
-        """Acknowledged records that leaders lack. None if nothing was acknowledged, or while a leader is missing."""
+        """Acknowledged records missing from the leaders' logs. None if nothing was acknowledged or a leader is down."""
         lost = {}
         for key, partition in self.partitions.items():
             if partition.acked_ranges:
@@ -323,13 +319,13 @@ class ClusterView:
         return lost or None
 
     def consumer_lag(self, client: str) -> int | None:
-        """Committed records of a consumer's partitions that it has not been given yet; None before its first record."""
+        """The number of committed records that a consumer has not yet received, or None before its first record."""
         consumer = self.client(client)
         if not consumer.consumed:
             return None
         topics = {partition.topic for partition in consumer.positions}
         owned = consumer.owned
-        if owned is None:  # it never said what it was given
+        if owned is None:  # the consumer never reported its assignment
             owned = tuple(partition for partition in self.partitions if partition.topic in topics)
         return sum(self._left(partition, consumer.positions.get(partition, 0)) for partition in owned)
 
@@ -355,7 +351,7 @@ class ClusterView:
         return sum(lags.values()) if lags else None
 
     def _left(self, key: TopicPartition, position: int) -> int:
-        """The committed records from a position on. Losing the leader does not make them go away."""
+        """The number of committed records from a position on. It does not drop when the partition loses its leader."""
         partition = self.partitions.get(key)
         if partition is None:
             return 0
@@ -367,7 +363,7 @@ class ClusterView:
         return max(0, end - position - (bisect_left(markers, end) - bisect_left(markers, position)))
 
     def transaction_state(self, transactional_id: str) -> str | None:
-        """The state of a transactional id, as its coordinator last told it."""
+        """The state of a transactional ID, as last reported by its coordinator."""
         known = self.transactions.get(transactional_id)
         return None if known is None else known.state
 

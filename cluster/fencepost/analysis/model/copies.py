@@ -1,6 +1,7 @@
-"""Which records a replica has and no other, and which it will truncate.
+"""Finds the records that only one replica has, and those that a replica will truncate.
 
-Pure arithmetic over logs as runs of epochs. Where all logs end in the same run, only the longest has more.
+These are pure functions of each log's leader epoch ranges. If all logs end in the same range, only the longest can have
+records that the others lack.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from fencepost.analysis.model.epoch_runs import EpochRuns
 
 
 def alone_ranges(partition: Partition) -> dict[str, list[int]]:
-    """What each replica has and no other: [first offset, end, acknowledged records among it]. Without what is empty."""
+    """Return [first offset, end offset, acknowledged count] for each replica with records that no other has."""
     replicas = list(partition.replicas.values())
     found: dict[str, list[int]] = {}
     if all_in_one_run([replica.log for replica in replicas]):
@@ -31,7 +32,7 @@ def alone_ranges(partition: Partition) -> dict[str, list[int]]:
 
 
 def doomed_ranges(partition: Partition, leader: Replica | None) -> dict[str, list[int]]:
-    """What each replica will cut: [first offset, end] of records that its leader does not have."""
+    """Return [first offset, end offset] for each replica with records that the leader lacks, which it will truncate."""
     found: dict[str, list[int]] = {}
     if leader is None:
         return found
@@ -51,7 +52,7 @@ def all_in_one_run(logs: Sequence[EpochRuns]) -> bool:
 
 
 def shared_end(one: EpochRuns, other: EpochRuns) -> int:
-    """Up to which offset two logs hold the same records."""
+    """Return the end offset of the common prefix of two logs."""
     end = min(one.end, other.end)
     if one.starts and one.starts[-1:] == other.starts[-1:] and one.epochs[-1] == other.epochs[-1]:
         return end

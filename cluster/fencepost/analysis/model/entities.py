@@ -16,12 +16,12 @@ from fencepost.base.trace.events import (
 )
 
 RUNNING_STATES = ("started", "resumed", "paused", "running")
-"""States of a machine in which its process exists; a paused leader still leads, as far as the others know."""
+"""The node states in which the process exists. To other nodes, a paused leader is still the leader."""
 
 
 @dataclass(slots=True)
 class Voter:
-    """A controller's part in Raft. `log` has the terms of its entries as far as its disk holds them."""
+    """A controller's Raft state. `log` has the terms of the entries that are synced to its disk."""
 
     role: str = "follower"
     term: int = 0
@@ -33,7 +33,7 @@ class Voter:
 
 @dataclass(slots=True)
 class Node:
-    """One node: the state of its process, and what it has learned from the metadata log."""
+    """One node: its process state, and the metadata that it has applied."""
 
     name: str
     roles: tuple[str, ...] = ()
@@ -41,17 +41,17 @@ class Node:
     has_started: bool = False
     ready: bool = False
     is_restarting: bool = False
-    """From the end of its process until the next one is ready."""
+    """True from the end of its process until the next process is ready."""
     beliefs: dict[TopicPartition, PartitionMetadataApplied] = field(default_factory=dict)
     min_isr: dict[str, int] = field(default_factory=dict)
-    """`min.insync.replicas` of topics that set it, as this node has heard."""
+    """The topic-level `min.insync.replicas` overrides that this node has applied."""
 
     voter: Voter = field(default_factory=Voter)
     node_id: int = NO_NODE
     is_active_controller: bool = False
-    """By its own knowledge: a controller that is cut off may have been replaced."""
+    """In this node's own view. An isolated controller may already have been replaced."""
     fenced: dict[int, bool] = field(default_factory=dict)
-    """For each registered broker, whether this node believes that it is fenced."""
+    """For each registered broker, whether it is fenced in this node's metadata."""
     static_configs: dict[str, str] | None = None
     """None in traces of Apache Kafka and of earlier releases."""
     dynamic_configs: dict[int, dict[str, str]] = field(default_factory=dict)
@@ -76,11 +76,13 @@ class Node:
 
 @dataclass(slots=True)
 class Replica:
-    """One replica on one node, as its own node reports it.
+    """One replica, as reported by its own node.
 
-    `flushed_end`: a loss of power spares what lies before it. `is_open`: its process runs and has said how long its log
-    is. `isr` and `pending_isr` are what a leader goes by, `followers` the log ends that it has learned from their
-    fetches. `lost` has the log as it was each time before the node's disk came back with less, where it may.
+    - `flushed_end`: records below this offset survive a power loss.
+    - `is_open`: the process is running and has reported its log end offset.
+    - `isr` and `pending_isr`: a leader's current and proposed ISR.
+    - `followers`: the followers' log end offsets, from their fetch requests.
+    - `lost`: a copy of the log from before each restart in which a fault was allowed to shorten it.
     """
 
     node: str
@@ -102,46 +104,45 @@ class Replica:
 
     @property
     def log_end_offset(self) -> int:
-        """The offset that its next record gets."""
         return self.log.end
 
     @property
     def maximal_isr(self) -> tuple[int, ...]:
-        """The replicas that this leader must wait for: the ISR that it knows and those it has asked for (KIP-497)."""
+        """The replicas that this leader must wait for: its current ISR plus the proposed ISR (KIP-497)."""
         return self.isr if self.pending_isr is None else (*self.isr, *self.pending_isr)
 
 
 @dataclass(slots=True)
 class Partition:
-    """One partition: its replicas by node, its newest metadata, and what became of its records."""
+    """One partition: its replicas by node, its newest metadata, and its committed and acknowledged records."""
 
     key: TopicPartition
     replicas: dict[str, Replica] = field(default_factory=dict)
     metadata: PartitionMetadataApplied | None = None
 
     committed: EpochRuns = field(default_factory=EpochRuns)
-    """The records below the **true high watermark**, the highest that any leader has announced."""
+    """The records below the true high watermark, which is the highest that any leader has reported."""
 
     diverged_at: int | None = None
-    """Set while an event is handled whose leader commits something else than was committed before."""
+    """Set while handling an event in which a leader commits records that differ from those already committed."""
 
     led: EpochRuns = field(default_factory=EpochRuns)
-    """The epochs under which leaders appended last: by it, an acknowledged offset is a record."""
+    """The leader epoch of the latest leader append at each offset. It maps an acknowledged offset to a record."""
 
     reported_acks: AckedRanges = field(default_factory=AckedRanges)
-    """What built-in workloads saw acknowledged, which is all that is known of Apache Kafka."""
+    """The acknowledgements that built-in workloads received. Runs on Apache Kafka have only these."""
 
     acked_ranges: AckedRanges = field(default_factory=AckedRanges)
     """What brokers acknowledged to any client since the last mark."""
 
     transactions: OpenTransactions = field(default_factory=OpenTransactions)
     acting_epoch: int = NO_EPOCH
-    """The highest epoch in which a replica has begun to lead."""
+    """The highest leader epoch in which a replica has become leader."""
     inherited_end: int = 0
-    """The end of the committed records with which that leader began."""
+    """The end offset of the committed records in that leader's log when it became leader."""
 
     markers: list[int] = field(default_factory=list)
-    """Offsets that no consumer is given, in order: they hold the ends of transactions."""
+    """The sorted offsets of transaction markers, which consumers never receive."""
 
     def stable_offset(self, replica: Replica) -> int:
         """A replica's last stable offset, where read_committed consumers stop."""
@@ -162,10 +163,10 @@ class Client:
     unknown: int = 0
     consumed: int = 0
     positions: dict[TopicPartition, int] = field(default_factory=dict)
-    """Of a consumer: the offset that it will be given next."""
+    """A consumer's next offset in each partition."""
 
     owned: tuple[TopicPartition, ...] | None = None
-    """Of a consumer: its partitions; None when it never said."""
+    """A consumer's assigned partitions, or None if it never reported them."""
 
     topics: set[str] = field(default_factory=set)
     """The topics that it has sent records to."""
@@ -173,13 +174,13 @@ class Client:
     consume_times_us: array[int] = field(default_factory=lambda: array("q"))
     size_bytes: int = 0
     sent_at_us: dict[str, int] = field(default_factory=dict)
-    """Records that await their outcome, by value."""
+    """The send time of each in-flight record, by value."""
     latency: Timer = field(default_factory=Timer)
 
 
 @dataclass(slots=True)
 class Group:
-    """A consumer group: its state by its coordinator's word (empty before the first), its owners, its offsets."""
+    """A consumer group: its assignment, its offsets, and its state (empty until the coordinator reports one)."""
 
     name: str
     state: str = ""
@@ -203,7 +204,7 @@ def request_label(metric: str, api: str) -> str:
 
 
 def parse_partitions(partitions: Iterable[str]) -> list[TopicPartition]:
-    """A group's leader may assign any name and number, so nothing is validated."""
+    """Parse `topic-partition` names without validation, because a group leader may assign any name and number."""
     return [TopicPartition(topic, int(number)) for topic, _, number in (name.rpartition("-") for name in partitions)]
 
 

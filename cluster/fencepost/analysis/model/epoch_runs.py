@@ -1,7 +1,7 @@
-"""The history of a log as runs of leader epochs: enough to say whether two logs hold the same records.
+"""A log's history as ranges of leader epochs, which is enough to compare the records of two logs.
 
-Under one epoch one leader appends, so a record is known by its offset and its epoch (KIP-101). A log of millions of
-records is a few runs.
+Only one leader appends in each epoch, so an offset and an epoch identify a record (KIP-101). A log with millions of
+records needs only a few ranges, called runs here.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ from bisect import bisect_right
 from fencepost.analysis.model.ranges import Ranges
 
 UNKNOWN_EPOCH = -2
-"""The epoch of a record that no node told of: it agrees with every other."""
+"""The epoch of a record that no node has reported. It does not count as a difference between logs."""
 
 
 class EpochRuns:
-    """Which epoch lies at which offset, from `start` (below, nothing is known) up to `end` (exclusive)."""
+    """The leader epoch at each offset from `start` to `end` (exclusive). Epochs below `start` are unknown."""
 
     __slots__ = ("end", "epochs", "start", "starts")
 
@@ -26,13 +26,12 @@ class EpochRuns:
         self.epochs: list[int] = []
 
     def copy(self) -> EpochRuns:
-        """Return the same history as it is now."""
         other = EpochRuns(self.start)
         other.end, other.starts, other.epochs = self.end, self.starts.copy(), self.epochs.copy()
         return other
 
     def append(self, base_offset: int, last_offset: int, epoch: int) -> None:
-        """Records of one epoch follow; a jump means that nothing below it is known any more."""
+        """Append records of one epoch. If they do not start at `end`, the earlier history is discarded."""
         if base_offset != self.end:
             self.restart(base_offset)
         if not self.epochs or self.epochs[-1] != epoch:
@@ -41,13 +40,13 @@ class EpochRuns:
         self.end = last_offset + 1
 
     def restart(self, offset: int) -> None:
-        """Know nothing but where the log ends."""
+        """Discard the history and continue at `offset`."""
         self.start = self.end = offset
         self.starts.clear()
         self.epochs.clear()
 
     def truncate(self, end: int) -> None:
-        """Forget everything from `end` on."""
+        """Remove the records from `end` on."""
         if end >= self.end:
             return
         self.end = max(end, 0)
@@ -57,7 +56,7 @@ class EpochRuns:
         self.start = min(self.start, self.end)
 
     def forget_below(self, offset: int) -> None:
-        """Records below `offset` were deleted."""
+        """Advance the log start offset to `offset`."""
         if offset >= self.end:
             self.restart(offset)
             return
@@ -67,7 +66,7 @@ class EpochRuns:
             self.start = self.starts[0] = offset
 
     def epoch_at(self, offset: int) -> int:
-        """The epoch of the record at an offset; UNKNOWN_EPOCH outside of what is known."""
+        """Return the epoch of the record at an offset, or UNKNOWN_EPOCH outside the known range."""
         if not self.start <= offset < self.end:
             return UNKNOWN_EPOCH
         if offset >= self.starts[-1]:
@@ -77,10 +76,10 @@ class EpochRuns:
     def runs(self) -> list[tuple[int, int, int]]:
         """All runs, each as its first offset, its end and its epoch."""
         ends = [*self.starts[1:], self.end]
-        return list(zip(self.starts, ends, self.epochs, strict=False))  # nothing is known of an empty log but its end
+        return list(zip(self.starts, ends, self.epochs, strict=False))  # an empty log has an end offset but no runs
 
     def lacks(self, epoch: int, offsets: Ranges) -> Ranges:
-        """Return which of some records of an epoch this log lacks. Records that it has deleted do not count.
+        """Return the given offsets of an epoch that this log lacks. Offsets below its start do not count.
 
         This is the definition of loss: an acknowledged record is lost if its partition's leader lacks it.
         """
@@ -88,7 +87,7 @@ class EpochRuns:
         return offsets.within(self.start) - held
 
     def first_difference(self, other: EpochRuns, end: int) -> int | None:
-        """The lowest offset below `end` at which both are known and differ; None when there is none."""
+        """Return the lowest offset below `end` at which both logs are known and differ, or None."""
         offset = max(self.start, other.start)
         end = min(end, self.end, other.end)
         while offset < end:
@@ -102,7 +101,7 @@ class EpochRuns:
         return self.starts[place] if place < len(self.starts) else self.end
 
     def extend_from(self, other: EpochRuns, end: int) -> None:
-        """Take over what another log holds from this one's end up to `end`."""
+        """Append the runs of `other` from this log's end up to `end`."""
         if other.start > self.end:
             self.restart(other.start)
         while self.end < min(end, other.end):

@@ -1,4 +1,4 @@
-"""The one table of event texts, for the web UI and the HTML report.
+"""The descriptions of trace events, shared by the web UI and the HTML report.
 
 An event is described by a predicate whose subject is the event's node. An event without an entry is not shown. Code
 that needs an event's importance reads `weight` and `tone`, never the text.

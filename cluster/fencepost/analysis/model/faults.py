@@ -1,4 +1,4 @@
-"""What each step of a run does to the cluster, for readers of its trace."""
+"""The effect of each kind of step on the cluster, for code that analyzes a trace."""
 
 from __future__ import annotations
 
@@ -11,11 +11,12 @@ from fencepost.base.trace.events import StepFired
 
 @dataclass(frozen=True, slots=True)
 class Effect:
-    """What an action does. `lasts`: something is broken until it is healed.
+    """The effect of an action.
 
-    `spares_processes`: the nodes run on, so that the trace tells of the fault when it begins, not of what it does to a
-    record. `damages_disk`: a disk loses or changes what it had stored, synced or not. `loses_unsynced`: a node loses
-    what it had not synced; that a node is powered off, the trace says by itself.
+    - `lasts`: the fault stays active until it is healed.
+    - `spares_processes`: the nodes keep running, so the trace shows only the step, and no node event for it.
+    - `damages_disk`: a disk loses or corrupts stored data, even if it was synced.
+    - `loses_unsynced`: a node loses unsynced data. A power loss has its own trace event.
     """
 
     lasts: bool = True
@@ -34,7 +35,7 @@ EFFECTS: Mapping[str, Effect] = {
 
 
 def effect(action: str) -> Effect:
-    """Return what an action does. All others, such as `when`, `heal` and the words of a note, break nothing."""
+    """Return an action's effect. Actions outside the catalogue, such as `when`, `heal` and `note`, have none."""
     return EFFECTS.get(action, _MOMENT)
 
 

@@ -7,12 +7,12 @@ from dataclasses import dataclass
 from fencepost.base.ids import TopicPartition
 
 _INTERNAL = "__"
-"""How the names of the coordinators' own topics begin: what happens there, clients feel as something else."""
+"""The name prefix of internal topics. Their outages reach clients as coordinator errors, so they are not counted."""
 
 
 @dataclass(slots=True)
 class LeaderGap:
-    """A stretch in which a partition had no running leader, by the newest metadata; open while `end_us` is negative."""
+    """A period in which a partition had no running leader. `end_us` is negative while it is ongoing."""
 
     partition: TopicPartition
     begin_us: int
@@ -20,7 +20,7 @@ class LeaderGap:
 
 
 class LeaderGaps:
-    """All stretches so far, in the order in which they began."""
+    """All leaderless periods so far, in order of start time."""
 
     def __init__(self) -> None:
         self.gaps: list[LeaderGap] = []
@@ -28,11 +28,11 @@ class LeaderGaps:
         self._counted_from_us = 0
 
     def count_from(self, time_us: int) -> None:
-        """Count no time before this: a cluster that starts has no leaders yet."""
+        """Ignore the time before `time_us`, because a starting cluster has no leaders yet."""
         self._counted_from_us = time_us
 
     def look(self, partition: TopicPartition, now_us: int, *, is_led: bool) -> None:
-        """Note whether a partition has a leader now."""
+        """Record whether a partition currently has a leader."""
         gap = self._open.get(partition)
         if gap is None and not is_led:
             gap = self._open[partition] = LeaderGap(partition, now_us)
@@ -42,7 +42,7 @@ class LeaderGaps:
             gap.end_us = now_us
 
     def total_us(self, until_us: int) -> int:
-        """Microseconds in which any partition of clients had no leader. Those of several at one time count once."""
+        """Return the microseconds in which any non-internal partition had no leader. Overlapping periods count once."""
         total, counted_us = 0, self._counted_from_us
         for gap in self.gaps:
             if not gap.partition.topic.startswith(_INTERNAL):

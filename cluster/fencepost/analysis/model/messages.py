@@ -1,7 +1,7 @@
 """The messages that the web UI draws, from message events or inferred from their effects.
 
-Runs on real processes have no message events. There, a record that a follower appends must have come with the response
-to its last fetch, and an acknowledgement must have left the leader after the record was stored.
+Runs on real processes have no message events. For those, a record that a follower appends must have arrived in the
+response to its last fetch, and an acknowledgement must have been sent after the leader appended the record.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ from fencepost.base.trace.messages import MessageLost
 _Key = TypeVar("_Key")
 
 HOP_US = 300
-"""How long a message is drawn on its way when the trace does not say when it left."""
+"""The assumed transit time of a message whose send time is not in the trace."""
 
 REMEMBERED_MAX = 10_000
-"""Records, batches of a partition and entries whose times are remembered; beyond, the oldest are forgotten."""
+"""How many records, batches per partition and log entries have their times kept. The oldest are evicted."""
 
 
 class Message(NamedTuple):
-    """One message: when it left and arrived, its ends, and its kind. One that was lost arrived at a negative time.
+    """One message: its send and arrival times, endpoints and kind. A lost message has a negative arrival time.
 
-    `kind` is record and ack (Produce and its reply), fetch, records and read (Fetch, and its reply to a follower or a
-    consumer), or entry (of the metadata log). `epoch` is the leader epoch of the records in it, or the term of the
-    entries; -1 where unknown.
+    `kind` is `record` (Produce request), `ack` (Produce response), `fetch` (Fetch request), `records` or `read` (Fetch
+    response to a follower or a consumer), or `entry` (metadata log entry). `epoch` is the leader epoch of its records,
+    the term of its entries, or -1 if unknown.
     """
 
     left_us: int
@@ -55,11 +55,11 @@ _KINDS = {
     ("Fetch", True): "records",
     ("Deliver", False): "entry",
 }
-"""What is drawn of all that travels, by API and whether it is a reply."""
+"""The kinds of message that are drawn, by API and whether the message is a response."""
 
 
 def traced_message(traced: Traced) -> Message | None:
-    """Return what an event of a message says; None for a kind that is not drawn."""
+    """Convert a message event to a Message, or return None for a kind that is not drawn."""
     event: Any = traced.event
     kind = _KINDS.get((event.api, event.is_reply))
     if kind is None:
@@ -71,7 +71,7 @@ def traced_message(traced: Traced) -> Message | None:
 
 
 class ImpliedMessages:
-    """Feed it every event after the model has taken it in."""
+    """Infers messages from their effects. Pass it each event after the cluster state has applied that event."""
 
     def __init__(self, cluster: ClusterState) -> None:
         self._cluster = cluster
@@ -81,7 +81,7 @@ class ImpliedMessages:
         self._entries_us: OrderedDict[int, int] = OrderedDict()
 
     def on_event(self, traced: Traced) -> list[Message]:
-        """Return the messages that must have arrived for this to happen."""
+        """Return the messages that must have arrived for this event to happen."""
         event, now_us, node = traced.event, traced.time_us, traced.node
         if isinstance(event, RecordSent):
             _remember(self._sent_us, event.value, now_us)
@@ -131,14 +131,14 @@ class ImpliedMessages:
 
 
 class _StoredBatches:
-    """When a partition's leader stored what, by batch: a busy one stores a hundred thousand records a second."""
+    """The times at which a partition's leader appended. They are per batch, since it may append 100,000 records/s."""
 
     def __init__(self) -> None:
         self._firsts: list[int] = []
         self._lasts_and_times: list[tuple[int, int]] = []
 
     def add(self, first: int, last: int, now_us: int) -> None:
-        """Take note of a batch; what an earlier leader stored from its offset on is forgotten."""
+        """Record a batch, replacing anything that an earlier leader appended from its first offset on."""
         known = bisect_left(self._firsts, first)
         del self._firsts[known:], self._lasts_and_times[known:]
         self._firsts.append(first)
@@ -148,7 +148,7 @@ class _StoredBatches:
             del self._firsts[:half], self._lasts_and_times[:half]
 
     def time_of(self, offset: int) -> int | None:
-        """Return when a record was stored; None when that is not known any more."""
+        """Return the time at which a record was appended, or None if it is no longer known."""
         number = bisect_right(self._firsts, offset) - 1
         if number < 0:
             return None

@@ -1,4 +1,4 @@
-"""Counters and latency distributions that also know their recent past, in bounded memory."""
+"""Counters and latency distributions with a sliding window of recent values, in bounded memory."""
 
 from __future__ import annotations
 
@@ -26,7 +26,6 @@ class Meter:
         self._recent: deque[tuple[int, int]] = deque()
 
     def mark(self, now_us: int, amount: int = 1) -> None:
-        """Count something."""
         self.count += amount
         recent = self._recent
         recent.append((now_us, amount))
@@ -49,7 +48,7 @@ class Timer:
         self._seconds: deque[tuple[int, Histogram]] = deque()
 
     def at(self, now_us: int) -> Histogram:
-        """Return the histogram that takes the current samples."""
+        """Return the histogram for the current second."""
         seconds = self._seconds
         if not seconds or seconds[-1][0] <= now_us:
             seconds.append((now_us - now_us % _SECOND_US + _SECOND_US, Histogram()))
@@ -58,7 +57,7 @@ class Timer:
         return seconds[-1][1]
 
     def since(self, since_us: int | None) -> list[Histogram]:
-        """Return the histograms that end after a recent time, or all."""
+        """Return the per-second histograms that end after `since_us`, or all histograms if it is None."""
         recent = [histogram for end_us, histogram in self._seconds if since_us is None or end_us > since_us]
         return [self._older, *recent] if since_us is None else recent
 

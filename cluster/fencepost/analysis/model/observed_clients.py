@@ -23,7 +23,7 @@ class _Unacknowledged:
 
 
 def is_same_attempt(one: ProduceAppended | ProduceCompleted, other: ProduceAppended | ProduceCompleted) -> bool:
-    """Whether two attempts are of the same records. A retry may be batched differently, but it starts alike."""
+    """Whether two attempts carry the same records. A retry may be batched differently, but has the same first record."""
     if 0 != one.checksum == other.checksum:
         return True
     contents = (one.first_record, other.first_record)
@@ -58,7 +58,7 @@ class ProduceOutcomes:
         return any(is_same_attempt(retry, batch) for retry in first)
 
     def appended(self, broker: str, batch: ProduceAppended) -> None:
-        """Note an append."""
+        """Record that a broker appended a batch."""
         if self._is_superseded(broker, batch):
             return
         _, first = self._first_of_epoch.get((batch.topic, batch.partition), (broker, []))
@@ -73,7 +73,7 @@ class ProduceOutcomes:
             self._pending[batch.topic, batch.partition, batch.checksum] = broker, batch
 
     def completed(self, broker: str, batch: ProduceCompleted) -> bool:
-        """Note the end of an attempt. Returns whether it acknowledges records that the client still waits for."""
+        """Record the end of an attempt. Return whether it acknowledges records that the client is still waiting for."""
         key = batch.topic, batch.partition, batch.checksum
         pending = self._pending.get(key)
         if batch.duplicate or batch.base_offset < 0:
@@ -94,7 +94,7 @@ class ProduceOutcomes:
         return batch.is_acknowledged and not is_superseded
 
     def broker_stopped(self, broker: str) -> None:
-        """The batches that were pending on this broker will get no response."""
+        """Mark the batches that were pending on a stopped broker as unacknowledged."""
         for key in [key for key, pending in self._pending.items() if pending[0] == broker]:
             self._remember(self._pending.pop(key)[1])
 
@@ -131,11 +131,11 @@ class ProduceOutcomes:
 
 @dataclass(slots=True)
 class ObservedClient:
-    """Everything that used one client ID."""
+    """The combined activity of all connections with one client ID."""
 
     name: str
     is_verifier: bool = False
-    """It belongs to the run itself, which fills topics before the faults, and probes and reads them afterwards."""
+    """Whether it is an internal client, which fills topics before the faults, or probes and reads them afterwards."""
     software: str = ""
     principal: str = ""
     owners: dict[str, None] = field(default_factory=dict)
@@ -155,7 +155,7 @@ class ObservedClient:
     fetches: Meter = field(default_factory=Meter)
     latency: Timer = field(default_factory=Timer)
     is_current: bool = True
-    """It has done something since its counts were reset."""
+    """Whether the client has been active since its counts were reset."""
 
     def reset_counts(self) -> None:
         """Start counting again, for the next test on a shared cluster."""

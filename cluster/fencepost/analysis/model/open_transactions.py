@@ -28,24 +28,24 @@ class OpenTransactions:
         """In order of their first offsets."""
 
     def appended(self, producer_id: int, offset: int, now_us: int) -> None:
-        """Note a transactional batch."""
+        """Record a transactional batch."""
         if self.of(producer_id) is None:
             self.unstable.append(OpenTransaction(producer_id, offset, now_us))
             self.unstable.sort(key=lambda one: one.first_offset)
 
     def ended(self, producer_id: int, marker_offset: int) -> None:
-        """Note a marker."""
+        """Record a commit or abort marker."""
         if (transaction := self.of(producer_id)) is not None:
             transaction.marker_offset = marker_offset
 
     def committed(self, high_watermark: int) -> None:
-        """Forget the transactions whose markers are replicated."""
+        """Remove the transactions whose markers are below the high watermark."""
         self.unstable = [
             one for one in self.unstable if one.marker_offset is None or one.marker_offset >= high_watermark
         ]
 
     def truncated(self, log_end_offset: int) -> None:
-        """Undo what a new leader's log lacks."""
+        """Roll back the transactions and markers that the new leader's log lacks."""
         self.unstable = [one for one in self.unstable if one.first_offset < log_end_offset]
         for transaction in self.unstable:
             if transaction.marker_offset is not None and transaction.marker_offset >= log_end_offset:

@@ -1,4 +1,4 @@
-"""How many records had each outcome, in a topic and for a consumer group. Each record has exactly one of either."""
+"""Record counts by outcome. Each record has exactly one outcome in its topic, and one for each consumer group."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ GROUP_OUTCOMES: tuple[GroupOutcome, ...] = get_args(GroupOutcome)
 
 @dataclass(frozen=True, slots=True)
 class TopicRecords:
-    """The records that were sent to a topic. `duplicates` are further copies, and are also counted by outcome."""
+    """The outcomes of the records sent to a topic. `duplicates` are extra copies, which are also counted by outcome."""
 
     topic: str
     stored: int = 0
@@ -38,7 +38,7 @@ class TopicRecords:
 
 @dataclass(frozen=True, slots=True)
 class GroupRecords:
-    """The committed records in a group's partitions. Unless processing `is_reported`, they are at most `delivered`."""
+    """The outcomes of the committed records in a group's partitions. Without `is_reported`, at best `delivered`."""
 
     group: str
     processed: int = 0

@@ -1,4 +1,4 @@
-"""A set of offsets that is stored as ranges, so that its size follows the number of gaps and not of records."""
+"""A set of offsets stored as ranges, so that its size grows with the number of gaps, not of records."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Ranges:
 
     @classmethod
     def of(cls, offsets: Iterable[int]) -> Ranges:
-        """Return the set of some single offsets."""
+        """Build a set from individual offsets."""
         found = cls()
         for offset in offsets:
             found.add(offset, offset + 1)
@@ -53,7 +53,7 @@ class Ranges:
         return found
 
     def below(self, end: int) -> Ranges:
-        """Return the offsets below one."""
+        """Return the offsets below `end`."""
         return self.within(0, end)
 
     def next_from(self, offset: int) -> int | None:

@@ -1,6 +1,6 @@
-"""The configuration of a cluster and its clients, as far as it decides what they guarantee.
+"""The cluster and client configs that determine which guarantees apply.
 
-Its JSON form is the line of type `setting` in a history file.
+Their JSON form is the line of type `setting` in a history file.
 """
 
 from __future__ import annotations
@@ -24,18 +24,18 @@ LEGACY = (
     "transaction-verification",
     "eligible-leader-replicas",
 )
-"""Mistakes that Kafka once made and that a cluster of ours can be told to make, by their names in a scenario."""
+"""The scenario names of past Kafka bugs that a Fencepost cluster can be configured to reproduce."""
 
 
 class SettingError(ValueError):
-    """A setting has an unknown name or a value that it cannot have."""
+    """A setting has an unknown name or an invalid value."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientSetting:
-    """One client; the defaults are those of Kafka's own clients since 3.0 (KIP-679).
+    """One client's configs. The defaults are those of Kafka's clients since 3.0 (KIP-679).
 
-    A member of a `group` commits its offsets `before` or `after` it works on the records up to there.
+    A member of a `group` commits offsets `before` or `after` it processes the records.
     """
 
     acks: str = "all"
@@ -49,9 +49,10 @@ class ClientSetting:
 
 @dataclass(frozen=True, slots=True)
 class TopicSetting:
-    """One topic; the defaults are Kafka's, but for the replication factor, which has no useful one.
+    """One topic's configs. The defaults are Kafka's, except for the replication factor, whose default is not useful.
 
-    `retention_ms` and `retention_bytes` are None if unlimited. `forced_election`: an operator requested an unclean one.
+    `retention_ms` and `retention_bytes` are None if unlimited. `forced_election` is set if an operator requested an
+    unclean leader election.
     """
 
     replication_factor: int = 3
@@ -66,18 +67,18 @@ class TopicSetting:
 
     @property
     def is_compacted(self) -> bool:
-        """Whether a record may be removed that a later one of its key supersedes."""
+        """Whether compaction may remove a record that has a later record with the same key."""
         return "compact" in self.cleanup_policy.split(",")
 
     @property
     def is_deleted(self) -> bool:
-        """Whether records may be removed because they are old or many. Without a limit, none is in any history."""
+        """Whether time-based or size-based retention may delete records. Without a limit, it never does."""
         limits = (self.retention_ms, self.retention_bytes)
         return "delete" in self.cleanup_policy.split(",") and limits != (None, None)
 
     @property
     def effective_min_isr(self) -> int:
-        """How many copies acks=all asks for: never more than there are replicas."""
+        """The number of replicas that acks=all requires, capped at the replication factor."""
         return min(self.min_insync_replicas, self.replication_factor)
 
 
@@ -99,9 +100,9 @@ def topic_setting(configs: Configs, replication_factor: int = 3) -> TopicSetting
 
 @dataclass(frozen=True, slots=True)
 class Setting:
-    """All of it. `legacy` are mistakes that the cluster makes on purpose (LEGACY).
+    """The configs of all clients and topics. `legacy` lists the enabled past bugs (see LEGACY).
 
-    `names` are nodes by id, `voters` the controllers; both are empty for a cluster that is not ours.
+    `names` maps node IDs to names, and `voters` lists the controllers. Both are empty for an external cluster.
     """
 
     clients: Mapping[str, ClientSetting] = field(default_factory=dict)
@@ -114,15 +115,15 @@ class Setting:
     voters: tuple[str, ...] = ()
 
     def client(self, name: str) -> ClientSetting:
-        """A client's setting, by its process's name."""
+        """Return a client's setting by process name, or the default."""
         return self.clients.get(name, self.default_client)
 
     def topic(self, name: str) -> TopicSetting:
-        """A topic's setting."""
+        """Return a topic's setting, or the default."""
         return self.topics.get(name, self.default_topic)
 
     def topic_of(self, key: str) -> TopicSetting:
-        """The setting of the topic that a key such as `orders-0` lies in."""
+        """Return the topic setting for a partition name such as `orders-0`."""
         return self.topic(key.rpartition("-")[0] or key)
 
 
@@ -154,7 +155,7 @@ _TOPIC_NUMBERS = {
     "retention_bytes": 0,
     "delete_retention_ms": 0,
 }
-"""The least that each may be."""
+"""The minimum value of each numeric config."""
 
 _PARTS = (
     "type",
@@ -185,7 +186,7 @@ def setting_from_json(row: Mapping[str, Any]) -> Setting:
 
 
 def setting_to_json(setting: Setting) -> dict[str, Any]:
-    """Write the line that `setting_from_json` reads."""
+    """Return the JSON object that `setting_from_json` reads."""
     return {
         "type": "setting",
         "clients": {name: _named(client, _CLIENT_NAMES) for name, client in setting.clients.items()},
@@ -217,7 +218,7 @@ def _client(where: str, given: object) -> ClientSetting:
         raise SettingError(f"{where}/group.id must be a string, not {group!r}")
     if commit not in COMMITS:
         raise SettingError(f"{where}/commit must be before or after, not {commit!r}")
-    # A producer that asks for fewer acknowledgements is not idempotent: Kafka's clients refuse or disable it.
+    # Idempotence requires acks=all. Otherwise Kafka's clients reject the config or disable idempotence.
     idempotence = _flag(f"{where}/enable.idempotence", values.get("idempotence", acks == "all"))
     transactional = _flag(f"{where}/transactional", values.get("transactional", False))
     reset = values.get("offset_reset", "earliest")

@@ -22,7 +22,7 @@ from fencepost.base.trace.faults import ClientFaulted
 
 _CHECKSUMS_MAX = 2000
 _RETRY_MIN_US = 5000
-"""Equal batches that arrive closer together are taken for equal records with the same timestamp, not for a retry."""
+"""Identical batches that arrive within this time count as distinct records with equal timestamps, not a retry."""
 
 _RECORD_DETAILS = ("key", "size", "headers", "payload", "decoded", "tombstone")
 
@@ -37,7 +37,6 @@ class ClientFold:
         self._checksums: OrderedDict[tuple[str, str, int], tuple[int, clients.ProduceAppended]] = OrderedDict()
 
     def handlers(self) -> Handlers:
-        """Return the handler for each type of event."""
         return {
             events.RecordSent: self._on_sent,
             events.RecordAcknowledged: self._on_acknowledged,
@@ -100,7 +99,7 @@ class ClientFold:
         self._out.put(f"position/{event.topic}-{event.partition}/{client}", position)
 
     def _on_faulted(self, traced: Traced, event: ClientFaulted) -> None:
-        """The target may be a program, whose client IDs differ from its name."""
+        """Update the client's state. The target may be a program, whose client IDs differ from its name."""
         for name in [one.name for one in self._cluster.observed.values() if event.client in one.owners] or [
             event.client
         ]:

@@ -71,7 +71,7 @@ class Frame:
 
 
 class FrameBuilder:
-    """What the folds share. `workloads` are the built-in clients, which report their own records."""
+    """State shared by the folds. `workloads` are the built-in clients, which report their own records."""
 
     def __init__(self, workloads: Collection[str], cluster: ClusterState | None = None) -> None:
         self.cluster = cluster or ClusterState()
@@ -104,7 +104,7 @@ class FrameBuilder:
         return client not in self._workloads and not self.cluster.reports_itself(client)
 
     def is_hidden(self, client: str) -> bool:
-        """Whether a client only serves to inspect the cluster."""
+        """Whether a client is internal and only inspects the cluster."""
         if client in self._workloads:
             return False
         observed = self.cluster.observed.get(client)

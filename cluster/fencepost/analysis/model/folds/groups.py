@@ -73,7 +73,6 @@ class GroupFold:
         self._readers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)  # groups, by client and partition
 
     def handlers(self) -> Handlers:
-        """Return the handler for each type of event."""
         assignments = groups.GroupAssigned, groups.ConsumerAssigned, groups.ConsumerReported, groups.ConsumerGone
         return {
             **dict.fromkeys((groups.GroupStateChanged, *assignments), self._on_group),

@@ -33,7 +33,7 @@ _CLIENTS_MAX = 20
 
 
 class MetricFold:
-    """`rows` has the samples since the fault phase began, by seconds; a live cluster has no such phase."""
+    """Samples metrics. `rows` has (seconds, sample) pairs since the fault phase began; a live cluster has none."""
 
     def __init__(self, out: FrameBuilder) -> None:
         self._out = out
@@ -44,13 +44,13 @@ class MetricFold:
         self.rows: list[tuple[float, Sample]] = []
 
     def on_event(self, traced: Traced) -> None:
-        """Note an event that was applied to the cluster state."""
+        """Handle an event that has been applied to the cluster state."""
         self._sampler.on_event(traced)
         if isinstance(traced.event, PhaseBegan) and traced.event.phase == "faults":
             self._start_us = self.due_us = traced.time_us
 
     def advance(self, now_us: int) -> list[Frame]:
-        """Take the samples that are due before a time, and return the frames of those that differ."""
+        """Take the samples that are due before `now_us`, and return a frame for each one with changed values."""
         due = range(self.due_us, now_us, _INTERVAL_US) if self.due_us >= 0 else range(0)
         self.due_us = (self.due_us + len(due) * _INTERVAL_US) if self.due_us >= 0 else now_us + _INTERVAL_US
         return [frame for frame in map(self._sample, due[:_IDLE_SAMPLES_MAX]) if frame.changes]

@@ -37,7 +37,6 @@ class NodeFold:
         self._entries: dict[int, list[str]] = {}
 
     def handlers(self) -> Handlers:
-        """Return the handler for each type of event."""
         lifecycle = events.NodeStarted, events.NodeReady, events.NodeStopped, events.NodeFaulted
         raft = events.RaftRoleChanged, events.RaftVoted, events.RaftSynced, events.RaftCommitted
         return {

@@ -54,7 +54,7 @@ def log_keys(log: EpochRuns) -> dict[str, Any]:
 
 
 def replica_keys(replica: Replica) -> dict[str, Any]:
-    """Return the keys that describe a replica by itself."""
+    """Return the keys that depend only on the replica itself."""
     own = {"role": replica.role, "epoch": replica.leader_epoch, "hw": replica.high_watermark}
     return {**own, "flushed": replica.flushed_end, **log_keys(replica.log)}
 
@@ -111,7 +111,6 @@ class PartitionFold:
         self._can_elect = True
 
     def handlers(self) -> Handlers:
-        """Return the handler for each type of event."""
         nodes = events.NodeStarted, events.NodeReady, events.NodeStopped, events.NodeFaulted
         return {
             events.BatchAppended: self._on_appended,
@@ -235,7 +234,7 @@ class PartitionFold:
         if tracked.only:
             self._grown[tracked] = None
         if tracked.leader is not None and tracked.leader.log.epoch_at(offset) != epoch:
-            self._count_lost(tracked, tracked.leader)  # a leader that has been replaced acknowledged it
+            self._count_lost(tracked, tracked.leader)  # a stale leader acknowledged the record
 
     def _count_lost(self, tracked: _Tracked, leader: Replica) -> None:
         acks = tracked.partition.reported_acks, tracked.external_acks
@@ -363,7 +362,7 @@ class PartitionFold:
             tracked.at_risk_us = self._cluster.now_us
 
     def _alone(self, tracked: _Tracked) -> int:
-        """How many acknowledged records only the leader has. While it runs, just whether there are any."""
+        """Count the acknowledged records that only the leader has. While the leader is running, return only 0 or 1."""
         if tracked.leader is not None:
             return int(self._cluster.now_us - tracked.at_risk_us < _RISK_SHOWN_US)
         known = tracked.partition.metadata

@@ -40,7 +40,6 @@ class TransactionFold:
         self._aborted: dict[tuple[str, int], list[_Span]] = defaultdict(list)  # in the order of their markers
 
     def handlers(self) -> Handlers:
-        """Return the handler for each type of event."""
         return {
             ProduceAppended: self._on_appended,
             TransactionEnded: self._on_marker,
@@ -114,7 +113,7 @@ class TransactionFold:
             self._put_unstable(event)
 
     def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
-        """Undo what a new leader's log lacks."""
+        """Roll back the transaction records and markers that the new leader's log lacks."""
         key, end = (event.topic, event.partition), event.log_end_offset
         if event.role != "leader" or key not in self._spans or not self._is_current(event, event.leader_epoch):
             return

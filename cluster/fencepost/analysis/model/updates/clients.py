@@ -96,7 +96,7 @@ def _on_placed(cluster: ClusterView, traced: Traced, event: ConsumerPlaced) -> N
     client = cluster.client(traced.node)
     client.owned = tuple(TopicPartition.parse(name) for name in event.partitions)
     group = cluster.groups.get(cluster.setting.client(traced.node).group)
-    if event.by_group:  # it goes on at the group's last commit, wherever it was
+    if event.by_group:  # the consumer resumes from the group's committed offsets, not its old position
         committed = {} if group is None else group.committed
         client.positions = {partition: committed.get(partition, 0) for partition in client.owned}
 

@@ -42,7 +42,7 @@ def _on_assigned(
 ) -> None:
     group = cluster.group(event.group)
     if isinstance(event, GroupAssigned) and event.generation > group.assigned_in:
-        group.assigned_in = event.generation  # the leader of the group has assigned everything anew
+        group.assigned_in = event.generation  # the group leader has computed a new assignment
         group.owned.clear()
         group.clients.clear()
     group.owned[event.member] = event.partitions
@@ -92,7 +92,7 @@ def _on_transaction_ended(cluster: ClusterView, traced: Traced, event: Transacti
     partition.transactions.ended(event.producer_id, event.offset)
     if replica is not None:
         partition.transactions.committed(replica.high_watermark)
-    del partition.markers[bisect_left(partition.markers, event.offset) :]  # of a log that was cut meanwhile
+    del partition.markers[bisect_left(partition.markers, event.offset) :]  # drop markers that have since been truncated
     partition.markers.append(event.offset)
 
 

@@ -24,8 +24,8 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
     deletions = cluster.deleted_at.get(topic)
     if deletions is not None:
         if event.metadata_offset <= deletions[-1]:
-            return  # it has not learned yet that the topic is gone
-        cluster.stale.pop((node, topic), None)  # it was told by a snapshot, which says nothing of deletions
+            return  # this node has not yet applied the topic's deletion
+        cluster.stale.pop((node, topic), None)  # the node may have loaded a snapshot, which has no deletion records
     partition = cluster.partition(topic, event.partition)
     known = partition.metadata
     if known is None or event.metadata_offset > known.metadata_offset:
@@ -38,7 +38,7 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
         replica = cluster.replica_of(topic, event.partition, node)
     if replica is not None and event.partition_epoch > replica.partition_epoch:
         if replica.pending_isr is not None and set(replica.pending_isr) == set(event.isr):
-            count_isr_change(cluster, replica, event.isr)  # the metadata overtook the controller's response
+            count_isr_change(cluster, replica, event.isr)  # the metadata arrived before the controller's response
         replica.isr, replica.pending_isr, replica.partition_epoch = event.isr, None, event.partition_epoch
 
 
@@ -76,7 +76,7 @@ def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted)
     heard_at = cluster.topic_offsets.pop((traced.node, event.topic), -1)
     deletions = cluster.deleted_at.setdefault(event.topic, [])
     if any(heard_at < offset <= event.metadata_offset for offset in deletions):
-        return  # others have told; a node that learns it from a snapshot names that one's offset
+        return  # already recorded; a node that sees the deletion in a snapshot reports the snapshot's offset
     deletions.append(event.metadata_offset)
     for key in [key for key in cluster.partitions if key.topic == event.topic]:
         for node in cluster.partitions[key].replicas:

@@ -30,13 +30,13 @@ _BROKER_STATES = ("unregistered", "registered", "fenced", "unfenced", "shutting-
 
 
 def _age(event: BrokerStateChanged) -> tuple[int, int]:
-    """Order the states of a broker. A snapshot tells several at once, with its own offset."""
+    """Return a sort key for broker states. A snapshot reports several states, all with the snapshot's offset."""
     return event.metadata_offset, _BROKER_STATES.index(event.state)
 
 
 def _on_node_started(cluster: ClusterView, traced: Traced, event: NodeStarted) -> None:
     _close(cluster, traced.node)
-    # A new process believes nothing yet; its logs are as long as they were, until it says otherwise.
+    # A new process has no metadata yet. Its logs keep their length until it reports otherwise.
     before = cluster.node(traced.node)
     voter = Voter(log=before.voter.log, term=before.voter.term, vote=before.voter.vote)
     node = Node(traced.node, event.roles, has_started=True, voter=voter, node_id=event.node_id)
@@ -86,7 +86,7 @@ def _set_state(cluster: ClusterView, name: str, state: str) -> None:
 
 
 def _close(cluster: ClusterView, node: str) -> None:
-    """A process is gone, and with it all that it had in memory."""
+    """Clear the in-memory state of a node whose process has ended."""
     if cluster.controller == node:
         cluster.controller = None
     cluster.node(node).is_active_controller = False
@@ -144,7 +144,7 @@ def _on_raft_voted(cluster: ClusterView, traced: Traced, event: RaftVoted) -> No
 
 def _on_raft_synced(cluster: ClusterView, traced: Traced, event: RaftSynced) -> None:
     log = cluster.node(traced.node).voter.log
-    log.truncate(event.index)  # what a new leader replaces
+    log.truncate(event.index)  # a new leader may overwrite entries
     log.append(log.end, event.index, event.term)
 
 

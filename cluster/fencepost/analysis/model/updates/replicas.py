@@ -35,12 +35,12 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
     if event.log_end_offset < replica.log.end:
         if _may_forget(cluster, traced.node, event.topic):
             replica.lost.append(replica.log.copy())
-        replica.log.truncate(event.log_end_offset)  # a loss of power; nothing else shortens a log unseen
+        replica.log.truncate(event.log_end_offset)  # only data loss on disk shortens a log without a truncation event
         replica.flushed_end = event.log_end_offset
     elif event.log_end_offset > replica.log.end:
         replica.log.restart(event.log_end_offset)
     replica.role, replica.leader_epoch = event.role, event.leader_epoch
-    replica.high_watermark = event.high_watermark  # as it was kept on disk: without new records nothing moves it
+    replica.high_watermark = event.high_watermark  # from the checkpoint; it may not advance until new records arrive
     replica.is_open = event.role != "offline"
     replica.pending_isr, replica.followers = None, {}
     replica.log_start_offset = event.log_start_offset
@@ -58,7 +58,7 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
 
 
 def _may_forget(cluster: ClusterView, node: str, topic: str) -> bool:
-    """Whether something befell a node by which a log may end before what it had acknowledged."""
+    """Whether a fault on the node may have removed acknowledged records from the end of its log."""
     is_synced = cluster.setting.topic(topic).flush_messages == 1
     return node in cluster.damaged or (node in cluster.lost_unsynced and not is_synced)
 
