@@ -23,7 +23,7 @@ class _Unacknowledged:
 
 
 def is_same_attempt(one: ProduceAppended | ProduceCompleted, other: ProduceAppended | ProduceCompleted) -> bool:
-    """Whether two attempts carry the same records. A retry may be batched differently, but has the same first record."""
+    """Whether two attempts carry the same records. A retry may be rebatched, but has the same first record."""
     if 0 != one.checksum == other.checksum:
         return True
     contents = (one.first_record, other.first_record)
