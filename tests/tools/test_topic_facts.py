@@ -11,7 +11,7 @@ from dead_port import NOBODY
 from fencepost.lab import LabError
 from fencepost.tools.admin.configs import ConfigCalls, Entity
 from fencepost.tools.admin.group_offsets import Target, new_offsets
-from fencepost.tools.admin.group_text import Group, Place, complaint
+from fencepost.tools.admin.group_text import Group, TopicAndPartition, complaint
 from fencepost.tools.admin.groups import End, GroupCalls, state_name
 from fencepost.tools.admin.topics import TopicCalls
 from fencepost.tools.client.protocol_client import ProtocolClient
@@ -68,14 +68,14 @@ class Logs(GroupCalls):
     def __init__(self) -> None:
         pass
 
-    def committed(self, name: str) -> dict[Place, int]:
+    def committed(self, name: str) -> dict[TopicAndPartition, int]:
         return {("t", 0): 15}
 
-    def ends(self, places: object, end: End) -> dict[Place, int]:
+    def ends(self, places: object, end: End) -> dict[TopicAndPartition, int]:
         known = {("t", 0): (10, 20), ("t", 1): (5, 5)}
         return {place: known[place][end is End.LATEST] for place in places}
 
-    def _offsets(self, places: object, spec: object) -> dict[Place, int]:
+    def _offsets(self, places: object, spec: object) -> dict[TopicAndPartition, int]:
         return {("t", 0): 12, ("t", 1): -1}
 
 
@@ -115,7 +115,7 @@ def test_a_group_is_moved_within_its_logs() -> None:
     places = [("t", 0), ("t", 1)]
     warned: list[str] = []
 
-    def moved(target: Target, chosen: list[Place] = places) -> list[int]:
+    def moved(target: Target, chosen: list[TopicAndPartition] = places) -> list[int]:
         return list(new_offsets(Logs(), "g", chosen, target, warned.append).values())
 
     assert moved(Target(end=End.EARLIEST)) == [10, 5]

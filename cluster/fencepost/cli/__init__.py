@@ -33,37 +33,37 @@ def main() -> None:
         code = _begin(sys.argv[1:])
         gc.freeze()  # skip the collections at exit
         sys.exit(code)
-    except KeyboardInterrupt:  # while modules are loaded, too
-        _leave()
+    except KeyboardInterrupt:  # including during imports
+        _exit_interrupted()
     except Exception as error:
         if not _is_interrupt(error):
             raise
-        _leave()
+        _exit_interrupted()
 
 
 def _is_interrupt(error: BaseException) -> bool:
-    """Whether Ctrl-C is behind an error: it came while a class was made, and Python calls that a RuntimeError."""
+    """Whether Ctrl-C caused an error. Python wraps an interrupt during class creation in a RuntimeError."""
     return isinstance(error.__cause__, KeyboardInterrupt)
 
 
-def _leave() -> NoReturn:
-    """End an interrupted process: all is healed and closed by now, and what a simulation left half done would chat."""
+def _exit_interrupted() -> NoReturn:
+    """Exit after an interrupt. Cleanup is done, and finalizing an unfinished simulation would print warnings."""
     for stream in (sys.stdout, sys.stderr):
-        with suppress(OSError, ValueError):  # the reader may be gone, interrupted as we are
+        with suppress(OSError, ValueError):  # the pipe's reader may have been interrupted too
             stream.flush()
     os._exit(_INTERRUPTED)
 
 
 def _begin(arguments: list[str]) -> int:
-    """Do what must come before anything is loaded, then run the command."""
+    """Configure the process before the slow imports, then run the command."""
     gc.set_threshold(_RUN_COLLECTOR_THRESHOLD if arguments[:1] == ["run"] else _COLLECTOR_THRESHOLD)
     for stream in (sys.stdout, sys.stderr):
-        if isinstance(stream, TextIOWrapper):  # it may have no sign for ✔; a file must not lose what users wrote
+        if isinstance(stream, TextIOWrapper):  # the encoding may lack ✔; a file must not lose user text
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")
-    os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # or it chats about peers that went away
+    os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # otherwise gRPC logs every disconnected peer
     # kio registers strategies with Hypothesis wherever that is installed, which takes long and leaves a folder behind.
     sys.modules.setdefault("hypothesis", cast(ModuleType, None))
-    if sys.dont_write_bytecode:  # as some shells have it: compiling again takes longer than all the rest
+    if sys.dont_write_bytecode:  # set in some shells; recompiling would dominate startup time
         launcher = importlib.import_module("fencepost.runtime.python_process")
         sys.pycache_prefix = sys.pycache_prefix or str(launcher.compiled_code_directory())
         sys.dont_write_bytecode = False
@@ -71,7 +71,7 @@ def _begin(arguments: list[str]) -> int:
         prestart = importlib.import_module("fencepost.cli.clusters.prestart")
         if {"-d", "--detach"} & {*arguments}:
             prestart.detach()
-        # The nodes' code loads in another process while this one still loads its own.
+        # Import the node code in another process, in parallel with this process's imports.
         prestart.start()
     return _run(arguments)
 
@@ -104,10 +104,10 @@ def _run(arguments: list[str]) -> int:
     except LabError as error:
         say_wrong(f"fencepost: {error.cause}\n{error.remedy}")
         return error.exit_code
-    except OSError as error:  # a disk or a network that refuses is no bug of ours
+    except OSError as error:  # a disk or network error is not a bug
         typer.echo(f"fencepost: {error.strerror or error}: {error.filename or 'operating system error'}.", err=True)
         return _COULD_NOT_START
-    except Exception as error:  # a bug: told whole, and never with the exit code of a verdict
+    except Exception as error:  # a bug: print the traceback, and never exit with a verdict's code
         if _is_interrupt(error):
             raise
         import traceback

@@ -100,7 +100,7 @@ def root(
     """
 
 
-_ELSEWHERE: Mapping[str, str] = {
+_SUGGESTIONS: Mapping[str, str] = {
     "start": "up",
     "create": "up",
     "stop": "down",
@@ -129,8 +129,8 @@ class CommandList(TyperGroup):
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         """Find the command, or suggest the one that another tool's name stands for."""
-        if args and args[0] in _ELSEWHERE and args[0] not in self.commands:
-            ctx.fail(f"No such command '{args[0]}'. Did you mean '{_ELSEWHERE[args[0]]}'?")
+        if args and args[0] in _SUGGESTIONS and args[0] not in self.commands:
+            ctx.fail(f"No such command '{args[0]}'. Did you mean '{_SUGGESTIONS[args[0]]}'?")
         return super().resolve_command(ctx, args)
 
     def get_command(self, ctx: Any, cmd_name: str) -> Any:

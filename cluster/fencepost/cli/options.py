@@ -1,4 +1,4 @@
-"""Options that several commands share, and how their values are read."""
+"""Options that several commands share, and their parsing."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _IN_FILE = re.compile(r"\$\{file:(?P<path>[^:]+):(?P<name>[^}]+)\}")
 
 
 def check_profile(text: str) -> None:
-    """Raise LabError (usage) for what is no set of timeouts."""
+    """Raise LabError (usage) for an unknown timeout profile."""
     if text not in ("kafka", "fast"):
         raise LabError(f"{text!r} is not a profile.", "Choose --profile kafka or --profile fast.", USAGE)
 
@@ -38,10 +38,10 @@ def read_listeners(listeners: str, advertised: str, protocol: str = PLAINTEXT) -
 
 
 def node_configs(texts: list[str]) -> dict[str, str]:
-    """Read --config. Raises LabError (usage).
+    """Parse --config. Raises LabError (usage).
 
-    Passwords may lie in a file: `${file:PATH:NAME}`, as Kafka's FileConfigProvider has it. The command line has only
-    that, and so have lists of processes and what is kept of a start.
+    A value can be `${file:PATH:NAME}`, as with Kafka's FileConfigProvider. That keeps passwords out of the command
+    line, process listings and stored settings.
     """
     return {name: _from_file(value) for name, value in properties(texts, "--config").items()}
 

@@ -18,7 +18,7 @@ def show_json(value: Any) -> None:
 
 
 def show_table(header: Sequence[str], rows: Sequence[Sequence[object]]) -> None:
-    """Print columns under their names; what is unknown or empty is a dash."""
+    """Print a table with a header. Unknown and empty values are shown as a dash."""
     texts = [list(header), *([_cell(value) for value in row] for row in rows)]
     widths = [max(len(row[column]) for row in texts) for column in range(len(header))]
     for row in texts:
@@ -32,17 +32,17 @@ def show_lines(lines: Iterable[str]) -> None:
 
 
 def say(text: str) -> None:
-    """Talk to the person, on standard error."""
+    """Print a message on standard error."""
     typer.echo(text, err=True)
 
 
 def say_wrong(text: str) -> None:
-    """Say what went wrong; a terminal's lines break between words."""
+    """Print an error on standard error, word-wrapped in a terminal."""
     say("\n".join(map(fitted, text.split("\n"))) if sys.stderr.isatty() else text)
 
 
 def fitted(line: str, indentation: int | None = None) -> str:
-    """Return a line as several that the terminal has room for, those after the first one indented."""
+    """Wrap a line to the terminal width, with a hanging indent."""
     width = shutil.get_terminal_size().columns
     indent = " " * (len(line) - len(line.lstrip()) + 2 if indentation is None else indentation)
     wrapped = textwrap.wrap(line, width, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False)

@@ -26,20 +26,20 @@ _REMEDIES = {
 
 
 def usage(cause: str, remedy: str) -> LabError:
-    """Return the error for a command line that cannot be understood."""
+    """Return the error for an invalid command line."""
     return LabError(cause, remedy, USAGE)
 
 
 def failure(cause: str, remedy: str) -> LabError:
-    """Return the error for what was asked rightly and could not be done."""
+    """Return the error for a valid command that failed."""
     return LabError(cause, remedy, FAILED)
 
 
 @contextmanager
 def kafka_errors(doing: str, remedies: Mapping[str, str] | None = None) -> Iterator[None]:
-    """Turn confluent-kafka's exceptions into failures, told as `doing`: reason.
+    """Convert confluent-kafka's exceptions to LabError, with `doing` as the message prefix.
 
-    `remedies` by the error's name go before the general ones: whoever asks may know more of what to do.
+    `remedies` maps error names to remedies that override the general ones.
     """
     from confluent_kafka import KafkaException
 
@@ -49,16 +49,16 @@ def kafka_errors(doing: str, remedies: Mapping[str, str] | None = None) -> Itera
         reason = error.args[0]
         name = reason.name() if hasattr(reason, "name") else ""
         raise failure(f"{doing}: {reason_of(reason)}", (remedies or {}).get(name) or remedy_for(name)) from error
-    except OverflowError as error:  # what is asked comes from a command line
+    except OverflowError as error:  # the values come from a command line
         raise usage(f"{doing}: a number is too large: {error}.", "Use a smaller one.") from error
 
 
 def reason_of(error: Any) -> str:
-    """Return the words of an error of the client library, without its codes."""
+    """Return the message of a librdkafka error, without its code."""
     inner = error.args[0] if isinstance(error, Exception) and error.args else error
     return str(inner.str() if hasattr(inner, "str") else inner).removeprefix("Local: ")
 
 
 def remedy_for(error_name: str) -> str:
-    """Return what to do about an error of librdkafka or of a broker, by its name."""
+    """Return the remedy for a librdkafka or broker error, by its name."""
     return _REMEDIES.get(error_name, "Check the cluster with `fencepost ps` and `fencepost logs`.")

@@ -1,8 +1,8 @@
-"""Handles Ctrl-C and termination signals during calls into the client library.
+"""Defers Ctrl-C and SIGTERM during calls into the client library.
 
-The library calls back into Python while it waits. It loses a KeyboardInterrupt that is raised in there, so that a
-SystemError comes out; and one that is raised when a record arrives takes the record with it, whose offset is stored.
-So an interrupt waits until the library has returned, and is raised before the library is called again.
+The library runs Python callbacks while it blocks. A KeyboardInterrupt in a callback turns into a SystemError, and one
+raised as a record arrives loses that record although its offset is stored. An interrupt is therefore deferred until the
+library returns, and raised before the next call.
 """
 
 from __future__ import annotations
@@ -21,20 +21,22 @@ class Interrupts:
 
     def __init__(self) -> None:
         self._is_calling = False
-        self._has_come = False
+        self._is_pending = False
 
     def __enter__(self) -> Interrupts:
-        self._before = {number: signal.signal(number, self._arrive) for number in (signal.SIGINT, signal.SIGTERM)}
+        self._previous_handlers = {
+            number: signal.signal(number, self._on_signal) for number in (signal.SIGINT, signal.SIGTERM)
+        }
         return self
 
     def __exit__(self, *_: object) -> None:
-        for number, handler in self._before.items():
+        for number, handler in self._previous_handlers.items():
             signal.signal(number, handler)
 
     def call(self, function: Callable[_Given, _Answer], *given: _Given.args, **named: _Given.kwargs) -> _Answer:
-        """Call the library, for a short time. Raises KeyboardInterrupt when one came during the call before."""
-        if self._has_come:
-            self._has_come = False
+        """Make a short call into the library. Raises KeyboardInterrupt if a signal arrived during the previous call."""
+        if self._is_pending:
+            self._is_pending = False
             raise KeyboardInterrupt
         self._is_calling = True
         try:
@@ -42,7 +44,7 @@ class Interrupts:
         finally:
             self._is_calling = False
 
-    def _arrive(self, number: int, frame: FrameType | None) -> None:
+    def _on_signal(self, number: int, frame: FrameType | None) -> None:
         if not self._is_calling:
             raise KeyboardInterrupt
-        self._has_come = True
+        self._is_pending = True

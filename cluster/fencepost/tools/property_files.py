@@ -29,12 +29,12 @@ def parse_pairs(texts: Sequence[str], option: str) -> dict[str, str]:
 
 
 def load_properties(path: Path | None) -> dict[str, str]:
-    """Read a .properties file; no path, no properties. Raises LabError (usage) when it cannot be read."""
+    """Read a .properties file, or nothing if `path` is None. Raises LabError (usage) if it cannot be read."""
     return {name: value for _, name, value in file_properties(path)}
 
 
 def file_properties(path: Path | None) -> Iterator[tuple[int, str, str]]:
-    """Yield each property of a file behind its line's number, as `load_properties` reads them."""
+    """Yield the line number, name and value of each property in a file."""
     if path is not None:
         yield from numbered_properties(read_text(path, or_latin_1=True, bytes_max=LIST_BYTES_MAX))
 
@@ -45,7 +45,7 @@ def parse_properties(text: str) -> dict[str, str]:
 
 
 def numbered_properties(text: str) -> Iterator[tuple[int, str, str]]:
-    """Yield each property of a .properties file behind the number of the line that it ends on."""
+    """Yield the number of each property's last line, its name and its value."""
     for number, line in _logical_lines(text):
         match = _PAIR.match(line)
         assert match is not None, "every line matches, if only with an empty value"
@@ -72,4 +72,4 @@ def _logical_lines(text: str) -> Iterator[tuple[int, str]]:
 
 def _unescape(text: str) -> str:
     plain = _ESCAPE.sub(lambda found: chr(int(found[1], 16)) if found[1] else _CONTROLS.get(found[2], found[2]), text)
-    return plain.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")  # two escapes may be one character
+    return plain.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")  # joins surrogate pairs

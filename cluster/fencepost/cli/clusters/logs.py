@@ -45,17 +45,17 @@ def logs(
 
 
 def _files(name: str) -> dict[str, Path]:
-    """Return the log of each node. A cluster that is down has its logs, too."""
+    """Return each node's log file, even if the cluster is stopped."""
     if is_running(name):
         return {node["name"]: Path(node["directory"]) / _LOG_FILE for node in ask(name, "ps")["nodes"]}
     found = {path.parent.name: path for path in sorted(last_data_directory(name).glob(f"*/{_LOG_FILE}"))}
     if not found:
-        ask(name, "ps")  # says that it is not running, and what is
+        ask(name, "ps")  # raises an error that lists the running clusters
     return found
 
 
 def _print_from(path: Path, position: int, prefix: str) -> int:
-    """Print whole lines from a position on; return where the next begin."""
+    """Print the complete lines after `position`, and return the new position."""
     if not path.exists():
         return position
     with path.open("rb") as file:

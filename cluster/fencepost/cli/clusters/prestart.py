@@ -1,7 +1,7 @@
 """The first steps of `fencepost up`, before the slow imports: detach, and start the zygote.
 
-Detached, a child of this process goes on and becomes the supervisor; this process waits until the cluster is ready,
-and never loads anything. Standard library only, and little of it: each module costs a part of the start.
+When detaching, a child process becomes the supervisor, and the parent only waits until the cluster is ready. This
+module imports as little as possible, and only from the standard library, because each import delays startup.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _COULD_NOT_START = 4
 _COLLECTOR_THRESHOLD = 50_000  # imports create many objects and little garbage
 
 _started: list[StartedZygote] = []
-_waiting: list[int] = []  # the pipe to the process that waits
+_waiting: list[int] = []  # the pipe to the waiting parent
 
 
 def start() -> None:
@@ -30,7 +30,7 @@ def start() -> None:
 
 
 def take() -> StartedZygote | None:
-    """Return what was started, once; it belongs to the caller."""
+    """Transfer ownership of the started zygote to the caller. Later calls return None."""
     return _started.pop() if _started else None
 
 
@@ -40,11 +40,11 @@ def is_detached() -> bool:
 
 
 def detach() -> None:
-    """Return in a child of this process. The process itself ends with the child, or as soon as it is let go."""
+    """Fork and return in the child. The parent exits when the child exits or calls `let_go`."""
     if not hasattr(os, "fork"):
         return  # starting the cluster reports the unsupported platform
     while _started:
-        _started.pop().abandon()  # it would die with its parent, which is about to go
+        _started.pop().abandon()  # it would die with its parent, which is about to exit
     ready_out, ready_in = os.pipe()
     child = os.fork()
     if child == 0:

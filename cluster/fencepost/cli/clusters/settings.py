@@ -1,6 +1,6 @@
 """The options of `fencepost up` that are stored with a cluster's data, and reused when it starts again.
 
-Forgetting them could open a secured cluster to everyone, or let the default retention delete its records.
+Losing them could leave a secured cluster open, or let the default retention delete its records.
 """
 
 from __future__ import annotations
@@ -100,7 +100,7 @@ def save_settings(data: Path, settings: Settings) -> None:
 
 
 def security_of_earlier_release(data: Path) -> str:
-    """Return how a cluster without stored settings was secured, judging by the client properties that it wrote."""
+    """Infer the security option of a cluster without stored settings from its client properties file."""
     with suppress(OSError):
         for line in (data / "security" / "client.properties").read_text(errors="replace").splitlines():
             name, _, value = line.partition("=")

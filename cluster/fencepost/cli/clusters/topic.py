@@ -95,7 +95,7 @@ def remove(
 
 
 def _lines(row: dict[str, Any]) -> list[tuple[object, ...]]:
-    """One line for each replica; what belongs to the partition is on its first line only."""
+    """Return one row per replica. Only the first row has the partition's columns."""
     lines: list[tuple[object, ...]] = []
     for number, replica in enumerate(row["replicas"]):
         partition = (

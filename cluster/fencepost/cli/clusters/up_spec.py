@@ -41,7 +41,7 @@ _SET_BY_SCENARIO = ("brokers", "controllers", "combined", "rack")
 
 
 def cluster_of(context: typer.Context, data: Path) -> tuple[ClusterSpec, Settings]:
-    """Return the cluster that a command line asks for, and its settings. Prints what it reuses. Raises LabError."""
+    """Return the cluster and settings for a command line, and print the reused settings. Raises LabError."""
     given, topology = _explicit(context), stored_topology(data)
     overrides = _overrides(given)
     if "scenario" in given:

@@ -39,7 +39,7 @@ def register(app: typer.Typer) -> None:
 
 
 def _help(kind: FaultKind) -> str:
-    """Return what a fault does as a sentence, and what it cannot show."""
+    """Return a fault's help text: its effect and its limitations."""
     text = f"{kind.text[0].upper()}{kind.text[1:]}."
     if kind.limits:
         text += f" {kind.limits[0].upper()}{kind.limits[1:]}."
@@ -49,7 +49,7 @@ def _help(kind: FaultKind) -> str:
 
 
 def _command(kind: FaultKind) -> Callable[..., None]:
-    """Make a command of a fault. Its options are the catalogue's, so typer is given a signature to read."""
+    """Build a fault's command. The options come from the catalogue, so the signature for Typer is generated."""
 
     def command(**given: Any) -> None:
         _break(kind, given)

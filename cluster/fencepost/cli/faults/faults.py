@@ -50,7 +50,7 @@ def warn_of_misses(rows: list[dict[str, Any]]) -> None:
 
 
 def say_that_nothing_is_broken(name: str) -> None:
-    """Say so, and which nodes are down all the same: whoever kills one without `fencepost break` looks here, too."""
+    """Report that no fault is active, and list nodes that crashed or were killed without `fencepost break`."""
     crashed = [node["name"] for node in ask(name, "ps")["nodes"] if node["state"] == "crashed"]
     if crashed:
         say(f"No fault is active, but {', '.join(crashed)} exited unexpectedly.")

@@ -52,7 +52,7 @@ def check(
     from fencepost.analysis.checks import DiskFault, SettingError, setting_from_json, weigh
     from fencepost.analysis.checks.history import HistoryError, HistoryReader, check_history
 
-    gc.disable()  # millions of facts without a cycle among them: looking for one takes a third of the time
+    gc.disable()  # millions of objects and no cycles: collection would take a third of the time
     reader = HistoryReader()
     client = {"acks": acks, "enable.idempotence": idempotence, "isolation.level": isolation}
     topic = {
@@ -68,9 +68,9 @@ def check(
         setting = setting_from_json(_with_defaults(reader.setting or {"type": "setting"}, client, topic))
         report = check_history(operations, setting)
     except (HistoryError, SettingError) as error:
-        _complain(file, str(error))
-    for slip in _unused_names(setting, operations):
-        say(f"{file}: {slip}")
+        _exit_with_problem(file, str(error))
+    for warning in _unused_names(setting, operations):
+        say(f"{file}: {warning}")
     judgements = weigh(report, setting, lambda _: DiskFault(power_losses, damaged_disks))
     code = exit_code(report, judgements)
     if as_json:
@@ -88,7 +88,7 @@ def exit_code(report: HistoryReport, judgements: tuple[Judgement, ...]) -> int:
 
 
 def _check_setting(reader: HistoryReader) -> None:
-    """Raise HistoryError with the line for a setting that is none, before options are put beside it."""
+    """Validate the history's setting before options are merged in. Raises HistoryError with the line number."""
     from fencepost.analysis.checks import SettingError, setting_from_json
     from fencepost.analysis.checks.history import HistoryError
 
@@ -99,21 +99,21 @@ def _check_setting(reader: HistoryReader) -> None:
 
 
 def _unused_names(setting: Setting, operations: Sequence[Operation]) -> Iterator[str]:
-    """Say which clients and topics have a setting and nothing else: a misspelt name would be judged by the defaults."""
+    """Warn about configured clients and topics without operations: a misspelled name would get the defaults."""
     clients = dict.fromkeys(operation.process for operation in operations)
     keys = [send[0] for operation in operations for send in operation.sends]
     keys += [poll[0] for operation in operations for poll in operation.polls]
     topics = dict.fromkeys(key.rpartition("-")[0] or key for key in keys)
     checked: tuple[tuple[str, Iterable[str], Iterable[str]], ...]
     checked = (("client", setting.clients, clients), ("topic", setting.topics, topics))
-    for kind, named, there in checked:
+    for kind, named, present in checked:
         for name in named:
-            if name not in there:
-                yield f"the setting names the {kind} {name}, which is not in this history{did_you_mean(name, there)}"
+            if name not in present:
+                yield f"the setting names the {kind} {name}, which is not in this history{did_you_mean(name, present)}"
 
 
 def _with_defaults(row: dict[str, Any], client: Mapping[str, Any], topic: Mapping[str, Any]) -> dict[str, Any]:
-    """Let options say what the history does not."""
+    """Use the options as defaults for settings that the history omits."""
     changed = dict(row)
     for part, options in (("default-client", client), ("default-topic", topic)):
         given = {name: value for name, value in options.items() if value is not None}
@@ -122,7 +122,7 @@ def _with_defaults(row: dict[str, Any], client: Mapping[str, Any], topic: Mappin
     return changed
 
 
-def _complain(file: Path, problem: str) -> None:
+def _exit_with_problem(file: Path, problem: str) -> None:
     say_wrong(f"{file}: {problem}")
     raise typer.Exit(USAGE)
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def task(known: KnownScenario, exercise: Exercise) -> list[str]:
-    """Return the page that says what there is to do."""
+    """Return the page that describes the exercise."""
     from fencepost.scenario.course.exercises import commands, conditions
 
     typed = commands(known.name if known.is_exercise else str(known.path), is_own=not known.is_exercise)
@@ -70,7 +70,7 @@ def grade(known: KnownScenario, document: Document, lesson: Lesson, answer: Path
         print("\n".join(_one_run(merged, 1 if decisive is None else decisive, report)))
     if is_solved:
         print("\n".join(["", *wrapped(lesson.explains)]))
-    _note(known, is_solved=is_solved)
+    _save_progress(known, is_solved=is_solved)
     return 0 if is_solved else 1
 
 
@@ -96,7 +96,7 @@ def _unmet_goals(result: RunResult) -> list[str]:
     return lines + [line for step in result.unfired for line in wrapped(f"○ {step}", "  ", "    ")]
 
 
-def _note(known: KnownScenario, *, is_solved: bool) -> None:
+def _save_progress(known: KnownScenario, *, is_solved: bool) -> None:
     from fencepost.scenario.course.progress import note_learned
 
     if not known.is_exercise:

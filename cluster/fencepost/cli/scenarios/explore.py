@@ -106,7 +106,7 @@ def explore(
 
 
 def _cluster(address: str) -> DaskPool:
-    """Return the workers of a scheduler. Raises LabError when there are none."""
+    """Connect to a Dask scheduler's workers. Raises LabError if there are none."""
     try:
         from fencepost.scenario.explore.dask_pool import DaskPool
     except ModuleNotFoundError as error:
@@ -141,9 +141,9 @@ class _Reporter:
     began_s: float = field(default_factory=time.perf_counter)
 
     def explore(self, exploration: Exploration, seeds: range, *, keep_going: bool, shrinking: bool) -> None:
-        """Try the seeds, to the first failure unless it shall keep going."""
+        """Run the seeds, and stop at the first failure unless `keep_going` is set."""
         for trial in exploration.tries(seeds):
-            self._tell(trial)
+            self._report_trial(trial)
             if trial.failure is not None and trial.verdict != "inconclusive":
                 if shrinking and not exploration.is_shrunk(trial.failure):
                     _shrink(exploration, trial, trial.failure)
@@ -165,7 +165,7 @@ class _Reporter:
             f"{self.virtual_s / elapsed_s:.0f} virtual s per s · {_duration(left_s)} left"
         )
 
-    def _tell(self, trial: Trial) -> None:
+    def _report_trial(self, trial: Trial) -> None:
         self.verdicts.append(trial.verdict)
         self.trials.append(replace(trial, text=""))
         self.virtual_s += trial.virtual_s
@@ -192,7 +192,7 @@ def _replay(command: Sequence[str], seed: int) -> str:
 
 
 def _conclude(trials: Sequence[Trial]) -> int:
-    """Report what the trials together had no evidence for, and return the exit code."""
+    """Report the checks for which no trial had evidence, and return the exit code."""
     from fencepost.scenario.explore.trial import missing_evidence
 
     verdicts = {trial.verdict for trial in trials}

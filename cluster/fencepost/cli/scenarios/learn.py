@@ -29,10 +29,10 @@ if TYPE_CHECKING:
     from fencepost.scenario.library import KnownScenario
 
 _CLEAR = "\033[H\033[2J"
-"""Moves to the corner of the screen and wipes it."""
+"""Moves the cursor home and clears the screen."""
 
 
-class _EndedError(Exception):
+class _QuitError(Exception):
     """The user quit."""
 
 
@@ -82,9 +82,11 @@ def learn(
     from fencepost.cli.scenarios.single_run import worst_exit_code
 
     code = 0
-    with suppress(_EndedError):
+    with suppress(_QuitError):
         chosen: KnownScenario | None
-        chosen = _choice(lessons, "Which number?", _first_open(lessons)) if which is None else _chosen(lessons, which)
+        chosen = (
+            _choice(lessons, "Which number?", _first_unfinished(lessons)) if which is None else _chosen(lessons, which)
+        )
         while chosen is not None:
             session = _Session(chosen, answer, variant, seed)
             try:
@@ -110,14 +112,14 @@ def _by_chapter() -> Mapping[KnownScenario, str]:
 
 
 def _number(lessons: Sequence[KnownScenario], one: KnownScenario) -> str:
-    """Return what is typed to choose one: 13, or e3 for the third exercise. Nothing for a learner's own file."""
+    """Return an entry's short ID: 13, or e3 for the third exercise. Empty for a user's own file."""
     if one.is_exercise:
         return f"e{[each for each in lessons if each.is_exercise].index(one) + 1}"
     return str(one.number or "")
 
 
 def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
-    """Return what a number, a name or a path means. Raises LabError (usage)."""
+    """Find a lesson by number, name or path. Raises LabError (usage)."""
     from fencepost.lab.selectors import did_you_mean
     from fencepost.scenario.library import KnownScenario
 
@@ -125,7 +127,7 @@ def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
     if path.is_file() and not which.isdecimal():
         return KnownScenario(path.stem, path)
     word = path.stem if path.suffix in (".yaml", ".yml") else which
-    name = word if word.isdecimal() else word.lstrip("0123456789").removeprefix("-")  # a former number may stand first
+    name = word if word.isdecimal() else word.lstrip("0123456789").removeprefix("-")  # ignore an outdated number prefix
     for lesson in lessons:
         if name in (lesson.name, _number(lessons, lesson), f"{lesson.number:02}", lesson.path.stem):
             return lesson
@@ -134,10 +136,10 @@ def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
 
 
 def _choice(lessons: Sequence[KnownScenario], question: str, upcoming: KnownScenario | None) -> KnownScenario | None:
-    """Ask a person at a terminal what comes next, until it is there; return nothing when that is the end."""
+    """Prompt for the next lesson until the input is valid. Return None to quit."""
     enter = "quit" if upcoming is None else _number(lessons, upcoming)
     while True:
-        given = (_ask(f"{question} Enter: {enter}, q: quit. ") or "").strip()
+        given = (_prompt(f"{question} Enter: {enter}, q: quit. ") or "").strip()
         if not given:
             return upcoming
         try:
@@ -155,7 +157,7 @@ def _print_list(lessons: Sequence[KnownScenario]) -> None:
     print("\n".join(lesson_pages.overview(rows, learned(), in_columns=_is_at_terminal())))
 
 
-def _first_open(lessons: Sequence[KnownScenario]) -> KnownScenario:
+def _first_unfinished(lessons: Sequence[KnownScenario]) -> KnownScenario:
     from fencepost.scenario.course.progress import learned
 
     done = learned()
@@ -163,7 +165,7 @@ def _first_open(lessons: Sequence[KnownScenario]) -> KnownScenario:
 
 
 def _next(after: KnownScenario) -> KnownScenario | None:
-    """Return what follows in the order of learning; nothing after the last one and after a file of one's own."""
+    """Return the next entry of the course, or None after the last one or a user's own file."""
     order = list(_by_chapter())
     following = order[order.index(after) + 1 :] if after in order else []
     return following[0] if following else None
@@ -216,18 +218,18 @@ class _Session:
         title = f" · {self._lesson.title}" if self._lesson.title else ""
         self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson))
         predicted = self._prediction()
-        self._note(predicted)
+        self._save_progress(predicted)
         first, address = self._run(None)
         self._show(lesson_pages.outcome(self._lesson, _timeline(plan, first), first.result, address))
         if self.is_asking:
-            _ask("Press Enter for the answer. ")
+            _prompt("Press Enter for the answer. ")
         self._show(lesson_pages.reasons(self._lesson, predicted))
-        self._change_things(first.result)
+        self._run_variants(first.result)
         for line in lesson_pages.commands(self._lesson):
             print(line)
 
     def _show(self, lines: Sequence[str]) -> None:
-        """Print a page; at a terminal in place of the one before."""
+        """Print a page. In a terminal it replaces the previous page."""
         if self.is_asking and sys.stdout.isatty():
             sys.stdout.write(_CLEAR)
         print("\n".join(lines), flush=True)
@@ -235,7 +237,7 @@ class _Session:
     # --- the prediction ----------------------------------------------------------------------------
 
     def _prediction(self) -> str:
-        """The choice that was made. Exits with the usage code if there is no input."""
+        """Return the user's prediction. Exits with the usage code if there is no input."""
         choices = self._lesson.choices
         if not choices:
             return ""
@@ -243,7 +245,7 @@ class _Session:
         numbers = ", ".join(map(str, range(1, len(choices) + 1)))
         while True:
             if given is None:
-                given = _ask(f"\nYour prediction ({numbers}): ")
+                given = _prompt(f"\nYour prediction ({numbers}): ")
             if given is None:
                 typer.echo("\nNo answer on standard input. Use --answer NUMBER.", err=True)
                 raise typer.Exit(USAGE)
@@ -256,7 +258,7 @@ class _Session:
                 raise typer.Exit(USAGE)
             given = None
 
-    def _note(self, predicted: str) -> None:
+    def _save_progress(self, predicted: str) -> None:
         """Save the prediction, unless the lesson was answered before."""
         from fencepost.scenario.course.progress import note_learned
 
@@ -287,8 +289,8 @@ class _Session:
 
     # --- variants ----------------------------------------------------------------------------------
 
-    def _change_things(self, first: RunResult) -> None:
-        """Run what was asked for, or what a person at a terminal chooses, one after the other."""
+    def _run_variants(self, first: RunResult) -> None:
+        """Run the requested variants, or let the user choose them interactively."""
         left = {name: self._change(name) for name in self._scenario.variants}
         suggested = self._lesson.change
         if suggested is not None and left.pop(suggested.variant, None) is not None:
@@ -302,7 +304,7 @@ class _Session:
         while wanted or (self.is_asking and left):
             if not wanted:
                 print("\n".join(lesson_pages.choices_left(left)))
-                given = (_ask("Which number? Enter: continue. ") or "").strip()
+                given = (_prompt("Which number? Enter: continue. ") or "").strip()
                 if not given:
                     break
                 names = [name for number, name in enumerate(left, 1) if given in (str(number), name)]
@@ -351,19 +353,19 @@ def _is_at_terminal() -> bool:
     return sys.stdin.isatty() and sys.stdout.isatty()
 
 
-def _ask(question: str) -> str | None:
-    """Ask on standard error and read a line; None when standard input has ended.
+def _prompt(question: str) -> str | None:
+    """Prompt on standard error and read a line. Return None at the end of input.
 
-    Raises _EndedError when a person at a terminal types q or Ctrl-D.
+    Raises _QuitError if the user types q or Ctrl-D in a terminal.
     """
     typer.echo(question, nl=False, err=True)
     try:
         line = sys.stdin.readline()
     except KeyboardInterrupt:
-        typer.echo(err=True)  # the shell's prompt is to begin a line
+        typer.echo(err=True)  # start the shell prompt on a new line
         raise
     if sys.stdin.isatty() and (not line or line.strip() == "q"):
         if not line:
             typer.echo(err=True)
-        raise _EndedError
+        raise _QuitError
     return line or None

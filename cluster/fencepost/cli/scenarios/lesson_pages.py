@@ -19,7 +19,7 @@ _COLUMN = 39
 
 
 def wrapped(text: str, indent: str = "", hanging: str | None = None, lines_max: int | None = None) -> list[str]:
-    """Return a text as lines that are no wider than the terminal. Beyond `lines_max` it ends with dots."""
+    """Wrap text to the terminal width, and truncate it with an ellipsis after `lines_max` lines."""
     return textwrap.wrap(
         text,
         width=max(min(shutil.get_terminal_size().columns, _WIDTH_MAX), 40),
@@ -32,7 +32,7 @@ def wrapped(text: str, indent: str = "", hanging: str | None = None, lines_max: 
 
 
 def overview(chapters: Sequence[tuple[str, str, str]], done: Mapping[str, bool], *, in_columns: bool) -> list[str]:
-    """Return the list of lessons and exercises, each as (chapter, number, name), with marks at those that were done."""
+    """Format (chapter, number, name) rows as the course overview, and mark the completed entries."""
     blocks = [
         [chapter, *(f"{number:>3}  {name}{_mark(done.get(name))}" for _, number, name in rows)]
         for chapter, rows in groupby(chapters, key=lambda row: row[0])
@@ -93,7 +93,7 @@ def commands(lesson: Lesson) -> list[str]:
 
 
 def choices_left(variants: Mapping[str, str]) -> list[str]:
-    """Return what can be changed, by number."""
+    """Return the numbered menu of remaining variants."""
     lines = ["Change one thing and run again:"]
     for number, (name, change) in enumerate(variants.items(), 1):
         lines += wrapped(f"{number}  {name} – {change}", "  ", "     ", lines_max=2)

@@ -1,4 +1,4 @@
-"""`fencepost new`: a commented scenario to begin with."""
+"""`fencepost new`: create a scenario file from a commented template."""
 
 from __future__ import annotations
 

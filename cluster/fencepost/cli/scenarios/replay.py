@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 _NEEDED = {"target", "seed", "trace_hash", "verdict", "checks"}
-"""What a result must have to be compared with another run's."""
+"""The result fields that a comparison requires."""
 
 
 def register(app: typer.Typer) -> None:
@@ -30,7 +30,7 @@ def register(app: typer.Typer) -> None:
 
 @dataclass(frozen=True, slots=True)
 class _Recorded:
-    """What is to come out again. `failure` None: it came out as expected."""
+    """The recorded outcome to reproduce. `failure` is None if the run went as expected."""
 
     document: Document
     seed: int

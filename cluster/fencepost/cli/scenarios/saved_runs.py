@@ -18,21 +18,21 @@ if TYPE_CHECKING:
 
 
 class SavedRuns:
-    """The runs of one command. A folder that nobody asked for may fail to be written: that is said, no more."""
+    """Saves the runs of one command. A write error is only a warning unless the user chose the folder."""
 
     def __init__(self, folder: RunFolder, *, is_asked_for: bool) -> None:
         self.place = folder.place
         self._folder = folder
-        self._is_asked_for = is_asked_for
+        self._is_explicit = is_asked_for
         self._is_broken = False
 
     @classmethod
     def of(
         cls, directory: Path | None, plan: Plan, seed: int, *, has_variants: bool, has_targets: bool = False
     ) -> SavedRuns:
-        """Choose the folder of a command that begins with this plan.
+        """Choose the folder for a command whose first plan is `plan`.
 
-        Raises OSError when one that was asked for cannot be created: that is better known before a run than after it.
+        Raises OSError if an explicit `directory` cannot be created, so that the command fails before the run.
         """
         from fencepost.scenario import RunFolder
 
@@ -48,11 +48,11 @@ class SavedRuns:
 
     @property
     def newest(self) -> Path | None:
-        """The folder of the run that was kept last."""
+        """The folder of the most recently saved run."""
         return None if self._is_broken else self._folder.newest
 
     def add(self, plan: Plan, done: Run, messages: Iterable[Traced] = (), recording: Recording | None = None) -> None:
-        """Keep one run. Raises OSError when the folder that was asked for cannot be written."""
+        """Save one run. Raises OSError if a folder that the user chose cannot be written."""
         self._try(lambda: self._folder.add(plan, done, messages, recording))
 
     def write(self) -> Path | None:
@@ -61,9 +61,9 @@ class SavedRuns:
         return None if self._is_broken or not self._folder.report.exists() else self._folder.report
 
     def finish(self) -> None:
-        """Write the report, and say where. Raises OSError as `add` does."""
+        """Write the report and print its path. Raises OSError as `add` does."""
         report = self.write()
-        if not self._is_asked_for and self._folder.newest is None:
+        if not self._is_explicit and self._folder.newest is None:
             with suppress(OSError):  # no run ended, so the folder is empty unless a program wrote its logs there
                 self.place.rmdir()
         if report is not None:
@@ -75,7 +75,7 @@ class SavedRuns:
         try:
             write()
         except OSError as error:
-            if self._is_asked_for:
+            if self._is_explicit:
                 raise
             self._is_broken = True
             what = f"{error.strerror}: {error.filename}"

@@ -1,4 +1,4 @@
-"""`fencepost scenarios`: the scenarios that come with Fencepost, which other commands know by name."""
+"""`fencepost scenarios`: list the bundled scenarios, which other commands accept by name."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ _COLOURS = {"✔": "32", "✖": "31", "?": "33"}
 
 
 def shown(text: str) -> str:
-    """Return the lines of a result as this terminal shows them, or unchanged when they go elsewhere."""
+    """Color and wrap a result for the terminal. Return it unchanged if the output is redirected."""
     if not sys.stdout.isatty():
         return text
     return "\n".join(map(_shown_line, text.splitlines()))
@@ -49,7 +49,7 @@ def _continued(line: str) -> str:
 
 
 class Progress:
-    """One line on standard error that says how far a run is. Nothing where that is no terminal."""
+    """A run's progress line on standard error, shown only in a terminal."""
 
     def __init__(self, duration_us: int) -> None:
         self._duration_s = duration_us / US_PER_SECOND
@@ -61,11 +61,11 @@ class Progress:
 
     @property
     def listener(self) -> Callable[[Traced], None] | None:
-        """What a run is to call with its events; None where no line is shown."""
+        """The callback for a run's events, or None if progress is not shown."""
         return self.on_event if self._is_shown else None
 
     def on_event(self, traced: Traced) -> None:
-        """Take an event of the run's trace, and tell a few times a second where the run is."""
+        """Update the progress from a trace event, and redraw at most a few times per second."""
         match traced.event:
             case PhaseBegan(phase=phase):
                 self._phase, self._phase_us = phase, traced.time_us
@@ -82,14 +82,14 @@ class Progress:
             sys.stderr.flush()
 
     def line(self, now_us: int) -> str:
-        """Return the line: the time line, faults in effect, and what was acknowledged so far."""
+        """Return the progress line: elapsed time, active faults and acknowledged records."""
         passed_s = (now_us - self._phase_us) / US_PER_SECOND
         where = f"{passed_s:.0f} of {self._duration_s:.0f} s" if self._phase == "faults" else self._phase
         faults = "; ".join(self._active_faults.values()) or "nothing broken"
         return f"{where} · {faults} · {self._acked} acknowledged"
 
     def clear(self) -> None:
-        """Take the line away."""
+        """Erase the progress line."""
         if self._is_shown:
             sys.stderr.write("\r\033[K")
             sys.stderr.flush()

@@ -35,15 +35,19 @@ def table(figures: Sequence[SeedFigures], variants: Sequence[str]) -> list[str]:
     for variant in variants:
         runs = [one for one in figures if one.variant == variant]
         verdicts = Counter(one.verdict for one in runs)
-        told = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
+        summary = ", ".join(f"{count} {verdict}" for verdict, count in verdicts.most_common())
         rows.append(
-            [variant or "as written", told, *(_range([getattr(one, name) for one in runs], name) for name in _HEADINGS)]
+            [
+                variant or "as written",
+                summary,
+                *(_range([getattr(one, name) for one in runs], name) for name in _HEADINGS),
+            ]
         )
     return aligned(rows)
 
 
 def as_csv(figures: Sequence[SeedFigures]) -> str:
-    """Return one line a run, under a heading."""
+    """Return a header and one CSV row per run."""
     text = io.StringIO()
     rows = [{**asdict(one), "variant": spreadsheet_text(one.variant)} for one in figures]
     writer = csv.DictWriter(text, [field.name for field in fields(figures[0])], lineterminator="\n")
@@ -53,7 +57,7 @@ def as_csv(figures: Sequence[SeedFigures]) -> str:
 
 
 def as_json(figures: Sequence[SeedFigures]) -> str:
-    """Return one object a line."""
+    """Return one JSON object per line."""
     return "".join(f"{json.dumps(asdict(one))}\n" for one in figures)
 
 

@@ -38,7 +38,7 @@ def run_and_save(
             progress.clear()
         try:
             show(done.result)
-        finally:  # save the run even if nobody reads the output any more
+        finally:  # save the run even if the output pipe is closed
             if kept is not None and recorder is not None:
                 kept.add(plan, done, recorder.messages, recorder.finish(done))
             elif kept is not None:

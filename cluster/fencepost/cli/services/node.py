@@ -1,7 +1,7 @@
 """`fencepost node`: run one node in this process, for containers and custom launchers.
 
-Everything can be said by an environment variable as well, which is how `docker-compose.yml` says it. Voters are
-written `id@host:port`, separated by commas, as in Kafka's `controller.quorum.voters`.
+Every option has an environment variable, which `docker-compose.yml` uses. Voters are written `id@host:port`, separated
+by commas, as in Kafka's `controller.quorum.voters`.
 """
 
 from __future__ import annotations
@@ -100,9 +100,9 @@ def node(
     if not wanted or any(role not in ("broker", "controller") for role in wanted):
         raise LabError(f"{roles!r} are not roles.", "Write broker, controller, or broker,controller.", USAGE)
     protocol, given = security_protocol(security), node_configs(config or [])
-    several = read_listeners(listeners, advertised_listeners, protocol) if "broker" in wanted else ()
-    told = [host, advertised_host, *(each.advertised_host for each in several)]
-    access = _access(protocol, security_dir, given, name or f"n{node_id}", [each for each in told if each])
+    broker_listeners = read_listeners(listeners, advertised_listeners, protocol) if "broker" in wanted else ()
+    advertised = [host, advertised_host, *(each.advertised_host for each in broker_listeners)]
+    access = _access(protocol, security_dir, given, name or f"n{node_id}", [each for each in advertised if each])
     node_config = NodeConfig(
         cluster_id=cluster_id,
         node_id=NodeId(node_id),
@@ -114,25 +114,25 @@ def node(
         voters=tuple(
             Voter(NodeId(number), where, at) for number, where, at in _quorum(voters, node_id, "controller" in wanted)
         ),
-        kafka_port=several[0].port if several else port if "broker" in wanted else 0,
+        kafka_port=broker_listeners[0].port if broker_listeners else port if "broker" in wanted else 0,
         rack=rack,
         profile=profile,
         properties={SAFEGUARDS: "true", **access.broker_configs, **given},
         advertised_host=advertised_host,
-        listeners=several,
+        listeners=broker_listeners,
         protocol=protocol,
     )
     known = {NodeId(number): called for number, called in _names(names).items()}
-    order = LaunchSpec(
+    spec = LaunchSpec(
         node_config, str(data_dir), names=known, trace=trace, bind_host=bind_host, identity=access.identity
     )
-    _serve(order, access.users if node_config.is_controller else {})
+    _serve(spec, access.users if node_config.is_controller else {})
 
 
 def _access(
     protocol: str, folder: Path | None, given: Mapping[str, str], name: str, hosts: Sequence[str]
 ) -> ClientAccess:
-    """Return what this node needs of the folder that all nodes share; the first one there makes it."""
+    """Load this node's credentials from the shared security folder. The first node to start creates them."""
     if protocol == PLAINTEXT:
         return ClientAccess()
     if folder is None:
@@ -147,24 +147,24 @@ def _access(
         raise LabError(f"{folder} cannot be used: {error.strerror}.", "Choose another --security-dir.") from error
 
 
-def _serve(order: LaunchSpec, users: Mapping[str, str]) -> NoReturn:
+def _serve(spec: LaunchSpec, users: Mapping[str, str]) -> NoReturn:
     from fencepost.runtime.live.process import prepare_for_nodes
 
-    prepare_for_nodes()  # before what follows loads gRPC
+    prepare_for_nodes()  # must precede the gRPC imports
     from fencepost.lab.targets.local.standalone_controller import StandaloneController
     from fencepost.runtime.live.node_process import run_node
     from fencepost.server.node.node import Node
 
     causes: list[str] = []
-    factory = partial(StandaloneController, users=users, identity=order.identity) if users else Node
-    code = run_node(order, factory, causes.append)
+    factory = partial(StandaloneController, users=users, identity=spec.identity) if users else Node
+    code = run_node(spec, factory, causes.append)
     if code == COULD_NOT_START:
         raise LabError("The node failed to start or crashed.", "\n".join(causes), COULD_NOT_START)
     sys.exit(code)
 
 
 def _quorum(text: str, node_id: int, is_controller: bool) -> list[tuple[int, str, int]]:
-    """Read the voters, sorted by id. As in Kafka they are the controllers, and nobody else."""
+    """Parse the voters and sort them by ID. As in Kafka, they must be exactly the controllers."""
     voters = _voters(text)
     numbers = [number for number, _, _ in voters]
     if not numbers or len(set(numbers)) < len(numbers):

@@ -1,6 +1,6 @@
-"""`fencepost schema-registry`: a registry that speaks Confluent's REST API, for serialisers and the console tools.
+"""`fencepost schema-registry`: serves Confluent's REST API, for serializers and the console tools.
 
-It is a process of its own, not part of the cluster: schemas are kept in a file, or in memory only.
+The registry is a separate process, not part of the cluster. It stores schemas in a file, or only in memory.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def _load(file: Path) -> SchemaStore:
 
 
 def _save(file: Path, store: SchemaStore) -> None:
-    """Write everything next to the file and put it in its place, so that a crash leaves one or the other."""
+    """Replace the file atomically, so that a crash leaves either the old or the new state."""
     pending = file.with_name(file.name + ".new")
     pending.write_text(json.dumps(store.to_json()))
     pending.replace(file)

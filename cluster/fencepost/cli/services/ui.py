@@ -43,7 +43,7 @@ def ui(
 
 
 def serve_page(shown: dict[str, str], port: int = 0) -> None:
-    """Print the URL and serve until Ctrl-C. `shown` is what it opens on (`fencepost.ui.sources`)."""
+    """Print the URL and serve until Ctrl-C. `shown` selects the initial view (`fencepost.ui.sources`)."""
     import socket
 
     import uvicorn

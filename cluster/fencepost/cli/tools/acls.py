@@ -77,13 +77,13 @@ def acls(
         *((Resource.TRANSACTIONAL_ID, name) for name in transactional_id or ()),
         *([(Resource.CLUSTER, CLUSTER_NAME)] if cluster or idempotent else ()),
     ]
-    who = [
+    grants = [
         *((name, host, Permission.ALLOW) for name in allow_principal or () for host in allow_host or ("*",)),
         *((name, host, Permission.DENY) for name in deny_principal or () for host in deny_host or ("*",)),
     ]
     if action != "--list" and not resources:
         raise usage("You must provide at least one resource.", "Add --topic, --group, --transactional-id or --cluster.")
-    if add and not who:
+    if add and not grants:
         raise usage("No principal was given.", "Add --allow-principal User:alice, or --deny-principal.")
     admin = kafka_options.admin_client(bootstrap_server, command_config, command_property)
     if action == "--list":
@@ -93,11 +93,11 @@ def acls(
         return
     operations = _operations(operation, producer=producer, consumer=consumer)
     if add:
-        entries = _entries(resources, pattern, who, operations)
+        entries = _entries(resources, pattern, grants, operations)
         show_lines(acl_calls.lines("Adding", entries))
         acl_calls.create(admin, entries)
         return
-    filters = _filters(resources, pattern, who, operations)
+    filters = _filters(resources, pattern, grants, operations)
     found = dict.fromkeys(acl for each in filters for acl in acl_calls.find(admin, each))
     show_lines(acl_calls.lines("Removing", found))
     if found and (force or typer.confirm("Are you sure you want to remove these ACLs?")):
@@ -114,12 +114,12 @@ def _pattern(text: str, *, is_new: bool) -> Pattern:
 
 
 def _operations(texts: Names, *, producer: bool, consumer: bool) -> Sequence[Mapping[Resource, Sequence[Operation]]]:
-    """Return what is meant for each type of resource. Raises LabError (usage)."""
+    """Return the requested operations by resource type. Raises LabError (usage)."""
     from fencepost.base.security.acls import Operation, Resource
     from fencepost.tools.admin.acls import CONSUMER, PRODUCER
 
     if producer or consumer:
-        return [each for each, is_asked in ((PRODUCER, producer), (CONSUMER, consumer)) if is_asked]
+        return [each for each, is_requested in ((PRODUCER, producer), (CONSUMER, consumer)) if is_requested]
     by_name = {each.name.replace("_", ""): each for each in Operation if each is not Operation.ANY}
     for text in texts or ():
         if text.replace("_", "").upper() not in by_name:
@@ -131,7 +131,7 @@ def _operations(texts: Names, *, producer: bool, consumer: bool) -> Sequence[Map
 def _entries(
     resources: Sequence[tuple[Resource, str]],
     pattern: Pattern,
-    who: Sequence[tuple[str, str, Permission]],
+    grants: Sequence[tuple[str, str, Permission]],
     operations: Sequence[Mapping[Resource, Sequence[Operation]]],
 ) -> list[Acl]:
     from fencepost.base.security.acls import Acl, Operation, Pattern, Resource
@@ -144,22 +144,24 @@ def _entries(
                 names = ", ".join(each.name for each in SUPPORTED[resource])
                 raise usage(f"Resources of type {resource.name} have no operation {operation.name}.", f"{names}, ALL.")
             own = Pattern.LITERAL if resource is Resource.CLUSTER else pattern
-            entries |= {Acl(resource, own, name, user, host, operation, allowed): None for user, host, allowed in who}
+            entries |= {
+                Acl(resource, own, name, user, host, operation, allowed): None for user, host, allowed in grants
+            }
     return list(entries)
 
 
 def _filters(
     resources: Sequence[tuple[Resource, str]],
     pattern: Pattern,
-    who: Sequence[tuple[str, str, Permission]],
+    grants: Sequence[tuple[str, str, Permission]],
     operations: Sequence[Mapping[Resource, Sequence[Operation]]],
 ) -> list[AclFilter]:
-    """Return what is to be deleted: everything about the resources when nobody is named."""
+    """Return the deletion filters. Without principals, they match all ACLs of the resources."""
     from fencepost.base.security.acls import AclFilter
 
-    if not who:
+    if not grants:
         return [AclFilter(resource, pattern, name) for resource, name in resources]
     return [
         AclFilter(acl.resource, pattern, acl.name, acl.principal, acl.host, acl.operation, acl.permission)
-        for acl in _entries(resources, pattern, who, operations)
+        for acl in _entries(resources, pattern, grants, operations)
     ]

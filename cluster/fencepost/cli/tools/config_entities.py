@@ -31,21 +31,21 @@ ClientDefaultsOption = Annotated[bool, typer.Option("--client-defaults", help="T
 UserDefaultsOption = Annotated[bool, typer.Option("--user-defaults", help="The defaults for all users.")]
 
 OPTIONAL_VALUES = {"--entity-default": ""}
-"""The default is the entity without a name, so that names stay in the order of their types."""
+"""`--entity-default` is parsed as an empty name, so that names stay aligned with their types."""
 
 QUOTA_TYPES = ("users", "clients")
 _TYPES = ("topics", "brokers", "groups", *QUOTA_TYPES)
 
 Chosen = tuple[str, str | None]
-"""A type of entities, and the name of one: empty for the default, None for all."""
+"""An entity type and name. The name is empty for the default entity, and None for all entities."""
 
 
 def chosen_entities(
     types: Sequence[str], names: Sequence[str], flags: Sequence[tuple[str, str, str | bool | None]]
 ) -> list[Chosen]:
-    """Return one entity, or a user and a client together, however they were given. Raises LabError (usage).
+    """Return the selected entity, or a user and client pair. Raises LabError (usage).
 
-    `flags`: options that name an entity by themselves, with its type and their value.
+    `flags` has the shorthand options such as `--topic`, each as (option, entity type, value).
     """
     given = [(option, kind, value) for option, kind, value in flags if value not in (None, False)]
     if given and (types or names):

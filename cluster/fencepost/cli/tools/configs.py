@@ -77,12 +77,12 @@ def configs(
     deleted = [part.strip() for text in delete_config or [] for part in text.split(",")]
     _check_changes(action, entities, (*added, *deleted))
     servers = kafka_options.bootstrap(bootstrap_server)
-    with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as asking:
+    with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as protocol_client:
         if entities[0][0] in QUOTA_TYPES:
-            _clients(asking, entities, added, deleted)
+            _clients(protocol_client, entities, added, deleted)
         else:
             admin = kafka_options.admin_client(servers, command_config, command_property)
-            _configs(ConfigCalls(admin, asking, timeout), entities[0], added, deleted, show_all=show_all)
+            _configs(ConfigCalls(admin, protocol_client, timeout), entities[0], added, deleted, show_all=show_all)
     if alter:
         kind, name = entities[0]
         default = f"default config for {kind} in the cluster"
@@ -90,7 +90,7 @@ def configs(
 
 
 def _check_changes(action: str, entities: Sequence[Chosen], changes: Sequence[str]) -> None:
-    """Raise LabError (usage) unless there are configs to change when, and only when, that is wanted."""
+    """Raise LabError (usage) if the config changes do not match the action or the entity."""
     if action == "--describe" and changes:
         raise usage("--describe cannot change configs.", "Remove --add-config and --delete-config, or use --alter.")
     if action == "--alter" and not changes:
@@ -124,7 +124,7 @@ def _configs(
 def _clients(
     client: ProtocolClient, entities: Sequence[Chosen], added: Mapping[str, str], deleted: Sequence[str]
 ) -> None:
-    """Change a user's passwords, and the quotas of a user, a client id or both, or show them without changes."""
+    """Alter SCRAM credentials and user or client quotas, or describe them if there are no changes."""
     from fencepost.tools.admin.quotas import alter_quotas, quota_lines
     from fencepost.tools.admin.scram_users import alter_passwords, password_lines
 
@@ -134,12 +134,12 @@ def _clients(
         show_lines(password_lines(client, name) if len(entities) == 1 and kind == "users" and name != "" else [])
         return
     passwords = {key: value for key, value in added.items() if _is_password(key)}
-    gone = [key for key in deleted if _is_password(key)]
-    if passwords or gone:
-        alter_passwords(client, name or "", passwords, gone)
+    deleted_passwords = [key for key in deleted if _is_password(key)]
+    if passwords or deleted_passwords:
+        alter_passwords(client, name or "", passwords, deleted_passwords)
     quotas = {key: value for key, value in added.items() if key not in passwords}
-    if quotas or len(gone) < len(deleted):
-        alter_quotas(client, entities, quotas, [key for key in deleted if key not in gone])
+    if quotas or len(deleted_passwords) < len(deleted):
+        alter_quotas(client, entities, quotas, [key for key in deleted if key not in deleted_passwords])
 
 
 def _is_password(name: str) -> bool:

@@ -100,7 +100,7 @@ def console_consumer(
 def _selection(
     topic: str | None, include: str | None, partition: int | None, offset: str | None, from_beginning: bool
 ) -> Selection:
-    """Check what belongs together, as ConsoleConsumerOptions does."""
+    """Validate the combination of options, as Kafka's `ConsoleConsumerOptions` does."""
     from fencepost.tools.records.record_source import EARLIEST, LATEST, Selection
 
     if (topic is None) == (include is None):
@@ -124,10 +124,10 @@ def _selection(
 
 
 def _consumer_properties(given: Mapping[str, str], group: str | None, from_beginning: bool) -> dict[str, str]:
-    """Return the properties with the group, and where a group without offsets begins."""
+    """Add `group.id` and `auto.offset.reset` to the consumer properties."""
     properties = {"client.id": "console-consumer", **given}
     named = named_group(group, properties)
-    if named is None:  # a group for this run only: its offsets are nobody's
+    if named is None:  # a temporary group has no use for committed offsets
         properties.setdefault("enable.auto.commit", "false")
     properties["group.id"] = named or f"console-consumer-{random.randrange(100_000)}"
     reset = properties.setdefault("auto.offset.reset", "earliest" if from_beginning else "latest")
@@ -147,7 +147,7 @@ def _print_records(
     *,
     skips_errors: bool,
 ) -> None:
-    """Print until so many records or so long a silence (ms), or Ctrl-C; say how many there were. Leaves the group."""
+    """Print records until the count limit, idle timeout (ms) or Ctrl-C. Then print the count and leave the group."""
     from fencepost.tools.client.clients import make_consumer
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.record_source import OFFSETS_ARE_STORED_HERE, consume, select

@@ -1,7 +1,7 @@
-"""`fencepost console-producer`: a record for each line that is typed or piped in, with kafka-console-producer's flags.
+"""`fencepost console-producer`: sends a record for each input line, with kafka-console-producer's flags.
 
-A flag that is not given leaves the client's default, which departs from Kafka's tool in one place: that one waits a
-second for a batch to fill (`--timeout`), and gives a record up after three retries.
+Omitted flags keep the client's defaults. Kafka's tool differs: it lingers for one second (`--timeout`) and fails a
+record after three retries.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ ProducerConfigOption = Annotated[
     typer.Option("--producer.config", "--producer-config", help="A file with client properties.", metavar="FILE"),
 ]
 
-_KNOCK_S = 0.3
+_PROBE_TIMEOUT_S = 0.3
 
 
 def register(app: typer.Typer) -> None:
@@ -123,7 +123,7 @@ def console_producer(
     texts = {"--producer-property": producer_property, "--command-property": command_property}
     chosen = kafka_options.client_properties([producer_config, command_config], texts)
     chosen.update({flag: str(value) for flag, value in flags.items() if value is not None})
-    if "transactional.id" in chosen:  # Kafka's takes it, and then cannot send
+    if "transactional.id" in chosen:  # Kafka's tool accepts it and then fails to send
         raise usage(
             "The console producer does not support transactions.",
             "Remove transactional.id, or use `fencepost producer-perf-test --transactional-id`.",
@@ -160,9 +160,10 @@ def _sender(
 def _send_lines(
     sender: RecordSender, servers: str, reader: LineReader, encode_key: Encoder, encode_value: Encoder
 ) -> None:
-    """Send until the input ends. What was read is sent, also when a line cannot be read or Ctrl-C is pressed.
+    """Send lines until the input ends.
 
-    But Ctrl-C waits for nobody where no broker answers.
+    Buffered records are flushed even after an invalid line or Ctrl-C, except that Ctrl-C discards them if no broker is
+    reachable.
     """
     from fencepost.tools.client.clients import why_unreachable
 
@@ -173,7 +174,7 @@ def _send_lines(
             value = _encoded(line.value, encode_value, number)
             sender.send(key, value, line.headers)
     except KeyboardInterrupt:
-        if why_unreachable(servers, _KNOCK_S) is not None:
+        if why_unreachable(servers, _PROBE_TIMEOUT_S) is not None:
             sender.give_up()
         raise
     finally:
@@ -183,7 +184,7 @@ def _send_lines(
 
 
 def _encoded(text: str | None, encode: Encoder, number: int) -> bytes | None:
-    """Return what a record holds for a text. Raises LabError with the line's number."""
+    """Encode a key or value. Raises LabError with the line number."""
     try:
         return None if text is None else encode(text)
     except LabError as error:
@@ -191,11 +192,11 @@ def _encoded(text: str | None, encode: Encoder, number: int) -> bytes | None:
 
 
 def _lines() -> Iterator[str]:
-    """Yield lines without their ends, after a prompt when a person types them."""
-    asks = sys.stdin.isatty() and sys.stderr.isatty()
+    """Yield input lines without terminators, with a prompt in a terminal."""
+    is_interactive = sys.stdin.isatty() and sys.stderr.isatty()
     lines = text_lines(sys.stdin.buffer, "Standard input")
     while True:
-        if asks:
+        if is_interactive:
             sys.stderr.write(">")
             sys.stderr.flush()
         line = next(lines, None)

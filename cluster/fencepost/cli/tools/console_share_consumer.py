@@ -1,4 +1,4 @@
-"""`fencepost console-share-consumer`: records as a member of a share group, with the flags of Kafka's (KIP-932)."""
+"""`fencepost console-share-consumer`: prints records as a share group member, with Kafka's flags (KIP-932)."""
 
 from __future__ import annotations
 
@@ -83,14 +83,14 @@ def console_share_consumer(
     keys = Serialization(key_format, key_schema, key_message, schema_registry)
     values = Serialization(value_format, value_schema, value_message, schema_registry)
     prints = make_printer(formatter, formatter_config, formatter_property, deserializers, (keys, values))
-    answer = "RELEASE" if release else "REJECT" if reject else "ACCEPT"
-    _print_shared(properties, name, answer, (max_messages, timeout_ms), prints)
+    acknowledge_type = "RELEASE" if release else "REJECT" if reject else "ACCEPT"
+    _print_shared(properties, name, acknowledge_type, (max_messages, timeout_ms), prints)
 
 
 def _print_shared(
-    properties: Mapping[str, str], topic: str, answer: str, until: tuple[int, int], prints: Printer
+    properties: Mapping[str, str], topic: str, acknowledge_type: str, until: tuple[int, int], prints: Printer
 ) -> None:
-    """Print until so many records or so long a silence (ms), or Ctrl-C. Leaves the group."""
+    """Print records until the count limit, idle timeout (ms) or Ctrl-C, then leave the group."""
     try:
         from confluent_kafka import AcknowledgeType
     except ImportError as error:
@@ -103,5 +103,5 @@ def _print_shared(
 
     with closing(make_share_consumer(properties, say)) as consumer, Interrupts() as interrupts:
         consumer.subscribe([topic])
-        records = consume_shared(consumer, AcknowledgeType[answer], until, say, interrupts)
+        records = consume_shared(consumer, AcknowledgeType[acknowledge_type], until, say, interrupts)
         print_records(records, prints, skips_errors=False)

@@ -14,13 +14,15 @@ from fencepost.tools.errors import failure, remedy_for, usage
 
 if TYPE_CHECKING:
     from fencepost.tools.admin.group_offsets import Target
-    from fencepost.tools.admin.group_text import Place
+    from fencepost.tools.admin.group_text import TopicAndPartition
     from fencepost.tools.admin.groups import GroupCalls
     from fencepost.tools.client.protocol_client import ProtocolClient
 
 ListOption = Annotated[bool, typer.Option("--list", help="List all groups.")]
 DescribeOption = Annotated[bool, typer.Option("--describe", help="Show offsets and lag, or members, or the state.")]
-ForgetOption = Annotated[bool, typer.Option("--delete-offsets", help="Delete a group's offsets for the given topics.")]
+DeleteOffsetsOption = Annotated[
+    bool, typer.Option("--delete-offsets", help="Delete a group's offsets for the given topics.")
+]
 AllGroupsOption = Annotated[bool, typer.Option("--all-groups", help="All groups.")]
 TopicsOption = Annotated[
     list[str] | None, typer.Option("--topic", help="Offsets to reset or delete: topic, or topic:0,1.")
@@ -55,7 +57,7 @@ def consumer_groups(
     describe: DescribeOption = False,
     delete: group_commands.DeleteOption = False,
     reset_offsets: group_commands.ResetOption = False,
-    delete_offsets: ForgetOption = False,
+    delete_offsets: DeleteOffsetsOption = False,
     group: group_commands.GroupOption = None,
     all_groups: AllGroupsOption = False,
     topic: TopicsOption = None,
@@ -93,8 +95,8 @@ def consumer_groups(
     action = kafka_options.only_action(actions)
     _check_groups(action, group or [], all_groups, topic)
     table = group_commands.wanted_table(state, members=members, offsets=offsets)
-    ways = (to_offset, shift_by, to_datetime, by_duration, to_earliest, to_latest, to_current, from_file)
-    target = _target(ways, group or []) if reset_offsets else None
+    reset_options = (to_offset, shift_by, to_datetime, by_duration, to_earliest, to_latest, to_current, from_file)
+    target = _target(reset_options, group or []) if reset_offsets else None
     if dry_run and execute:
         raise usage("--reset-offsets only accepts one of --execute and --dry-run.", "Remove one of them.")
     if reset_offsets and not from_file:
@@ -111,14 +113,14 @@ def consumer_groups(
         group_commands.tell_deleted("consumer", names, calls.delete(names) if names else {})
     elif delete_offsets:
         with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
-            _forget(calls, client, names[0], topic or [])
+            _delete_offsets(calls, client, names[0], topic or [])
     else:
         assert target is not None, "it is made above"
         _reset(calls, names, topic, target, execute=execute, export=export)
 
 
 def _check_groups(action: str, groups: list[str], all_groups: bool, topics: list[str] | None) -> None:
-    """Raise LabError (usage) unless the action has the groups that it takes, and one that forgets topics has these."""
+    """Raise LabError (usage) if the action lacks the groups or topics that it requires."""
     if action != "--list" and not groups and not all_groups:
         raise usage(f"Option [{action[2:]}] takes one of these options: [group], [all-groups]", "Add --group NAME.")
     if groups and all_groups:
@@ -158,20 +160,20 @@ def _describe(calls: GroupCalls, client: ProtocolClient, names: list[str], table
             lines = group_text.describe_state(group, verbose=verbose)
         else:
             committed = calls.committed(group.name)
-            places = sorted({*committed, *(place for member in group.members for place in member.assignment)})
-            lines = group_text.describe_offsets(group, committed, calls.log_ends(places), verbose=verbose)
+            keys = sorted({*committed, *(key for member in group.members for key in member.assignment)})
+            lines = group_text.describe_offsets(group, committed, calls.log_ends(keys), verbose=verbose)
         show_lines(lines)
     if missing:
         raise failure("\n".join(missing), "`fencepost consumer-groups --list` lists the groups.")
 
 
-def _forget(calls: GroupCalls, client: ProtocolClient, group: str, topics: list[str]) -> None:
-    """Let a group forget where it was in some partitions, and show what became of each."""
+def _delete_offsets(calls: GroupCalls, client: ProtocolClient, group: str, topics: list[str]) -> None:
+    """Delete a group's offsets and print the result for each partition."""
     from fencepost.tools.admin.group_text import describe_deletion, parse_topics
     from fencepost.tools.admin.offset_deletion import delete_offsets
 
-    whole, places = parse_topics(topics)
-    outcomes = delete_offsets(client, group, sorted({*places, *calls.partitions(whole)}))
+    whole, keys = parse_topics(topics)
+    outcomes = delete_offsets(client, group, sorted({*keys, *calls.partitions(whole)}))
     reasons = [reason for reason in outcomes.values() if reason]
     if not reasons:
         typer.echo(f"Request succeed for deleting offsets with topic {', '.join(topics)} group {group}")
@@ -180,15 +182,15 @@ def _forget(calls: GroupCalls, client: ProtocolClient, group: str, topics: list[
         raise failure("Not all of these offsets were deleted.", remedy_for(reasons[0]))
 
 
-def _target(ways: tuple[int | str | bool | Path | None, ...], groups: list[str]) -> Target:
-    """Return where to reset to. Raises LabError (usage) unless it is said in exactly one way."""
+def _target(reset_options: tuple[int | str | bool | Path | None, ...], groups: list[str]) -> Target:
+    """Return the reset target. Raises LabError (usage) unless exactly one reset option is given."""
     from fencepost.lab.text_files import LIST_BYTES_MAX, read_text
     from fencepost.tools.admin.group_offsets import Target
     from fencepost.tools.admin.group_text import parse_datetime, parse_duration, parse_plan
     from fencepost.tools.admin.groups import End
 
-    to_offset, shift_by, to_datetime, by_duration, to_earliest, to_latest, _, from_file = ways
-    if sum(way is not None and way is not False for way in ways) != 1:
+    to_offset, shift_by, to_datetime, by_duration, to_earliest, to_latest, _, from_file = reset_options
+    if sum(option is not None and option is not False for option in reset_options) != 1:
         raise usage(
             "Option [reset-offsets] requires exactly one of --to-offset, --shift-by, --to-datetime, --by-duration, "
             "--to-earliest, --to-latest, --to-current, --from-file.",
@@ -210,7 +212,7 @@ def _target(ways: tuple[int | str | bool | Path | None, ...], groups: list[str])
 def _reset(
     calls: GroupCalls, names: list[str], topics: list[str] | None, target: Target, *, execute: bool, export: bool
 ) -> None:
-    """Show where each partition goes, and with `execute` move it there first."""
+    """Print the new offsets, after committing them if `execute` is set."""
     from fencepost.tools.admin.group_offsets import new_offsets
     from fencepost.tools.admin.group_text import describe_reset, parse_topics, write_plan
 
@@ -218,20 +220,20 @@ def _reset(
         say("No offsets are changed: add --execute to change them.")
     for group_name in sorted({*(target.plan or {})} - {*names}):
         say(f"Skipping the plan's offsets for the group {group_name}, which was not selected.")
-    moved: list[tuple[str, Place, int]] = []
+    moved: list[tuple[str, TopicAndPartition, int]] = []
     active = []
     for group in calls.describe(names):
         if group.state not in ("Empty", "Dead"):
             active.append(group)
             continue
-        whole, places = parse_topics(topics or [])
-        places += calls.partitions(whole)
+        whole, keys = parse_topics(topics or [])
+        keys += calls.partitions(whole)
         if not topics and target.plan is None:
-            places = sorted(calls.committed(group.name))
-        offsets = new_offsets(calls, group.name, places, target, say)
+            keys = sorted(calls.committed(group.name))
+        offsets = new_offsets(calls, group.name, keys, target, say)
         if execute and offsets:
             calls.commit(group.name, offsets)
-        moved += [(group.name, place, offset) for place, offset in offsets.items()]
+        moved += [(group.name, key, offset) for key, offset in offsets.items()]
     if export:
         typer.echo(write_plan(moved, one_group=len(names) == 1), nl=False)
     else:

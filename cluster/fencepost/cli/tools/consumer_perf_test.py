@@ -32,7 +32,7 @@ ConsumerConfigOption = Annotated[
     Path | None, typer.Option("--consumer.config", "--consumer-config", help="A file of properties.", metavar="FILE")
 ]
 DetailedOption = Annotated[bool, typer.Option("--show-detailed-stats", help="Show a line for each interval.")]
-SilenceOption = Annotated[int, typer.Option("--timeout", help="Stop after this many ms without a record.", min=1)]
+IdleTimeoutOption = Annotated[int, typer.Option("--timeout", help="Stop after this many ms without a record.", min=1)]
 IntervalOption = Annotated[int, typer.Option(help="Reporting interval in ms.", min=1)]
 DateOption = Annotated[str, typer.Option(help="Timestamp format, as in java.text.SimpleDateFormat.")]
 HideOption = Annotated[bool, typer.Option("--hide-header", help="Omit the header line.")]
@@ -61,7 +61,7 @@ def consumer_perf_test(
     command_config: kafka_options.CommandConfigOption = None,
     command_property: kafka_options.CommandPropertyOption = None,
     show_detailed_stats: DetailedOption = False,
-    timeout: SilenceOption = 10_000,
+    timeout: IdleTimeoutOption = 10_000,
     reporting_interval: IntervalOption = 5_000,
     date_format: DateOption = "yyyy-MM-dd HH:mm:ss:SSS",
     hide_header: HideOption = False,
@@ -107,12 +107,12 @@ def consumer_perf_test(
 def _consume(
     consumer: Any, topic: str, statistics: ConsumerStatistics, *, count: int, timeout_ms: int, interval_ms: int | None
 ) -> None:
-    """Consume until there were `count` records, or none for `timeout_ms`; show a line every `interval_ms`."""
+    """Consume `count` records, or until idle for `timeout_ms`. Print statistics every `interval_ms`."""
     from fencepost.tools.errors import kafka_errors
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.record_source import tell
 
-    told: set[str] = set()
+    reported: set[str] = set()
     joining_ms = _now_ms()
 
     def assigned(*_: Any) -> None:
@@ -126,10 +126,10 @@ def _consume(
         consumer.subscribe([topic], on_assign=assigned, on_revoke=revoked)
         last_ms = reported_ms = _now_ms()
         while statistics.count < count:
-            answers = interrupts.call(consumer.consume, _BATCH, _POLL_S)
-            records = [each for each in answers if each.error() is None]
-            for error in [each.error() for each in answers if each.error() is not None]:
-                tell(error, told, say)
+            polled = interrupts.call(consumer.consume, _BATCH, _POLL_S)
+            records = [each for each in polled if each.error() is None]
+            for error in [each.error() for each in polled if each.error() is not None]:
+                tell(error, reported, say)
             now_ms = _now_ms()
             for record in records[: count - statistics.count]:
                 statistics.record(len(record.key() or b"") + len(record.value() or b""))

@@ -1,4 +1,4 @@
-"""`fencepost dump-log`: what is in a partition's files, with kafka-dump-log's flags and output."""
+"""`fencepost dump-log`: prints a partition's files, with kafka-dump-log's flags and output."""
 
 from __future__ import annotations
 
@@ -50,12 +50,12 @@ def dump_log(
         bytes_max=BYTES_MAX if max_bytes is None else max_bytes,
         verify_only=verify_index_only or index_sanity_check,
     )
-    complaints = []
+    errors = []
     for name in files.split(","):
-        for is_wrong, line in dump_file(Path(name.strip()), options):
-            if is_wrong:
-                complaints.append(line)
+        for is_error, line in dump_file(Path(name.strip()), options):
+            if is_error:
+                errors.append(line)
             else:
                 typer.echo(line)
-    for line in complaints:  # at the end, where they are seen
+    for line in errors:  # last, so that they do not scroll away
         say(line)

@@ -57,7 +57,7 @@ def features(
         if action == "describe":
             for each in describe_features(client):
                 oldest, newest, finalized = (
-                    _said(each.name, number) for number in (each.oldest, each.newest, each.level)
+                    _level_text(each.name, number) for number in (each.oldest, each.newest, each.level)
                 )
                 typer.echo(
                     f"Feature: {each.name}\tSupportedMinVersion: {oldest}\tSupportedMaxVersion: {newest}\t"
@@ -71,8 +71,8 @@ def features(
         typer.echo(f"{name} {verb} {_WORDS[action]}{'' if action == 'disable' else f' {level}'}.")
 
 
-def _said(name: str, level: int) -> str:
-    """Return a level as Kafka says it: those of metadata.version by the release that brought them."""
+def _level_text(name: str, level: int) -> str:
+    """Format a level as Kafka does: metadata.version is named after the release that introduced it."""
     if name != "metadata.version":
         return str(level)
     release, first = max((each for each in _RELEASES if each[1] <= level), key=lambda each: each[1])

@@ -23,14 +23,14 @@ DatetimeOption = Annotated[str | None, typer.Option(help="Reset to this time: YY
 
 
 def wanted_table(state: str | None, *, members: bool, offsets: bool) -> str:
-    """Return what `--describe` shows: offsets, members or state. Raises LabError (usage) when it is to be several."""
+    """Return the table for `--describe`: offsets, members or state. Raises LabError (usage) if several are selected."""
     if (state is not None) + members + offsets > 1:
         raise usage("--describe takes at most one of --members, --offsets, --state.", "Use only one of them.")
     return "members" if members else "state" if state is not None else "offsets"
 
 
 def check_reset_scope(topics: Sequence[str] | None, *, all_topics: bool) -> None:
-    """Raise LabError (usage) unless it is said in one way what is reset."""
+    """Raise LabError (usage) unless exactly one of `--topic` and `--all-topics` is given."""
     if all_topics == bool(topics):
         raise usage("One of the reset scopes should be defined: --all-topics, --topic.", "Add one of them.")
 
@@ -41,7 +41,7 @@ def listed_words(text: str | None) -> list[str]:
 
 
 def tell_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) -> None:
-    """Say which groups were deleted; `outcomes` has why one was not. Raises LabError when there is such a one."""
+    """Print the deleted groups. Raises LabError if `outcomes` has an error for any group."""
     failed = {name: reason for name, reason in outcomes.items() if reason}
     deleted = ", ".join(f"'{name}'" for name in names if name not in failed)
     if not failed:

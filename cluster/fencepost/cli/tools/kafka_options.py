@@ -1,7 +1,7 @@
 """Options and argument parsing shared by the equivalents of Kafka's tools.
 
-Typer knows neither an option whose value may be left out (`--compression-codec`, joptsimple) nor one that takes all
-values up to the next option (`--producer-props a=b c=d`, argparse4j): `kafka_command` rewrites both into what it knows.
+Typer supports neither optional values (`--compression-codec`, joptsimple) nor options that take all values up to the
+next option (`--producer-props a=b c=d`, argparse4j). `kafka_command` rewrites both into forms that it supports.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ CommandPropertyOption = Annotated[
 ]
 DEFAULT_TIMEOUT_MS = 15_000
 
-_TIMEOUT_MS_MAX = 3_600_000  # of the client library
+_TIMEOUT_MS_MAX = 3_600_000  # librdkafka's limit
 
 TimeoutOption = Annotated[int, typer.Option("--timeout", help="Request timeout in ms.", min=1, max=_TIMEOUT_MS_MAX)]
 
@@ -86,8 +86,8 @@ def spelled_out(
 
 
 def bootstrap(server: str | None, broker_list: str | None = None) -> str:
-    """Return the servers of whichever option names them. Raises LabError (usage) when none does, or one oddly."""
-    servers = broker_list or server  # the other may come from the environment
+    """Return the bootstrap servers from either option. Raises LabError (usage) if they are missing or malformed."""
+    servers = broker_list or server  # `server` may come from the environment
     if not servers:
         raise usage(
             'Missing required argument "[bootstrap-server]"',
@@ -109,32 +109,32 @@ def required_topic(topic: str | None) -> str:
 
 
 def client_properties(files: Sequence[Path | None], texts: Mapping[str, Sequence[str] | None]) -> dict[str, str]:
-    """Return what files and options say; options win, and the last of them wins.
+    """Merge properties from files and options. Options override files, and later options override earlier ones.
 
-    Raises LabError (usage) for a value that Kafka's clients refuse, with its file and line.
+    Raises LabError (usage), with the file and line, for a value that Kafka's clients reject.
     """
     from fencepost.tools.client.client_properties import checked
 
     merged: dict[str, str] = {}
-    places: dict[str, str] = {}
+    origins: dict[str, str] = {}
     for path in files:
         for line, name, value in file_properties(path):
             merged[name] = value
-            places[name] = f"{path}, line {line}"
+            origins[name] = f"{path}, line {line}"
     for option, values in texts.items():
         for name, value in parse_pairs(values or [], option).items():
             merged[name] = value
-            places[name] = option
+            origins[name] = option
     for name, value in merged.items():
         try:
             checked(name, value)
         except LabError as error:
-            raise usage(f"{places[name]}: {error.cause}", error.remedy) from error
+            raise usage(f"{origins[name]}: {error.cause}", error.remedy) from error
     return merged
 
 
 def warn_of_unknown(properties: Mapping[str, str], known: Sequence[str], option: str) -> None:
-    """Tell of properties that nothing reads: Kafka's tools pass over them silently, and a misspelling stays unseen."""
+    """Warn about unknown properties. Kafka's tools ignore them silently, which hides misspellings."""
     from difflib import get_close_matches
 
     for name in properties:
@@ -156,7 +156,7 @@ def only_action(actions: Mapping[str, bool]) -> str:
 
 
 def admin_client(server: str | None, config: Path | None, properties: Sequence[str] | None) -> AdminClient:
-    """Return the client of a command that administers. Raises LabError (usage)."""
+    """Create the admin client for a command. Raises LabError (usage)."""
     from fencepost.tools.client.clients import make_admin
 
     given = client_properties([config], {"--command-property": properties})
@@ -166,7 +166,7 @@ def admin_client(server: str | None, config: Path | None, properties: Sequence[s
 def protocol_client(
     server: str | None, config: Path | None, properties: Sequence[str] | None, timeout_ms: int
 ) -> ProtocolClient:
-    """Return the client for what the client library has no calls for. Raises LabError (usage)."""
+    """Create the client for requests that librdkafka does not support. Raises LabError (usage)."""
     from fencepost.tools.client.protocol_client import ProtocolClient
 
     return ProtocolClient(bootstrap(server), timeout_ms, admin_properties(config, properties))

@@ -42,6 +42,6 @@ def log_dirs(
         )
     with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
         typer.echo("Querying brokers for log directories information")
-        asked, text = describe_log_dirs(client, [int(word) for word in words], topics)
-    typer.echo(f"Received log directory information from brokers {','.join(map(str, asked))}")
+        queried, text = describe_log_dirs(client, [int(word) for word in words], topics)
+    typer.echo(f"Received log directory information from brokers {','.join(map(str, queried))}")
     typer.echo(text)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from fencepost.tools.interrupts import Interrupts
     from fencepost.tools.records.performance import ProducerStatistics
 
-_RECORD_BYTES_MAX = 1_000_000_000  # of the client library
+_RECORD_BYTES_MAX = 1_000_000_000  # librdkafka's limit
 
 CountOption = Annotated[int, typer.Option(help="Number of records to send.", min=1)]
 SizeOption = Annotated[int | None, typer.Option(help="Each record's size, in bytes.", min=1, max=_RECORD_BYTES_MAX)]
@@ -121,7 +121,8 @@ class _Run:
                     transaction_began_s = None
                 self._interrupts.call(self._producer.poll, 0)
                 while per_s > 0 and (ahead_s := (number + 1) / per_s - (time.monotonic() - began_s)) > 0.001:
-                    self._interrupts.call(self._producer.poll, min(ahead_s, _POLL_S))  # it returns with each report
+                    # Returns early on a delivery report.
+                    self._interrupts.call(self._producer.poll, min(ahead_s, _POLL_S))
             if transaction_began_s is not None:
                 self._commit()
             self._flush()
@@ -157,7 +158,7 @@ class _Run:
 
 
 def _payloads(size: int | None, path: Path | None, delimiter: str) -> Iterator[bytes]:
-    """Yield payloads without end: capital letters from a fixed seed, lines of a file at random, or numbers."""
+    """Return an endless stream of payloads: seeded random letters, random lines of a file, or numbers."""
     rng = random.Random(0)
     if path is not None:
         typer.echo(f"Reading payloads from: {path.absolute()}")

@@ -49,7 +49,7 @@ DeserializerOption = Annotated[
 
 
 def named_group(group: str | None, properties: Mapping[str, str]) -> str | None:
-    """Return the group that an option or a property names. Raises LabError (usage) when they name two."""
+    """Return the group ID from `--group` or `group.id`. Raises LabError (usage) if they differ."""
     if group is not None and properties.get("group.id", group) != group:
         raise usage(
             f"The group ids provided in different places do not match: {group}, {properties['group.id']}.",
@@ -65,9 +65,9 @@ def make_printer(
     deserializers: Mapping[str, str | None],
     serialisations: tuple[Serialization, Serialization],
 ) -> Printer:
-    """Return what prints a record, as a file of properties and options say; options win. Raises LabError (usage).
+    """Build the record formatter. Options override the properties file. Raises LabError (usage).
 
-    `serialisations` are those of keys and of values.
+    `serialisations` is the pair for keys and values.
     """
     from fencepost.tools.property_files import load_properties, parse_pairs
     from fencepost.tools.records.message_formatter import FORMATTERS, KNOWN
@@ -95,7 +95,7 @@ def _unprintable(error: LabError | ValueError) -> LabError:
 
 
 def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_errors: bool) -> None:
-    """Print records until there are no more, or Ctrl-C; say how many there were. Raises LabError."""
+    """Print records until they end or Ctrl-C is pressed, then print their count. Raises LabError."""
     count = 0
     try:
         for record in records:
@@ -113,6 +113,6 @@ def print_records(records: Iterator[ConsumedRecord], prints: Printer, *, skips_e
         pass
     except BrokenPipeError:
         say("Unable to write to standard out, closing consumer.")
-        sys.stdout = None  # or the interpreter fails once more when it flushes
+        sys.stdout = None  # otherwise the flush at exit fails again
     finally:
         say(f"Processed a total of {count} messages")

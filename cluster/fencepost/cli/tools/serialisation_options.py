@@ -1,4 +1,4 @@
-"""The options that say how keys and values are written: Fencepost's own, next to Kafka's flags."""
+"""Options for key and value serialization. Kafka's tools do not have these."""
 
 from __future__ import annotations
 

@@ -12,13 +12,13 @@ from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
     from fencepost.tools.admin.group_offsets import Target
-    from fencepost.tools.admin.group_text import Place
+    from fencepost.tools.admin.group_text import TopicAndPartition
     from fencepost.tools.admin.groups import GroupCalls
     from fencepost.tools.admin.share_groups import ShareGroupCalls
 
 ListOption = Annotated[bool, typer.Option("--list", help="List all share groups.")]
 DescribeOption = Annotated[bool, typer.Option("--describe", help="Show start offsets, or members, or the state.")]
-ForgetOption = Annotated[
+DeleteOffsetsOption = Annotated[
     bool, typer.Option("--delete-offsets", help="Delete an empty group's offsets for the given topics.")
 ]
 AllGroupsOption = Annotated[bool, typer.Option("--all-groups", help="All share groups.")]
@@ -43,7 +43,7 @@ def share_groups(
     describe: DescribeOption = False,
     delete: group_commands.DeleteOption = False,
     reset_offsets: group_commands.ResetOption = False,
-    delete_offsets: ForgetOption = False,
+    delete_offsets: DeleteOffsetsOption = False,
     group: group_commands.GroupOption = None,
     all_groups: AllGroupsOption = False,
     topic: TopicsOption = None,
@@ -93,7 +93,7 @@ def share_groups(
         elif delete:
             group_commands.tell_deleted("share", names, calls.delete(names))
         elif delete_offsets:
-            _forget(calls, names[0], topic or [])
+            _delete_offsets(calls, names[0], topic or [])
         else:
             assert target is not None, "it is made above"
             admin = kafka_options.admin_client(bootstrap_server, command_config, command_property)
@@ -101,7 +101,7 @@ def share_groups(
 
 
 def _check_groups(action: str, groups: list[str], all_groups: bool) -> None:
-    """Raise LabError (usage) unless the action has the groups that it takes."""
+    """Raise LabError (usage) if the selected groups do not suit the action."""
     takes_all = action in ("--describe", "--delete")
     if action == "--list":
         return
@@ -136,7 +136,7 @@ def _describe(calls: ShareGroupCalls, names: list[str], table: str, verbose: boo
             show_lines(share_group_text.offset_lines(name, calls.starts(name), verbose=verbose))
 
 
-def _forget(calls: ShareGroupCalls, name: str, topics: list[str]) -> None:
+def _delete_offsets(calls: ShareGroupCalls, name: str, topics: list[str]) -> None:
     from fencepost.tools.admin.share_group_text import deletion_lines
 
     outcomes = calls.forget(name, topics)
@@ -149,7 +149,7 @@ def _forget(calls: ShareGroupCalls, name: str, topics: list[str]) -> None:
 
 
 def _target(to_earliest: bool, to_latest: bool, to_datetime: str | None) -> Target:
-    """Return where to reset to. Raises LabError (usage) unless it is said in exactly one way."""
+    """Return the reset target. Raises LabError (usage) unless exactly one reset option is given."""
     from fencepost.tools.admin.group_offsets import Target
     from fencepost.tools.admin.group_text import parse_datetime
     from fencepost.tools.admin.groups import End
@@ -173,7 +173,7 @@ def _reset(
     *,
     execute: bool,
 ) -> None:
-    """Show where each partition goes, and with `execute` move it there first."""
+    """Print the new start offsets, after applying them if `execute` is set."""
     from fencepost.tools.admin.group_offsets import new_offsets
     from fencepost.tools.admin.group_text import parse_topics
     from fencepost.tools.admin.share_group_text import reset_lines
@@ -183,7 +183,7 @@ def _reset(
         raise failure(
             f"Share group '{name}' is not empty: its state is {group.state}.", "Stop the group's consumers first."
         )
-    places: list[Place]
+    places: list[TopicAndPartition]
     if topics is None:
         places = topic_calls.partitions(sorted({start.place[0] for start in calls.starts(name)}))
     else:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from fencepost.tools.admin.topics import TopicCalls
     from fencepost.tools.client.protocol_client import ProtocolClient
 
-_PARTITIONS_MAX, _REPLICAS_MAX = 100_000, 10_000  # of the client library
+_PARTITIONS_MAX, _REPLICAS_MAX = 100_000, 10_000  # librdkafka's limits
 
 CreateOption = Annotated[bool, typer.Option("--create", help="Create a topic.")]
 ListOption = Annotated[bool, typer.Option("--list", help="List all topics.")]

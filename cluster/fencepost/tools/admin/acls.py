@@ -43,7 +43,7 @@ SUPPORTED: Mapping[Resource, Sequence[Operation]] = {
     ),
     Resource.TRANSACTIONAL_ID: (Operation.DESCRIBE, Operation.WRITE),
 }
-"""What can be done to a resource of each type; ALL goes with every one."""
+"""The operations that each resource type supports, in addition to ALL."""
 
 PRODUCER: Mapping[Resource, Sequence[Operation]] = {
     Resource.TOPIC: (Operation.WRITE, Operation.DESCRIBE, Operation.CREATE),
@@ -54,7 +54,7 @@ CONSUMER: Mapping[Resource, Sequence[Operation]] = {
     Resource.TOPIC: (Operation.READ, Operation.DESCRIBE),
     Resource.GROUP: (Operation.READ,),
 }
-"""What a producer and a consumer need."""
+"""The operations that `--producer` and `--consumer` grant."""
 
 
 def create(admin: AdminClient, acls: Sequence[Acl]) -> None:
@@ -65,45 +65,45 @@ def create(admin: AdminClient, acls: Sequence[Acl]) -> None:
 
 
 def find(admin: AdminClient, wanted: AclFilter) -> list[Acl]:
-    """Return the entries that a filter finds. Raises LabError."""
+    """Return the ACLs that match a filter. Raises LabError."""
     with kafka_errors(DOING):
-        return sorted(map(_read, admin.describe_acls(_filter(wanted), request_timeout=_TIMEOUT_S).result()))
+        return sorted(map(_from_binding, admin.describe_acls(_filter(wanted), request_timeout=_TIMEOUT_S).result()))
 
 
 def delete(admin: AdminClient, filters: Sequence[AclFilter]) -> None:
-    """Delete the entries that filters find. Raises LabError."""
+    """Delete the ACLs that match the filters. Raises LabError."""
     with kafka_errors(DOING):
         for future in admin.delete_acls([_filter(each) for each in filters], request_timeout=_TIMEOUT_S).values():
             future.result()
 
 
 def lines(title: str, acls: Iterable[Acl]) -> Iterator[str]:
-    """Yield what is printed of entries, by resource."""
+    """Yield the output lines for ACLs, grouped by resource."""
     found: dict[tuple[Resource, str, Pattern], list[Acl]] = {}
     for acl in acls:
         found.setdefault((acl.resource, acl.name, acl.pattern), []).append(acl)
     for (resource, name, pattern), entries in found.items():
-        about = f"ResourcePattern(resourceType={resource.name}, name={name}, patternType={pattern.name})"
-        yield f"{title} ACLs for resource `{about}`: "
+        resource_text = f"ResourcePattern(resourceType={resource.name}, name={name}, patternType={pattern.name})"
+        yield f"{title} ACLs for resource `{resource_text}`: "
         for acl in entries:
-            said = f"operation={acl.operation.name}, permissionType={acl.permission.name}"
-            yield f" \t(principal={acl.principal}, host={acl.host}, {said}) "
+            grant = f"operation={acl.operation.name}, permissionType={acl.permission.name}"
+            yield f" \t(principal={acl.principal}, host={acl.host}, {grant}) "
         yield ""
 
 
 def _binding(acl: Acl) -> Any:
     from confluent_kafka.admin import AclBinding
 
-    return _made(AclBinding, acl)
+    return _to_binding(AclBinding, acl)
 
 
 def _filter(wanted: AclFilter) -> Any:
     from confluent_kafka.admin import AclBindingFilter
 
-    return _made(AclBindingFilter, wanted)
+    return _to_binding(AclBindingFilter, wanted)
 
 
-def _made(kind: Callable[..., Any], given: Acl | AclFilter) -> Any:
+def _to_binding(kind: Callable[..., Any], given: Acl | AclFilter) -> Any:
     from confluent_kafka.admin import AclOperation, AclPermissionType, ResourcePatternType, ResourceType
 
     return kind(
@@ -117,7 +117,7 @@ def _made(kind: Callable[..., Any], given: Acl | AclFilter) -> Any:
     )
 
 
-def _read(found: Any) -> Acl:
+def _from_binding(found: Any) -> Acl:
     return Acl(
         Resource(found.restype.value),
         Pattern(found.resource_pattern_type.value),

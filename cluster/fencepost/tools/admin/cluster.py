@@ -19,16 +19,16 @@ _TIMEOUT = timedelta(seconds=30)
 
 
 def describe_quorum(client: ProtocolClient) -> Quorum:
-    """Return what the active controller knows of the metadata quorum."""
-    asked = [{"topic_name": METADATA_TOPIC, "partitions": [{"partition_index": 0}]}]
-    answer = client.ask(ApiKey.DESCRIBE_QUORUM, {"topics": asked})
+    """Describe the metadata quorum, as seen by the active controller."""
+    requested = [{"topic_name": METADATA_TOPIC, "partitions": [{"partition_index": 0}]}]
+    response = client.ask(ApiKey.DESCRIBE_QUORUM, {"topics": requested})
     doing = "The quorum could not be described"
-    check(answer.error_code, getattr(answer, "error_message", None), doing)
-    (part,) = answer.topics[0].partitions
+    check(response.error_code, getattr(response, "error_message", None), doing)
+    (part,) = response.topics[0].partitions
     check(part.error_code, getattr(part, "error_message", None), doing)
     endpoints = {
         node.node_id: f"{listener.name}://{listener.host}:{listener.port}"
-        for node in getattr(answer, "nodes", ())
+        for node in getattr(response, "nodes", ())
         for listener in node.listeners[:1]
     }
     described = client.ask(ApiKey.DESCRIBE_CLUSTER, {})
@@ -56,7 +56,7 @@ def _replica(found: Any, endpoint: str) -> QuorumReplica:
 
 @dataclass(frozen=True, slots=True)
 class Elections:
-    """What became of elections: held, not needed, or failed with a reason."""
+    """Election results by partition: succeeded, not needed, or failed with a reason."""
 
     held: tuple[TopicPartition, ...]
     needless: tuple[TopicPartition, ...]
@@ -64,19 +64,19 @@ class Elections:
 
 
 def elect_leaders(client: ProtocolClient, *, unclean: bool, partitions: Sequence[TopicPartition] | None) -> Elections:
-    """Hold elections; None means all partitions."""
+    """Trigger leader elections. `partitions=None` means all partitions."""
     by_topic: dict[str, list[int]] = {}
     for key in partitions or ():
         by_topic.setdefault(key.topic, []).append(key.partition)
     named = None
     if partitions is not None:
         named = [{"topic": topic, "partitions": tuple(numbers)} for topic, numbers in by_topic.items()]
-    answer = client.ask(
+    response = client.ask(
         ApiKey.ELECT_LEADERS, {"election_type": int(unclean), "topic_partitions": named, "timeout": _TIMEOUT}
     )
-    check(answer.error_code, None, "The election request was rejected")
+    check(response.error_code, None, "The election request was rejected")
     held, needless, failed = [], [], {}
-    for topic in answer.replica_election_results:
+    for topic in response.replica_election_results:
         for part in topic.partition_result:
             key = TopicPartition(topic.topic, part.partition_id)
             error = ErrorCode(part.error_code)
@@ -91,7 +91,7 @@ def elect_leaders(client: ProtocolClient, *, unclean: bool, partitions: Sequence
 
 @dataclass(frozen=True, slots=True)
 class FeatureLevels:
-    """One feature: what the broker supports, and what the cluster agreed on."""
+    """A feature's supported version range and its finalized level."""
 
     name: str
     oldest: int
@@ -102,36 +102,36 @@ class FeatureLevels:
 
 def describe_features(client: ProtocolClient) -> list[FeatureLevels]:
     """Return all features, by name."""
-    asked = {"client_software_name": "fencepost", "client_software_version": "1"}
-    answer = client.ask(ApiKey.API_VERSIONS, asked)
-    check(answer.error_code, None, "The features could not be described")
-    levels = {feature.name: feature.max_version_level for feature in answer.finalized_features}
+    requested = {"client_software_name": "fencepost", "client_software_version": "1"}
+    response = client.ask(ApiKey.API_VERSIONS, requested)
+    check(response.error_code, None, "The features could not be described")
+    levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
     return [
         FeatureLevels(
             feature.name,
             feature.min_version,
             feature.max_version,
             levels.get(feature.name, 0),
-            answer.finalized_features_epoch,
+            response.finalized_features_epoch,
         )
-        for feature in sorted(answer.supported_features, key=lambda feature: str(feature.name))
+        for feature in sorted(response.supported_features, key=lambda feature: str(feature.name))
     ]
 
 
 def update_features(
     client: ProtocolClient, levels: Mapping[str, int], upgrade_type: int, *, validate_only: bool
 ) -> None:
-    """Set levels, all of them or none."""
+    """Update feature levels atomically."""
     updates = [
         {"feature": name, "max_version_level": level, "upgrade_type": upgrade_type} for name, level in levels.items()
     ]
     fields = {"timeout": _TIMEOUT, "feature_updates": updates, "validate_only": validate_only}
-    answer = client.ask(ApiKey.UPDATE_FEATURES, fields)
-    check(answer.error_code, answer.error_message, "Could not change features")
+    response = client.ask(ApiKey.UPDATE_FEATURES, fields)
+    check(response.error_code, response.error_message, "Could not change features")
 
 
 def describe_log_dirs(client: ProtocolClient, brokers: Sequence[int], topics: Sequence[str]) -> tuple[list[int], str]:
-    """Return which brokers were asked, and what they say as Kafka's JSON; nothing named means all."""
+    """Return the IDs of the queried brokers and their log directories as Kafka's JSON. An empty filter matches all."""
     nodes = client.nodes()
     known = [node.node_id for node in nodes]
     missing = [broker for broker in brokers if broker not in known]
@@ -140,17 +140,17 @@ def describe_log_dirs(client: ProtocolClient, brokers: Sequence[int], topics: Se
             f"ERROR: The given brokers do not exist from --broker-list: {','.join(map(str, missing))}.",
             f"Current existent brokers: {','.join(map(str, known))}",
         )
-    asked = [node for node in nodes if not brokers or node.node_id in brokers]
+    requested = [node for node in nodes if not brokers or node.node_id in brokers]
     found = []
-    for node in asked:
-        answer = client.ask_node(node, ApiKey.DESCRIBE_LOG_DIRS, {"topics": None})
+    for node in requested:
+        response = client.ask_node(node, ApiKey.DESCRIBE_LOG_DIRS, {"topics": None})
         check(
-            getattr(answer, "error_code", 0), None, f"Could not describe the log directories of broker {node.node_id}"
+            getattr(response, "error_code", 0), None, f"Could not describe the log directories of broker {node.node_id}"
         )
-        directories = [_directory(result, topics) for result in answer.results]
+        directories = [_directory(result, topics) for result in response.results]
         found.append({"broker": node.node_id, "logDirs": directories})
     text = json.dumps({"brokers": found, "version": 1}, separators=(",", ":"))
-    return [node.node_id for node in asked], text
+    return [node.node_id for node in requested], text
 
 
 def _directory(result: Any, topics: Sequence[str]) -> dict[str, object]:

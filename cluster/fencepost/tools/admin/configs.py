@@ -1,6 +1,6 @@
 """Requests and output of the `configs` command (`kafka.admin.ConfigCommand`).
 
-What holds for all brokers is asked with a client of our own: its name is empty, which the client library refuses.
+Cluster-wide broker defaults use the protocol client, because librdkafka rejects their empty resource name.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 DOING = "Error while executing config command"
 
 BROKER_DEFAULTS = ""
-"""The name of what is set for all brokers."""
+"""The resource name of the cluster-wide broker defaults."""
 
 
 _BROKER_RESOURCE = 4
@@ -46,7 +46,7 @@ _SOURCES = {  # ConfigEntry.ConfigSource, by the numbers of the protocol
 
 @dataclass(frozen=True, slots=True)
 class Entity:
-    """What is configured: `topics`, `brokers` or `groups`, and which of them."""
+    """A config resource: its type (`topics`, `brokers` or `groups`) and name."""
 
     type: str
     name: str
@@ -60,7 +60,7 @@ class Entity:
 
     @property
     def text(self) -> str:
-        """As Kafka's tool names it."""
+        """The entity's name in the output of Kafka's tool."""
         if self.name == BROKER_DEFAULTS:
             return "all brokers"
         return f"{self.type[:-1]} {self.name}"
@@ -93,7 +93,7 @@ def parse_added(text: str) -> dict[str, str]:
 
 
 def refused_remedy(entity: Entity) -> str:
-    """Return what to do when a config of an entity is not accepted."""
+    """Return the remedy for a rejected config change."""
     if entity.name == BROKER_DEFAULTS:
         shows = "`fencepost configs --describe --all --entity-type brokers` shows all configs"
     else:
@@ -104,7 +104,7 @@ def refused_remedy(entity: Entity) -> str:
 
 
 def describe_entity(entity: Entity, settings: Sequence[Setting], *, show_all: bool) -> list[str]:
-    """Return the lines about an entity: what was set on it, or with `show_all` everything that applies to it."""
+    """Return the output lines for an entity's dynamic configs, or with `show_all` for all of its configs."""
     if entity.name == BROKER_DEFAULTS:
         lines = [f"Default configs for {entity.type} in the cluster are:"]
     else:
@@ -120,7 +120,7 @@ def describe_entity(entity: Entity, settings: Sequence[Setting], *, show_all: bo
 
 
 def _synonyms(entry: Any) -> tuple[tuple[int, str, str | None], ...]:
-    """Return where a value is set. The client library keeps one synonym of each name, not always the one in effect."""
+    """Return a config's synonyms. librdkafka keeps only one per name, which is not always the one in effect."""
     kept = tuple((int(each.source), each.name, each.value) for each in entry.synonyms.values())
     if not kept or any(source == int(entry.source) for source, _, _ in kept):
         return kept
@@ -132,7 +132,7 @@ def _text(value: str | None) -> str:
 
 
 class ConfigCalls:
-    """Calls that wait for the answer, at most `timeout_ms`. All of them raise LabError."""
+    """Blocking config requests that time out after `timeout_ms`. All methods raise LabError."""
 
     def __init__(self, admin: AdminClient, client: ProtocolClient, timeout_ms: int) -> None:
         self._admin = admin
@@ -148,7 +148,7 @@ class ConfigCalls:
         return [*(str(broker) for broker in sorted(cluster.brokers)), BROKER_DEFAULTS]
 
     def settings(self, entity: Entity) -> list[Setting]:
-        """Return everything that applies to an entity."""
+        """Return all configs of an entity, including defaults."""
         if entity.name == BROKER_DEFAULTS:
             return self._broker_defaults()
         resource = self._resource(entity)
@@ -167,7 +167,7 @@ class ConfigCalls:
         ]
 
     def alter(self, entity: Entity, added: Mapping[str, str], deleted: Sequence[str]) -> None:
-        """Set and remove configs; what is removed must have been set."""
+        """Set and delete configs. Deleting a config that is not set is an error."""
         from confluent_kafka.admin import AlterConfigOpType, ConfigEntry
 
         if deleted:
@@ -195,8 +195,8 @@ class ConfigCalls:
 
     def _broker_defaults(self) -> list[Setting]:
         resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configuration_keys": None}
-        answer = self._client.ask(ApiKey.DESCRIBE_CONFIGS, {"resources": (resource,), "include_synonyms": True})
-        (found,) = answer.results
+        response = self._client.ask(ApiKey.DESCRIBE_CONFIGS, {"resources": (resource,), "include_synonyms": True})
+        (found,) = response.results
         check(found.error_code, found.error_message, DOING)
         return [
             Setting(
@@ -213,8 +213,10 @@ class ConfigCalls:
         changes = [{"name": name, "config_operation": _SET, "value": value} for name, value in added.items()]
         changes += [{"name": name, "config_operation": _DELETE, "value": None} for name in deleted]
         resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configs": changes}
-        answer = self._client.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {"resources": (resource,), "validate_only": False})
-        (outcome,) = answer.responses
+        response = self._client.ask(
+            ApiKey.INCREMENTAL_ALTER_CONFIGS, {"resources": (resource,), "validate_only": False}
+        )
+        (outcome,) = response.responses
         if outcome.error_code != ErrorCode.NONE:
             raise failure(f"{DOING}: {outcome.error_message}", refused_remedy(entity))
 

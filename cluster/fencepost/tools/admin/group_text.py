@@ -14,7 +14,7 @@ from fencepost.tools.errors import usage
 
 MISSING = "-"
 
-Place = tuple[str, int]
+TopicAndPartition = tuple[str, int]
 """A topic and a partition."""
 
 _PLAN_FORM = "group,topic,partition,offset"
@@ -29,18 +29,18 @@ class Member:
     consumer_id: str
     host: str
     client_id: str
-    assignment: tuple[Place, ...]
+    assignment: tuple[TopicAndPartition, ...]
     instance_id: str = ""
     epoch: int | None = None
-    """Of the consumer protocol: what the member has reached. None in a classic group."""
+    """The member epoch in the consumer protocol. None in a classic group."""
 
-    target: tuple[Place, ...] = ()
-    """What the coordinator wants the member to have."""
+    target: tuple[TopicAndPartition, ...] = ()
+    """The member's target assignment."""
 
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """What its coordinator says about a group. `state` is one word, such as Stable; Dead when there is no group."""
+    """A group's description. `state` is one word, such as Stable, and is Dead if the group does not exist."""
 
     name: str
     state: str
@@ -51,12 +51,12 @@ class Group:
 
     epoch: int | None = None
     target_epoch: int | None = None
-    """Of the consumer protocol: the group's epoch, and that of its newest target assignment."""
+    """The group epoch and the target assignment epoch in the consumer protocol."""
 
 
 @dataclass(frozen=True, slots=True)
 class Listing:
-    """A group in the list of all."""
+    """One entry of the group list."""
 
     name: str
     type: str
@@ -79,21 +79,25 @@ def list_groups(listings: Sequence[Listing], *, with_type: bool, with_state: boo
 
 
 def describe_offsets(
-    group: Group, committed: Mapping[Place, int], ends: Mapping[Place, int], *, verbose: bool = False
+    group: Group,
+    committed: Mapping[TopicAndPartition, int],
+    ends: Mapping[TopicAndPartition, int],
+    *,
+    verbose: bool = False,
 ) -> list[str]:
     """Return the table of `--describe`: each partition with its offsets, lag and consumer. It begins with a blank line.
 
     Consumers with the most partitions come first, then partitions that have an offset and no consumer.
     """
     rows: list[tuple[str, ...]] = []
-    assigned: list[Place] = []
+    assigned: list[TopicAndPartition] = []
     for member in sorted(group.members, key=lambda member: -len(member.assignment)):
-        who = (member.consumer_id, member.host, member.client_id)
-        rows += [_offset_row(group.name, place, committed, ends, who) for place in sorted(member.assignment)]
+        consumer = (member.consumer_id, member.host, member.client_id)
+        rows += [_offset_row(group.name, key, committed, ends, consumer) for key in sorted(member.assignment)]
         assigned += member.assignment
-    alone = (MISSING, MISSING, MISSING)
-    rest = sorted(place for place in committed if place not in assigned)
-    rows += [_offset_row(group.name, place, committed, ends, alone) for place in rest]
+    unassigned = (MISSING, MISSING, MISSING)
+    rest = sorted(key for key in committed if key not in assigned)
+    rows += [_offset_row(group.name, key, committed, ends, unassigned) for key in rest]
     if not rows:
         return []
     header: tuple[str, ...] = (
@@ -108,7 +112,7 @@ def describe_offsets(
         "CLIENT-ID",
     )
     widths = [_width(rows, 0, 15), _width(rows, 1, 15), 10, 15, 15, 15, _width(rows, 6, 15), _width(rows, 7, 15), 0]
-    if verbose:  # the epoch that a consumer committed with its offset is told by no API that is asked here
+    if verbose:  # none of the APIs used here returns the committed leader epoch
         header = (*header[:3], "LEADER-EPOCH", *header[3:])
         rows = [(*row[:3], MISSING, *row[3:]) for row in rows]
         widths.insert(3, 15)
@@ -151,15 +155,15 @@ def describe_state(group: Group, *, verbose: bool) -> list[str]:
     return ["", *_table([[*header, "#MEMBERS"], [*row, str(len(group.members))]], [*widths, 0])]
 
 
-def describe_reset(offsets: Iterable[tuple[str, Place, int]]) -> list[str]:
+def describe_reset(offsets: Iterable[tuple[str, TopicAndPartition, int]]) -> list[str]:
     """Return the table of `--reset-offsets`: the new offset of each partition."""
     rows = [(group, topic, str(partition), str(offset)) for group, (topic, partition), offset in offsets]
     header = ("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET")
     return ["", *_table([header, *rows], [30, 30, 10, 15])] if rows else [""]
 
 
-def describe_deletion(outcomes: Mapping[Place, str]) -> list[str]:
-    """Return the table of `--delete-offsets`: partitions with what went wrong, empty when nothing did."""
+def describe_deletion(outcomes: Mapping[TopicAndPartition, str]) -> list[str]:
+    """Return the table of `--delete-offsets`. `outcomes` has an error for each partition, empty on success."""
     rows = [
         (topic, str(partition), f"Error: {reason}" if reason else "Successful")
         for (topic, partition), reason in outcomes.items()
@@ -168,7 +172,7 @@ def describe_deletion(outcomes: Mapping[Place, str]) -> list[str]:
 
 
 def complaint(group: Group) -> tuple[str, bool]:
-    """Return what is to be said of a group's state besides the table, and whether there is a table at all."""
+    """Return the warning about a group's state, if any, and whether to print a table."""
     if group.state == "Dead":
         return f"Consumer group '{group.name}' does not exist.", False
     if group.state == "Empty":
@@ -178,9 +182,9 @@ def complaint(group: Group) -> tuple[str, bool]:
     return "", True
 
 
-def parse_topics(texts: Sequence[str]) -> tuple[list[str], list[Place]]:
+def parse_topics(texts: Sequence[str]) -> tuple[list[str], list[TopicAndPartition]]:
     """Read `--topic name` and `--topic name:0,1`; return whole topics, and partitions. Raises LabError (usage)."""
-    whole, places = [], []
+    whole, keys = [], []
     for text in texts:
         topic, colon, partitions = text.partition(":")
         if not colon:
@@ -189,8 +193,8 @@ def parse_topics(texts: Sequence[str]) -> tuple[list[str], list[Place]]:
         numbers = partitions.split(",")
         if not all(number.isdecimal() for number in numbers):
             raise usage(f"Invalid partition in topic arg '{text}'", "Write topic:0,1,2.")
-        places += [(topic, int(number)) for number in numbers]
-    return whole, places
+        keys += [(topic, int(number)) for number in numbers]
+    return whole, keys
 
 
 def parse_datetime(text: str) -> int:
@@ -212,13 +216,13 @@ def parse_duration(text: str) -> int:
     return int(total_s * 1000) * (-1 if sign else 1)
 
 
-def parse_plan(text: str, groups: Sequence[str], file: str) -> dict[str, dict[Place, int]]:
-    """Read a reset plan: lines of topic,partition,offset for the one group, or group,topic,partition,offset.
+def parse_plan(text: str, groups: Sequence[str], file: str) -> dict[str, dict[TopicAndPartition, int]]:
+    """Parse a reset plan: lines of group,topic,partition,offset, or topic,partition,offset for a single group.
 
-    Spreadsheets write semicolons or tabs between the fields, and empty fields behind them. Raises LabError (usage) that
-    names the file and the line.
+    Accepts semicolons, tabs and trailing empty fields, which spreadsheets write. Raises LabError (usage) with the file
+    name and line number.
     """
-    plan: dict[str, dict[Place, int]] = {}
+    plan: dict[str, dict[TopicAndPartition, int]] = {}
     if text.lstrip().startswith("{"):
         raise usage(f"{file} contains JSON, but a reset plan is CSV.", f"A reset plan has lines of {_PLAN_FORM}.")
     for number, line in enumerate(text.split("\n"), 1):
@@ -240,7 +244,7 @@ def parse_plan(text: str, groups: Sequence[str], file: str) -> dict[str, dict[Pl
     return plan
 
 
-def _row_problem(fields: Sequence[str], plan: Mapping[str, Mapping[Place, int]]) -> str | None:
+def _row_problem(fields: Sequence[str], plan: Mapping[str, Mapping[TopicAndPartition, int]]) -> str | None:
     if len(fields) != 4:
         return f"there must be 4 fields, not {len(fields)}: {shown(', '.join(fields))}"
     group, topic, partition, offset = fields
@@ -252,7 +256,7 @@ def _row_problem(fields: Sequence[str], plan: Mapping[str, Mapping[Place, int]])
     return name_problem(topic)
 
 
-def write_plan(offsets: Sequence[tuple[str, Place, int]], *, one_group: bool) -> str:
+def write_plan(offsets: Sequence[tuple[str, TopicAndPartition, int]], *, one_group: bool) -> str:
     """Return the lines of `--export`."""
     start = 1 if one_group else 0
     rows = ((group, topic, str(partition), str(offset)) for group, (topic, partition), offset in offsets)
@@ -260,18 +264,22 @@ def write_plan(offsets: Sequence[tuple[str, Place, int]], *, one_group: bool) ->
 
 
 def _offset_row(
-    group: str, place: Place, committed: Mapping[Place, int], ends: Mapping[Place, int], who: tuple[str, str, str]
+    group: str,
+    key: TopicAndPartition,
+    committed: Mapping[TopicAndPartition, int],
+    ends: Mapping[TopicAndPartition, int],
+    consumer: tuple[str, str, str],
 ) -> tuple[str, ...]:
-    offset, end = committed.get(place), ends.get(place)
+    offset, end = committed.get(key), ends.get(key)
     lag = None if offset is None or end is None else end - offset
     numbers = (MISSING if number is None else str(number) for number in (offset, end, lag))
-    return (group, place[0], str(place[1]), *numbers, *who)
+    return (group, key[0], str(key[1]), *numbers, *consumer)
 
 
-def _assignment(places: Sequence[Place]) -> str:
+def _assignment(keys: Sequence[TopicAndPartition]) -> str:
     """Show partitions by topic: events:2;orders:0,1."""
     topics: dict[str, list[int]] = {}
-    for topic, partition in sorted(places):
+    for topic, partition in sorted(keys):
         topics.setdefault(topic, []).append(partition)
     return ";".join(f"{topic}:{','.join(map(str, numbers))}" for topic, numbers in topics.items()) or MISSING
 

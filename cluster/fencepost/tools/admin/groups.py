@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey
-from fencepost.tools.admin.group_text import Group, Listing, Member, Place
+from fencepost.tools.admin.group_text import Group, Listing, Member, TopicAndPartition
 from fencepost.tools.client.protocol_client import GROUP_KEY, ProtocolClient, check
 from fencepost.tools.errors import failure, kafka_errors
 
@@ -20,25 +20,28 @@ DOING = "Executing consumer group command failed"
 
 
 _WITHOUT_LEADER = ("LEADER_NOT_AVAILABLE", "UNKNOWN_TOPIC_OR_PART", "_UNKNOWN_TOPIC", "_UNKNOWN_PARTITION", "_NOENT")
-"""What the client library says of partitions that have no leader or are not there; of all of them, that is the last."""
+"""librdkafka's errors for a leaderless or unknown partition.
+
+`_NOENT` means that no requested partition has a leader.
+"""
 
 
 _STATES = {
     "PREPARING_REBALANCING": "PreparingRebalance",
     "COMPLETING_REBALANCING": "CompletingRebalance",
-    "UNKNOWN": "Reconciling",  # a state of the new protocol, which the library does not know; Assigning is over at once
+    "UNKNOWN": "Reconciling",  # librdkafka lacks this state of the consumer protocol; Assigning is too brief to see
 }
 
 
 class End(Enum):
-    """One of the ends of a partition."""
+    """The start or the end of a partition's log."""
 
     EARLIEST = "earliest"
     LATEST = "latest"
 
 
 class GroupCalls:
-    """Calls that wait for the answer, at most `timeout_ms`. All of them raise LabError."""
+    """Blocking group requests that time out after `timeout_ms`. All methods raise LabError."""
 
     def __init__(self, admin: AdminClient, timeout_ms: int) -> None:
         self._admin = admin
@@ -56,9 +59,9 @@ class GroupCalls:
         return sorted(found, key=lambda listing: listing.name)
 
     def describe(self, names: Sequence[str], client: ProtocolClient | None = None) -> list[Group]:
-        """Return what the coordinators say about groups, in the order of the names.
+        """Describe groups, in the order of `names`.
 
-        With a `client`, also the epochs and targets of the consumer protocol, which the library does not tell.
+        With a `client`, include the consumer protocol's epochs and target assignments, which librdkafka omits.
         """
         if not names:
             return []
@@ -67,73 +70,75 @@ class GroupCalls:
             groups = [_group(futures[name].result()) for name in names]
         return groups if client is None else [_with_epochs(group, client) for group in groups]
 
-    def committed(self, name: str) -> dict[Place, int]:
+    def committed(self, name: str) -> dict[TopicAndPartition, int]:
         """Return the offsets that a group has committed."""
         from confluent_kafka import ConsumerGroupTopicPartitions, KafkaException
 
         with kafka_errors(DOING):
             request = [ConsumerGroupTopicPartitions(name)]
-            answer = self._admin.list_consumer_group_offsets(request, **self._timeout)[name].result()
-            for each in answer.topic_partitions:
+            response = self._admin.list_consumer_group_offsets(request, **self._timeout)[name].result()
+            for each in response.topic_partitions:
                 if each.error is not None:  # otherwise a reset would treat the partition as having no offset
                     raise KafkaException(each.error)
-        return {(each.topic, each.partition): each.offset for each in answer.topic_partitions if each.offset >= 0}
+        return {(each.topic, each.partition): each.offset for each in response.topic_partitions if each.offset >= 0}
 
-    def partitions(self, topics: Sequence[str]) -> list[Place]:
+    def partitions(self, topics: Sequence[str]) -> list[TopicAndPartition]:
         """Return all partitions of topics."""
         known = self._all_partitions()
         missing = [topic for topic in topics if topic not in {name for name, _ in known}]
         if missing:
             raise failure(f"{DOING}: there is no topic {missing[0]}", "`fencepost topics --list` shows them.")
-        return [place for topic in topics for place in known if place[0] == topic]
+        return [topic_partition for topic in topics for topic_partition in known if topic_partition[0] == topic]
 
-    def _all_partitions(self) -> list[Place]:
+    def _all_partitions(self) -> list[TopicAndPartition]:
         with kafka_errors(DOING):
             topics = self._admin.list_topics(timeout=self._timeout["request_timeout"]).topics
         return [(name, partition) for name, topic in topics.items() for partition in sorted(topic.partitions)]
 
-    def ends(self, places: Sequence[Place], end: End) -> dict[Place, int]:
-        """Return the first or the next offset of partitions."""
+    def ends(self, topic_partitions: Sequence[TopicAndPartition], end: End) -> dict[TopicAndPartition, int]:
+        """Return the earliest or latest offset of each partition."""
         from confluent_kafka.admin import OffsetSpec
 
-        spec: Any = OffsetSpec  # its constructors carry no types
-        return self._offsets(places, spec.earliest() if end is End.EARLIEST else spec.latest())
+        spec: Any = OffsetSpec  # its constructors are untyped
+        return self._offsets(topic_partitions, spec.earliest() if end is End.EARLIEST else spec.latest())
 
-    def log_ends(self, places: Sequence[Place]) -> dict[Place, int]:
+    def log_ends(self, topic_partitions: Sequence[TopicAndPartition]) -> dict[TopicAndPartition, int]:
         """Return the next offset of those partitions that have a leader."""
         from confluent_kafka.admin import OffsetSpec
 
-        spec: Any = OffsetSpec  # its constructors carry no types
-        found = self._answers(places, spec.latest())
-        return {place: offset for place, offset in found.items() if offset is not None}
+        spec: Any = OffsetSpec  # its constructors are untyped
+        found = self._list_offsets(topic_partitions, spec.latest())
+        return {topic_partition: offset for topic_partition, offset in found.items() if offset is not None}
 
-    def at_time(self, places: Sequence[Place], time_ms: int, warn: Callable[[str], None]) -> dict[Place, int]:
-        """Return the first offset at or after a time; the end, with a warning, where nothing is that young."""
+    def at_time(
+        self, topic_partitions: Sequence[TopicAndPartition], time_ms: int, warn: Callable[[str], None]
+    ) -> dict[TopicAndPartition, int]:
+        """Return the first offset at or after a timestamp. Warn and use the log end offset if there is none."""
         from confluent_kafka.admin import OffsetSpec
 
-        found = self._offsets(places, OffsetSpec.for_timestamp(time_ms))
-        none = [place for place, offset in found.items() if offset < 0]
+        found = self._offsets(topic_partitions, OffsetSpec.for_timestamp(time_ms))
+        none = [topic_partition for topic_partition, offset in found.items() if offset < 0]
         for topic, partition in none:
             warn(f"Warn: Partition {partition} from topic {topic} is empty. Falling back to latest known offset.")
         return {**found, **self.ends(none, End.LATEST)}
 
-    def commit(self, name: str, offsets: Mapping[Place, int]) -> None:
+    def commit(self, name: str, offsets: Mapping[TopicAndPartition, int]) -> None:
         """Set the offsets of a group that has no members."""
         from confluent_kafka import ConsumerGroupTopicPartitions, TopicPartition
 
-        wanted = [TopicPartition(*place, offset) for place, offset in offsets.items()]
+        wanted = [TopicPartition(*topic_partition, offset) for topic_partition, offset in offsets.items()]
         with kafka_errors(DOING):
             request = [ConsumerGroupTopicPartitions(name, wanted)]
-            answer = self._admin.alter_consumer_group_offsets(request, **self._timeout)[name].result()
-        refused = [each for each in answer.topic_partitions if each.error is not None]
-        if refused:
-            one = refused[0]
+            response = self._admin.alter_consumer_group_offsets(request, **self._timeout)[name].result()
+        rejected = [each for each in response.topic_partitions if each.error is not None]
+        if rejected:
+            one = rejected[0]
             raise failure(
                 f"{DOING}: {one.topic}-{one.partition}: {one.error.str()}", "Stop the group's consumers, and try again."
             )
 
     def delete(self, names: Sequence[str]) -> dict[str, str]:
-        """Delete groups; return why each was not deleted, empty when it was."""
+        """Delete groups and return an error message for each, empty on success."""
         from confluent_kafka import KafkaException
 
         with kafka_errors(DOING):
@@ -147,34 +152,36 @@ class GroupCalls:
                 outcomes[name] = f"{error.args[0].name()}: {error.args[0].str()}"
         return outcomes
 
-    def _offsets(self, places: Sequence[Place], spec: Any) -> dict[Place, int]:
-        found = self._answers(places, spec)
-        untold = [place for place, offset in found.items() if offset is None]
-        if untold:  # one partition that is not there is enough for the library to ask about none
-            absent = sorted({*untold} - {*self._all_partitions()})
+    def _offsets(self, topic_partitions: Sequence[TopicAndPartition], spec: Any) -> dict[TopicAndPartition, int]:
+        found = self._list_offsets(topic_partitions, spec)
+        unresolved = [topic_partition for topic_partition, offset in found.items() if offset is None]
+        if unresolved:  # a single unknown partition makes librdkafka skip the whole request
+            absent = sorted({*unresolved} - {*self._all_partitions()})
             what = "there is no partition" if absent else "without a leader:"
-            names = ", ".join(f"{topic}-{partition}" for topic, partition in absent or untold)
+            names = ", ".join(f"{topic}-{partition}" for topic, partition in absent or unresolved)
             remedy = "`fencepost topics --describe` shows partitions and their leaders."
             raise failure(f"{DOING}: {what} {names}", remedy)
-        return {place: offset for place, offset in found.items() if offset is not None}
+        return {topic_partition: offset for topic_partition, offset in found.items() if offset is not None}
 
-    def _answers(self, places: Sequence[Place], spec: Any) -> dict[Place, int | None]:
-        """Return an offset of each partition, None where no leader can tell it."""
+    def _list_offsets(
+        self, topic_partitions: Sequence[TopicAndPartition], spec: Any
+    ) -> dict[TopicAndPartition, int | None]:
+        """Return an offset for each partition, or None if it has no leader."""
         from confluent_kafka import KafkaException, TopicPartition
 
-        if not places:
+        if not topic_partitions:
             return {}
-        answers: dict[Place, int | None] = {}
+        offsets: dict[TopicAndPartition, int | None] = {}
         with kafka_errors(DOING):
-            request = {TopicPartition(*place): spec for place in places}
+            request = {TopicPartition(*topic_partition): spec for topic_partition in topic_partitions}
             for key, future in self._admin.list_offsets(request, **self._timeout).items():
                 try:
-                    answers[key.topic, key.partition] = future.result().offset
+                    offsets[key.topic, key.partition] = future.result().offset
                 except KafkaException as error:
                     if error.args[0].name() not in _WITHOUT_LEADER:
                         raise
-                    answers[key.topic, key.partition] = None
-        return {place: answers[place] for place in places}
+                    offsets[key.topic, key.partition] = None
+        return {topic_partition: offsets[topic_partition] for topic_partition in topic_partitions}
 
 
 def _group(described: Any) -> Group:
@@ -184,7 +191,10 @@ def _group(described: Any) -> Group:
             each.member_id,
             each.host,
             each.client_id,
-            tuple((place.topic, place.partition) for place in each.assignment.topic_partitions),
+            tuple(
+                (topic_partition.topic, topic_partition.partition)
+                for topic_partition in each.assignment.topic_partitions
+            ),
             each.group_instance_id or "",
         )
         for each in described.members
@@ -196,27 +206,29 @@ def _group(described: Any) -> Group:
 
 
 def _with_epochs(group: Group, client: ProtocolClient) -> Group:
-    """Add what ConsumerGroupDescribe tells; a classic group is not known to it."""
+    """Add the epochs and target assignments from ConsumerGroupDescribe. A classic group is returned unchanged."""
     node = client.coordinator(GROUP_KEY, group.name, DOING)
-    asked = {"group_ids": (group.name,), "include_authorized_operations": False}
-    told = client.ask_node(node, ApiKey.CONSUMER_GROUP_DESCRIBE, asked).groups[0]
-    if ErrorCode(told.error_code) in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
+    request = {"group_ids": (group.name,), "include_authorized_operations": False}
+    described = client.ask_node(node, ApiKey.CONSUMER_GROUP_DESCRIBE, request).groups[0]
+    if ErrorCode(described.error_code) in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
         return group
-    check(told.error_code, told.error_message, DOING)
-    known = {member.member_id: member for member in told.members}
+    check(described.error_code, described.error_message, DOING)
+    known = {member.member_id: member for member in described.members}
     members = [
-        replace(member, epoch=known[member.consumer_id].member_epoch, target=_places(known[member.consumer_id]))
+        replace(
+            member, epoch=known[member.consumer_id].member_epoch, target=_target_assignment(known[member.consumer_id])
+        )
         for member in group.members
         if member.consumer_id in known
     ]
-    return replace(group, members=tuple(members), epoch=told.group_epoch, target_epoch=told.assignment_epoch)
+    return replace(group, members=tuple(members), epoch=described.group_epoch, target_epoch=described.assignment_epoch)
 
 
-def _places(member: Any) -> tuple[Place, ...]:
+def _target_assignment(member: Any) -> tuple[TopicAndPartition, ...]:
     topics = member.target_assignment.topic_partitions
     return tuple((topic.topic_name, partition) for topic in topics for partition in topic.partitions)
 
 
 def state_name(state: Any) -> str:
-    """Return what Kafka calls a state of the client library."""
+    """Return Kafka's name for one of librdkafka's group states."""
     return _STATES.get(state.name) or str(state.name).title()

@@ -1,4 +1,4 @@
-"""JSON that a user gives as a file: plans, and lists of topics or partitions."""
+"""Parses the tools' JSON input files: reassignment plans, and lists of topics or partitions."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fencepost.tools.errors import usage
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One object of a file's list, and where it begins."""
+    """One object in a file's list, with its file name and line number."""
 
     place: str
     content: dict[str, Any]
@@ -26,14 +26,14 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class ListFile:
-    """A kind of file that holds one list: what it is called, the list's name, and how to write one."""
+    """A JSON file format that contains one list: its display name, the list's key, and a hint for errors."""
 
     kind: str
     key: str
     remedy: str
 
     def rows(self, path: Path) -> Iterator[Row]:
-        """Yield the objects of a file's list, which is not empty. Raises LabError (usage)."""
+        """Yield the objects in the file's list. Raises LabError (usage), also if the list is empty."""
         text = read_text(path, bytes_max=LIST_BYTES_MAX)
         try:
             content = read_json(text)
@@ -53,7 +53,7 @@ class ListFile:
         """Return the topic that an object of the list names. Raises LabError (usage)."""
         topic = row.content.get("topic")
         if not isinstance(topic, str):
-            raise self.refusal(row.place, f'{_told(row)} has no "topic" in quotes')
+            raise self.refusal(row.place, f'{_row_text(row)} has no "topic" in quotes')
         problem = name_problem(topic)
         if problem is not None:
             raise self.refusal(row.place, problem)
@@ -64,12 +64,12 @@ class ListFile:
         partition = row.content.get("partition")
         if type(partition) is int and partition >= 0:
             return self.topic(row), partition
-        raise self.refusal(row.place, f'{_told(row)} has no "partition" as a number')
+        raise self.refusal(row.place, f'{_row_text(row)} has no "partition" as a number')
 
     def refusal(self, place: Path | str, reason: str) -> LabError:
-        """Return the error for a file that is not of this kind."""
+        """Return the error for a file that does not match this format."""
         return usage(f"{place} is not a {self.kind}: {reason}.", self.remedy)
 
 
-def _told(row: Row) -> str:
+def _row_text(row: Row) -> str:
     return shown(json.dumps(row.content, ensure_ascii=False), 100)

@@ -21,23 +21,23 @@ TIMES: Mapping[str, int] = {
     "earliest-local": -4,
     "latest-tiered": -5,
 }
-"""The times that have a name; all others are in ms."""
+"""Special timestamps of ListOffsets, by name. Any other value is in ms."""
 
-_CONSUMER = -1  # the id of who asks, where followers have theirs
+_CONSUMER = -1  # the replica ID that consumers send
 _UNKNOWN = -1
 _RULE = re.compile(r"(?P<topics>[^:,]*)(?::(?:(?P<only>\d*)|(?P<first>\d*)-(?P<end>\d*)))?")
-_EVERY = range(sys.maxsize)
+_ALL_PARTITIONS = range(sys.maxsize)
 
 
 class Rule(NamedTuple):
-    """Topics by a pattern, None for all, and which of their partitions."""
+    """A topic pattern (None matches all) and the partitions to select."""
 
     topics: str | None
     partitions: Container[int]
 
 
 class Found(NamedTuple):
-    """What the leaders said: offsets, and why there is none."""
+    """The offsets that were found, and the error for each partition that failed."""
 
     offsets: Mapping[TopicPartition, int]
     failed: Mapping[TopicPartition, str]
@@ -55,9 +55,9 @@ def parse_time(text: str) -> int:
 
 
 def parse_partitions(text: str) -> Container[int]:
-    """Read `--partitions`: numbers with commas between. Raises LabError (usage)."""
+    """Parse `--partitions`, a comma-separated list of numbers. Raises LabError (usage)."""
     try:
-        return {int(number) for number in text.split(",")} if text else _EVERY
+        return {int(number) for number in text.split(",")} if text else _ALL_PARTITIONS
     except ValueError:
         raise usage(f"{text!r} is not a list of partitions.", "Write comma-separated numbers, such as 0,1.") from None
 
@@ -80,7 +80,7 @@ def parse_rules(text: str) -> list[Rule]:
 def choose(
     partitions: Iterable[TopicPartition], rules: Sequence[Rule], *, exclude_internal: bool
 ) -> set[TopicPartition]:
-    """Return the partitions that some rule means. Raises LabError (usage)."""
+    """Return the partitions that match any rule. Raises LabError (usage)."""
     known = {*partitions}
     topics = {key.topic for key in known}
     chosen = set()
@@ -91,22 +91,22 @@ def choose(
 
 
 def find_offsets(client: ProtocolClient, leaders: Mapping[TopicPartition, int], time: int) -> Found:
-    """Ask the leaders. A partition without such an offset is in neither part of the answer. Raises LabError."""
+    """Send ListOffsets to the leaders. Partitions without a matching offset are omitted. Raises LabError."""
     nodes = {node.node_id: node for node in client.nodes()}
     offsets: dict[TopicPartition, int] = {}
     failed = {key: ErrorCode.LEADER_NOT_AVAILABLE.name for key, leader in leaders.items() if leader not in nodes}
     for leader in sorted({*leaders.values()} & {*nodes}):
-        asked = [key for key in leaders if leaders[key] == leader]
-        for key, answer in _ask(client, nodes[leader], asked, time):
-            error = ErrorCode(answer.error_code)
+        led = [key for key in leaders if leaders[key] == leader]
+        for key, response in _list_offsets(client, nodes[leader], led, time):
+            error = ErrorCode(response.error_code)
             if error is not ErrorCode.NONE:
                 failed[key] = error.name
-            elif answer.offset != _UNKNOWN:
-                offsets[key] = answer.offset
+            elif response.offset != _UNKNOWN:
+                offsets[key] = response.offset
     return Found(offsets, failed)
 
 
-def _ask(
+def _list_offsets(
     client: ProtocolClient, node: Any, partitions: Sequence[TopicPartition], time: int
 ) -> Iterator[tuple[TopicPartition, Any]]:
     by_topic: dict[str, list[dict[str, int]]] = {}
@@ -114,9 +114,9 @@ def _ask(
         row = {"partition_index": number, "current_leader_epoch": -1, "timestamp": time}
         by_topic.setdefault(topic, []).append(row)
     topics = [{"name": name, "partitions": rows} for name, rows in by_topic.items()]
-    answer = client.ask_node(
+    response = client.ask_node(
         node, ApiKey.LIST_OFFSETS, {"replica_id": _CONSUMER, "isolation_level": 0, "topics": topics}
     )
-    for topic in answer.topics:
+    for topic in response.topics:
         for partition in topic.partitions:
             yield TopicPartition(topic.name, partition.partition_index), partition

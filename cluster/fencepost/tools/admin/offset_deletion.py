@@ -6,20 +6,22 @@ from collections.abc import Sequence
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey
-from fencepost.tools.admin.group_text import Place
+from fencepost.tools.admin.group_text import TopicAndPartition
 from fencepost.tools.admin.groups import DOING
 from fencepost.tools.client.protocol_client import GROUP_KEY, ProtocolClient, check
 from fencepost.tools.errors import failure
 
 
-def delete_offsets(client: ProtocolClient, group: str, places: Sequence[Place]) -> dict[Place, str]:
-    """Delete offsets; return why each was not deleted, empty when it was. Raises LabError when none can be."""
+def delete_offsets(
+    client: ProtocolClient, group: str, partitions: Sequence[TopicAndPartition]
+) -> dict[TopicAndPartition, str]:
+    """Delete offsets and return an error for each partition, empty on success. Raises LabError for a group error."""
     topics: dict[str, list[dict[str, int]]] = {}
-    for topic, partition in places:
+    for topic, partition in partitions:
         topics.setdefault(topic, []).append({"partition_index": partition})
-    asked = {"group_id": group, "topics": [{"name": topic, "partitions": parts} for topic, parts in topics.items()]}
-    answer = client.ask_node(client.coordinator(GROUP_KEY, group, DOING), ApiKey.OFFSET_DELETE, asked)
-    error = ErrorCode(answer.error_code)
+    request = {"group_id": group, "topics": [{"name": topic, "partitions": parts} for topic, parts in topics.items()]}
+    response = client.ask_node(client.coordinator(GROUP_KEY, group, DOING), ApiKey.OFFSET_DELETE, request)
+    error = ErrorCode(response.error_code)
     if error is ErrorCode.GROUP_ID_NOT_FOUND:
         raise failure(f"'{group}' does not exist.", "`fencepost consumer-groups --list` lists the groups.")
     if error is ErrorCode.NON_EMPTY_GROUP:
@@ -28,7 +30,7 @@ def delete_offsets(client: ProtocolClient, group: str, places: Sequence[Place]) 
     check(error, None, f"{DOING}: {group}")
     return {
         (topic.name, part.partition_index): _reason(ErrorCode(part.error_code))
-        for topic in answer.topics
+        for topic in response.topics
         for part in topic.partitions
     }
 

@@ -1,4 +1,4 @@
-"""What `metadata-quorum` prints (`org.apache.kafka.tools.MetadataQuorumCommand`): the quorum in lines or in a table."""
+"""Output of `metadata-quorum` (Kafka: `org.apache.kafka.tools.MetadataQuorumCommand`)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from uuid import UUID
 from fencepost.base.ids import id_text
 
 _NO_DIRECTORY = UUID(int=0)
-"""Brokers have none here."""
+"""Printed for brokers, which have no directory ID here."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class QuorumReplica:
 
 @dataclass(frozen=True, slots=True)
 class Quorum:
-    """What the active controller says."""
+    """The quorum's state, as reported by the active controller."""
 
     cluster_id: str
     leader_id: int
@@ -38,7 +38,7 @@ class Quorum:
 
     @property
     def leader(self) -> QuorumReplica:
-        """The leader, who is a voter."""
+        """The voter that is the leader."""
         return next(voter for voter in self.voters if voter.node_id == self.leader_id)
 
 
@@ -72,7 +72,7 @@ def _members(replicas: Sequence[QuorumReplica]) -> str:
 
 
 def replication_lines(quorum: Quorum, now_ms: int | None) -> Iterator[str]:
-    """Return the table, with a header; with `now_ms` the times are told as ages."""
+    """Yield the replication table and its header. With `now_ms`, timestamps are shown as ages."""
     header = ["NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status"]
     leader = quorum.leader
     followers = [voter for voter in quorum.voters if voter is not leader]

@@ -11,13 +11,13 @@ from fencepost.tools.admin.configs import DOING
 from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import failure, usage
 
-_TYPES = {"users": "user", "clients": "client-id"}  # the tool's words, and the protocol's
+_TYPES = {"users": "user", "clients": "client-id"}  # from the tool's entity types to the protocol's
 _SHOWN = {"user": "user-principal", "client-id": "client-id"}
 _EXACT, _DEFAULT, _ANY = 0, 1, 2
 
 
 Holder = tuple[str, str | None]
-"""One part of whom a quota is for: `users` or `clients`, and a name; empty for the default, None for all of them."""
+"""A quota entity component: `users` or `clients`, and a name (empty for the default, None for any)."""
 
 
 def quota_lines(client: ProtocolClient, holders: Sequence[Holder]) -> list[str]:
@@ -32,15 +32,15 @@ def quota_lines(client: ProtocolClient, holders: Sequence[Holder]) -> list[str]:
 def alter_quotas(
     client: ProtocolClient, holders: Sequence[Holder], added: Mapping[str, str], deleted: Sequence[str]
 ) -> None:
-    """Set and remove quotas of one entity; what is removed must have been set. Raises LabError."""
+    """Set and delete one entity's quotas. Raises LabError, also when deleting a quota that is not set."""
     present = [value.key for entry in _entries(client, holders) for value in entry.values] if deleted else []
     if invalid := [key for key in deleted if key not in present]:
         raise failure(f"{DOING}: Invalid config(s): {','.join(invalid)}", f"Set: {', '.join(present) or 'nothing'}.")
     changes = [{"key": key, "value": _number(key, text), "remove": False} for key, text in added.items()]
     changes += [{"key": key, "value": 0.0, "remove": True} for key in deleted]
     entity = [{"entity_type": _TYPES[kind], "entity_name": name or None} for kind, name in holders]
-    asked = {"entries": ({"entity": entity, "ops": changes},), "validate_only": False}
-    (outcome,) = client.ask(ApiKey.ALTER_CLIENT_QUOTAS, asked).entries
+    request = {"entries": ({"entity": entity, "ops": changes},), "validate_only": False}
+    (outcome,) = client.ask(ApiKey.ALTER_CLIENT_QUOTAS, request).entries
     if outcome.error_code != ErrorCode.NONE:
         remedy = "Only producer_byte_rate and consumer_byte_rate are supported, in whole bytes per second."
         raise failure(f"{DOING}: {outcome.error_message}", remedy)
@@ -55,9 +55,9 @@ def _entries(client: ProtocolClient, holders: Sequence[Holder]) -> list[Any]:
         }
         for kind, name in holders
     ]
-    answer = client.ask(ApiKey.DESCRIBE_CLIENT_QUOTAS, {"components": components, "strict": True})
-    check(answer.error_code, answer.error_message, DOING)
-    return list(answer.entries)
+    response = client.ask(ApiKey.DESCRIBE_CLIENT_QUOTAS, {"components": components, "strict": True})
+    check(response.error_code, response.error_message, DOING)
+    return list(response.entries)
 
 
 def _described(entity: Sequence[Any]) -> str:

@@ -30,7 +30,7 @@ _TOPICS = ListFile("list of topics", "topics", 'Expected format: {"version":1,"t
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A reassignment that is under way."""
+    """A reassignment in progress."""
 
     replicas: tuple[int, ...]
     adding: tuple[int, ...]
@@ -38,7 +38,7 @@ class Move:
 
 
 def read_plan(path: Path) -> dict[TopicPartition, tuple[int, ...]]:
-    """Read a plan. Raises LabError (usage) when it is none."""
+    """Read a reassignment plan. Raises LabError (usage) if it is invalid."""
     plan: dict[TopicPartition, tuple[int, ...]] = {}
     for row in _PLAN.rows(path):
         key = TopicPartition(*_PLAN.partition(row))
@@ -74,50 +74,50 @@ def plan_json(plan: Plan) -> str:
 
 
 class ReassignmentCalls:
-    """What the tool asks the brokers. All calls raise LabError."""
+    """The tool's requests to the brokers. All methods raise LabError."""
 
     def __init__(self, client: ProtocolClient) -> None:
         self._client = client
 
     def current(self, topics: Sequence[str]) -> dict[TopicPartition, tuple[int, ...]]:
         """Return the replicas of topics. A topic that does not exist is an error."""
-        answer = self._client.ask(
+        response = self._client.ask(
             ApiKey.METADATA, {"topics": [{"name": name} for name in topics], "allow_auto_topic_creation": False}
         )
         found: dict[TopicPartition, tuple[int, ...]] = {}
-        for topic in answer.topics:
+        for topic in response.topics:
             check(topic.error_code, f"topic {topic.name}", "The partitions could not be described")
             for part in topic.partitions:
                 found[TopicPartition(topic.name, part.partition_index)] = tuple(part.replica_nodes)
         return found
 
     def moves(self) -> dict[TopicPartition, Move]:
-        """Return what is under way."""
-        answer = self._client.ask(
+        """Return the reassignments in progress."""
+        response = self._client.ask(
             ApiKey.LIST_PARTITION_REASSIGNMENTS, {"timeout": timedelta(seconds=30), "topics": None}
         )
-        check(answer.error_code, answer.error_message, "The reassignments could not be listed")
+        check(response.error_code, response.error_message, "The reassignments could not be listed")
         return {
             TopicPartition(topic.name, part.partition_index): Move(
                 tuple(part.replicas), tuple(part.adding_replicas), tuple(part.removing_replicas)
             )
-            for topic in answer.topics
+            for topic in response.topics
             for part in topic.partitions
         }
 
     def alter(self, wanted: Mapping[TopicPartition, tuple[int, ...] | None]) -> dict[TopicPartition, str]:
-        """Begin moves, or with None take them back. Return what went wrong, by partition."""
+        """Start reassignments, or cancel those whose replicas are None. Return the errors by partition."""
         topics: dict[str, list[dict[str, object]]] = {}
         for key, replicas in sorted(wanted.items()):
             topics.setdefault(key.topic, []).append({"partition_index": key.partition, "replicas": replicas})
         rows = [{"name": topic, "partitions": parts} for topic, parts in topics.items()]
-        answer = self._client.ask(
+        response = self._client.ask(
             ApiKey.ALTER_PARTITION_REASSIGNMENTS, {"timeout": timedelta(seconds=30), "topics": rows}
         )
-        check(answer.error_code, answer.error_message, "The reassignment was rejected")
+        check(response.error_code, response.error_message, "The reassignment was rejected")
         return {
             TopicPartition(topic.name, part.partition_index): part.error_message or ErrorCode(part.error_code).name
-            for topic in answer.responses
+            for topic in response.responses
             for part in topic.partitions
             if part.error_code != ErrorCode.NONE
         }
@@ -125,11 +125,13 @@ class ReassignmentCalls:
     def propose(
         self, topics: Sequence[str], brokers: Sequence[int], *, rack_aware: bool
     ) -> dict[TopicPartition, tuple[int, ...]]:
-        """Spread topics over brokers again, each with the replicas that it has now."""
+        """Generate a new assignment on the given brokers that keeps each topic's replication factor."""
         nodes = {node.node_id: node for node in self._client.nodes()}
-        gone = [broker for broker in brokers if broker not in nodes]
-        if gone:
-            raise failure(f"Broker {gone[0]} is not available.", f"Available brokers: {', '.join(map(str, nodes))}.")
+        unavailable = [broker for broker in brokers if broker not in nodes]
+        if unavailable:
+            raise failure(
+                f"Broker {unavailable[0]} is not available.", f"Available brokers: {', '.join(map(str, nodes))}."
+            )
         usable = [
             UsableBroker(NodeId(broker), (nodes[broker].rack or "") if rack_aware else "", fenced=False)
             for broker in brokers
@@ -147,7 +149,7 @@ class ReassignmentCalls:
 
 
 def verification(plan: Plan, current: Plan, moves: Mapping[TopicPartition, Move]) -> Iterator[str]:
-    """Return how far each partition of a plan is, as `--verify` prints it."""
+    """Yield the output of `--verify`: the status of each partition in the plan."""
     yield "Status of partition reassignment:"
     for key, replicas in sorted(plan.items()):
         if key in moves:
@@ -162,7 +164,7 @@ def verification(plan: Plan, current: Plan, moves: Mapping[TopicPartition, Move]
 
 
 def listing(moves: Mapping[TopicPartition, Move]) -> Iterator[str]:
-    """Return what is under way, as `--list` prints it."""
+    """Yield the output of `--list`: the reassignments in progress."""
     if not moves:
         yield "No partition reassignments found."
         return

@@ -13,30 +13,30 @@ from fencepost.tools.admin.configs import DOING
 from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import failure, usage
 
-_GIVEN = re.compile(r"(?:iterations=(?P<iterations>\d+),)?password=(?P<password>.+)", re.DOTALL)
+_CREDENTIAL = re.compile(r"(?:iterations=(?P<iterations>\d+),)?password=(?P<password>.+)", re.DOTALL)
 _REMEDY = "Write SCRAM-SHA-256=[password=...], or [iterations=8192,password=...]."
 
 
 def alter_passwords(client: ProtocolClient, user: str, added: Mapping[str, str], deleted: Sequence[str]) -> None:
-    """Set and remove a user's passwords, by the names of their mechanisms. Raises LabError."""
+    """Set and delete a user's credentials, by mechanism name. Raises LabError."""
     changes: list[Fields] = [
         {"deletions": [], "upsertions": [_credential(user, _mechanism(name), value)]} for name, value in added.items()
     ]
     changes += [
         {"deletions": [{"name": user, "mechanism": int(_mechanism(name))}], "upsertions": []} for name in deleted
     ]
-    for change in changes:  # one after the other: brokers change a user once in a request
+    for change in changes:  # one request each: brokers reject a request that changes a user twice
         (result,) = client.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change).results
         if result.error_code != ErrorCode.NONE:
             raise failure(f"{DOING}: {result.error_message}", "--describe lists a user's credentials.")
 
 
 def password_lines(client: ProtocolClient, user: str | None) -> list[str]:
-    """Return the lines of `--describe` about a user, or all of them: the mechanisms, and no key. Raises LabError."""
-    answer = client.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, {"users": None if user is None else [{"name": user}]})
-    check(answer.error_code, answer.error_message, DOING)
+    """Return the `--describe` lines for one user or all users: mechanisms, but never keys. Raises LabError."""
+    response = client.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, {"users": None if user is None else [{"name": user}]})
+    check(response.error_code, response.error_message, DOING)
     lines = []
-    for result in answer.results:
+    for result in response.results:
         if result.error_code != ErrorCode.RESOURCE_NOT_FOUND:
             check(result.error_code, result.error_message, DOING)
             known = [
@@ -54,7 +54,8 @@ def _mechanism(name: str) -> ScramMechanism:
 
 
 def _credential(user: str, mechanism: ScramMechanism, value: str) -> Fields:
-    match = _GIVEN.fullmatch(value[1:-1] if value[:1] + value[-1:] == "[]" else value)  # as they are in a file
+    # Values from a file still have brackets.
+    match = _CREDENTIAL.fullmatch(value[1:-1] if value[:1] + value[-1:] == "[]" else value)
     if match is None:
         raise usage(f"The password for {mechanism.sasl_name} cannot be read.", _REMEDY)
     iterations = int(match["iterations"] or ITERATIONS_MIN)

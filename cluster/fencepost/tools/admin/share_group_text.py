@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
-from fencepost.tools.admin.group_text import MISSING, Listing, Place
+from fencepost.tools.admin.group_text import MISSING, Listing, TopicAndPartition
 
 STATES = ("Empty", "Stable", "Dead")
 
@@ -24,7 +24,7 @@ class ShareMember:
 
 @dataclass(frozen=True, slots=True)
 class DescribedShareGroup:
-    """What its coordinator says about a share group. `coordinator` is host:port  (id)."""
+    """A share group's description. `coordinator` is host:port  (id)."""
 
     name: str
     state: str
@@ -36,9 +36,9 @@ class DescribedShareGroup:
 
 @dataclass(frozen=True, slots=True)
 class ShareStart:
-    """Where a share group goes on in one partition; -1 for an offset or a lag that is not known."""
+    """A share group's start offset in one partition. An unknown offset or lag is -1."""
 
-    place: Place
+    place: TopicAndPartition
     leader_epoch: int
     offset: int
     lag: int
@@ -70,8 +70,8 @@ def member_lines(group: DescribedShareGroup, *, verbose: bool) -> list[str]:
     for member in sorted(group.members, key=lambda each: each.consumer_id):
         count = sum(map(len, member.assignment.values()))
         epoch = (str(member.epoch),) if verbose else ()
-        who = (group.name, member.consumer_id, member.host, member.client_id)
-        rows.append((*who, str(count), *epoch, _assignment(member.assignment)))
+        identity = (group.name, member.consumer_id, member.host, member.client_id)
+        rows.append((*identity, str(count), *epoch, _assignment(member.assignment)))
     return ["", *_table(rows)] if group.members else []
 
 
@@ -85,20 +85,20 @@ def state_lines(group: DescribedShareGroup, *, verbose: bool) -> list[str]:
     return ["", *_table([header, row])]
 
 
-def reset_lines(offsets: Iterable[tuple[str, Place, int]]) -> list[str]:
+def reset_lines(offsets: Iterable[tuple[str, TopicAndPartition, int]]) -> list[str]:
     """Return the table of `--reset-offsets`: the new start of each partition."""
     rows = [(group, topic, str(partition), str(offset)) for group, (topic, partition), offset in offsets]
     return ["", *_table([("GROUP", "TOPIC", "PARTITION", "NEW-OFFSET"), *rows])]
 
 
 def deletion_lines(outcomes: Mapping[str, str]) -> list[str]:
-    """Return the table of `--delete-offsets`: topics with what went wrong, empty when nothing did."""
+    """Return the table of `--delete-offsets`. `outcomes` has an error for each topic, empty on success."""
     rows = [(topic, f"Error: {reason}" if reason else "Successful") for topic, reason in outcomes.items()]
     return ["", *_table([("TOPIC", "STATUS"), *rows])]
 
 
 def complaint(group: DescribedShareGroup) -> str:
-    """Return what is to be said of a group's state besides the table."""
+    """Return the warning about a group's state, if any."""
     return f"Share group '{group.name}' has no active members." if group.state == "Empty" else ""
 
 
@@ -118,7 +118,7 @@ _WIDTHS: Mapping[str, int] = {
     "GROUP-EPOCH": 12,
     "ASSIGNMENT-EPOCH": 17,
 }
-"""The least that each column takes; the last one of a table ends with its text."""
+"""Minimum column widths. The last column of a table is not padded."""
 
 
 def _table(rows: Sequence[Sequence[str]]) -> list[str]:

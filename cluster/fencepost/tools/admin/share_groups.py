@@ -7,7 +7,7 @@ from typing import Any
 
 from fencepost.base.errors import ErrorCode
 from fencepost.protocol.wire import ApiKey, Fields
-from fencepost.tools.admin.group_text import Listing, Place
+from fencepost.tools.admin.group_text import Listing, TopicAndPartition
 from fencepost.tools.admin.share_group_text import DescribedShareGroup, ShareMember, ShareStart
 from fencepost.tools.client.protocol_client import GROUP_KEY, Node, ProtocolClient, check
 from fencepost.tools.errors import failure
@@ -17,7 +17,7 @@ DOING = "Executing share group command failed"
 
 
 class ShareGroupCalls:
-    """Calls that wait for the answer. All of them raise LabError."""
+    """Blocking share group requests. All methods raise LabError."""
 
     def __init__(self, client: ProtocolClient) -> None:
         self._client = client
@@ -27,16 +27,16 @@ class ShareGroupCalls:
         """Return all share groups, by name."""
         found = []
         for node in self._nodes.values():
-            answer = self._client.ask_node(node, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)})
-            check(answer.error_code, None, DOING)
-            found += [Listing(each.group_id, SHARE, each.group_state) for each in answer.groups]
+            response = self._client.ask_node(node, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)})
+            check(response.error_code, None, DOING)
+            found += [Listing(each.group_id, SHARE, each.group_state) for each in response.groups]
         return sorted(found, key=lambda listing: listing.name)
 
     def describe(self, name: str) -> DescribedShareGroup:
-        """Return what the coordinator says about a group."""
+        """Fetch a group's description from its coordinator."""
         node = self._coordinator(name)
-        asked = {"group_ids": (name,), "include_authorized_operations": False}
-        group = self._client.ask_node(node, ApiKey.SHARE_GROUP_DESCRIBE, asked).groups[0]
+        request = {"group_ids": (name,), "include_authorized_operations": False}
+        group = self._client.ask_node(node, ApiKey.SHARE_GROUP_DESCRIBE, request).groups[0]
         self._check(name, group.error_code, group.error_message)
         members = tuple(
             ShareMember(
@@ -54,9 +54,11 @@ class ShareGroupCalls:
         )
 
     def starts(self, name: str) -> list[ShareStart]:
-        """Return where a group goes on in each partition of the topics that it has read."""
-        answer = self._ask(name, ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, {"groups": ({"group_id": name, "topics": None},)})
-        group = answer.groups[0]
+        """Return the group's start offset in each partition of the topics that it has consumed."""
+        response = self._send_to_coordinator(
+            name, ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, {"groups": ({"group_id": name, "topics": None},)}
+        )
+        group = response.groups[0]
         self._check(name, group.error_code, group.error_message)
         found = []
         for topic in group.topics:
@@ -66,40 +68,42 @@ class ShareGroupCalls:
                 found.append(ShareStart(place, part.leader_epoch, part.start_offset, part.lag))
         return sorted(found, key=lambda start: start.place)
 
-    def move(self, name: str, offsets: Mapping[Place, int]) -> None:
-        """Let a group without members go on elsewhere."""
+    def move(self, name: str, offsets: Mapping[TopicAndPartition, int]) -> None:
+        """Alter the start offsets of an empty group."""
         topics: dict[str, list[Fields]] = {}
         for (topic, partition), offset in offsets.items():
             topics.setdefault(topic, []).append({"partition_index": partition, "start_offset": offset})
-        asked = [{"topic_name": topic, "partitions": parts} for topic, parts in topics.items()]
-        answer = self._ask(name, ApiKey.ALTER_SHARE_GROUP_OFFSETS, {"group_id": name, "topics": asked})
-        self._check(name, answer.error_code, answer.error_message)
-        for topic_answer in answer.responses:
-            for part in topic_answer.partitions:
+        request = [{"topic_name": topic, "partitions": parts} for topic, parts in topics.items()]
+        response = self._send_to_coordinator(
+            name, ApiKey.ALTER_SHARE_GROUP_OFFSETS, {"group_id": name, "topics": request}
+        )
+        self._check(name, response.error_code, response.error_message)
+        for topic_response in response.responses:
+            for part in topic_response.partitions:
                 self._check(name, part.error_code, part.error_message)
 
     def forget(self, name: str, topics: Sequence[str]) -> dict[str, str]:
-        """Let a group without members forget topics; return what went wrong with each, empty when nothing did."""
-        asked = {"group_id": name, "topics": [{"topic_name": topic} for topic in topics]}
-        answer = self._ask(name, ApiKey.DELETE_SHARE_GROUP_OFFSETS, asked)
-        self._check(name, answer.error_code, answer.error_message)
-        return {each.topic_name: _reason(each.error_code, each.error_message) for each in answer.responses}
+        """Delete an empty group's offsets, and return an error message for each topic, empty on success."""
+        request = {"group_id": name, "topics": [{"topic_name": topic} for topic in topics]}
+        response = self._send_to_coordinator(name, ApiKey.DELETE_SHARE_GROUP_OFFSETS, request)
+        self._check(name, response.error_code, response.error_message)
+        return {each.topic_name: _reason(each.error_code, each.error_message) for each in response.responses}
 
     def delete(self, names: Sequence[str]) -> dict[str, str]:
-        """Delete groups; return why each was not deleted, empty when it was. Groups of other kinds stay."""
+        """Delete share groups and return an error message for each, empty on success. Other group types are kept."""
         shared = [listing.name for listing in self.listings()]
         outcomes = {}
         for name in names:
             if name not in shared:
                 outcomes[name] = f"Group '{name}' is not a share group."
                 continue
-            result = self._ask(name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}).results[0]
+            result = self._send_to_coordinator(name, ApiKey.DELETE_GROUPS, {"groups_names": (name,)}).results[0]
             outcomes[name] = _reason(result.error_code, None)
         return outcomes
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- helpers ----------------------------------------------------------------------------------
 
-    def _ask(self, name: str, api_key: int, fields: Fields) -> Any:
+    def _send_to_coordinator(self, name: str, api_key: int, fields: Fields) -> Any:
         return self._client.ask_node(self._coordinator(name), api_key, fields)
 
     def _coordinator(self, name: str) -> Node:

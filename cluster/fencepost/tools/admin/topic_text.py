@@ -1,4 +1,4 @@
-"""What `kafka-topics --describe` prints (`org.apache.kafka.tools.TopicCommand`), and which topics a pattern means."""
+"""Output of `topics --describe` (Kafka: `org.apache.kafka.tools.TopicCommand`), and parsing of its arguments."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ INTERNAL_TOPICS = ("__consumer_offsets", "__share_group_state", "__transaction_s
 
 @lru_cache(maxsize=1024)
 def name_problem(name: str) -> str | None:
-    """Return why no topic can have a name: brokers would be asked for it until time is up."""
+    """Return why a topic name is invalid, or None. The client would otherwise retry it until the timeout."""
     from fencepost.base.errors import KafkaError
     from fencepost.server.controller.topics import check_topic_name
 
@@ -29,7 +29,7 @@ def name_problem(name: str) -> str | None:
 
 @dataclass(frozen=True, slots=True)
 class PartitionFacts:
-    """What the brokers say about a partition; no leader is None, and so is what an older broker does not tell."""
+    """A partition's description. `leader` is None if there is none; the ELR fields are None for older brokers."""
 
     partition: int
     leader: int | None
@@ -41,7 +41,7 @@ class PartitionFacts:
 
 @dataclass(frozen=True, slots=True)
 class TopicFacts:
-    """What the brokers say about a topic. `configs` holds what differs from Kafka's defaults."""
+    """A topic's description. `configs` contains only the values that differ from Kafka's defaults."""
 
     name: str
     topic_id: str
@@ -52,7 +52,7 @@ class TopicFacts:
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """Which partitions are shown; with none of them chosen, all are."""
+    """The partition filters of `--describe`. Without a filter, all partitions are shown."""
 
     under_replicated: bool = False
     unavailable: bool = False
@@ -61,7 +61,7 @@ class Report:
 
     @property
     def is_chosen(self) -> bool:
-        """Whether only some partitions are shown, and no topics."""
+        """Whether any filter is set, which also hides the topic summary lines."""
         return self.under_replicated or self.unavailable or self.under_min_isr or self.at_min_isr
 
     def shows(self, topic: TopicFacts, partition: PartitionFacts, live_brokers: Sequence[int]) -> bool:
@@ -109,9 +109,9 @@ def _joined(brokers: Sequence[int] | None) -> str:
 
 
 def matching(topics: Sequence[str], pattern: str | None, *, exclude_internal: bool) -> list[str]:
-    """Return the topics that a `--topic` means, sorted (class IncludeList). Raises LabError (usage).
+    """Return the sorted topics that match `--topic` (Kafka: `IncludeList`). Raises LabError (usage).
 
-    The pattern is a regular expression that fits the whole name, or several of them with commas between.
+    The pattern is a comma-separated list of regular expressions, one of which must match the whole name.
     """
     chosen = sorted(topic for topic in topics if not (exclude_internal and topic in INTERNAL_TOPICS))
     if pattern is None:
@@ -125,7 +125,7 @@ def matching(topics: Sequence[str], pattern: str | None, *, exclude_internal: bo
 
 
 def parse_assignment(text: str) -> list[list[int]]:
-    """Read `--replica-assignment`: brokers with colons for each partition, commas between. Raises LabError (usage)."""
+    """Parse `--replica-assignment`, such as `1:2,2:3` for two partitions. Raises LabError (usage)."""
     try:
         assignment = [[int(broker) for broker in partition.split(":")] for partition in text.split(",")]
     except ValueError as error:

@@ -15,16 +15,16 @@ if TYPE_CHECKING:
 
     from fencepost.tools.client.protocol_client import ProtocolClient
 
-_PARTITIONS_ASKED_FOR = 2000  # at once, as Kafka's tool does
+_RESPONSE_PARTITION_LIMIT = 2000  # per response, as in Kafka's tool
 
 DOING = "Error while executing topic command "
 
 _URL_SAFE = str.maketrans("+/", "-_")
-"""librdkafka shows ids in plain base64, Kafka (class Uuid) in the kind that URLs may hold."""
+"""librdkafka prints IDs in standard base64, and Kafka's `Uuid` in URL-safe base64."""
 
 
 class TopicCalls:
-    """Calls that wait for the answer, at most `timeout_ms`. All of them raise LabError."""
+    """Blocking topic requests that time out after `timeout_ms`. All methods raise LabError."""
 
     def __init__(self, admin: AdminClient, timeout_ms: int) -> None:
         self._admin = admin
@@ -36,7 +36,7 @@ class TopicCalls:
             return [str(name) for name in self._admin.list_topics(timeout=self._timeout_s).topics]
 
     def live_brokers(self) -> list[int]:
-        """Return the ids of the brokers that are there."""
+        """Return the IDs of the live brokers."""
         with kafka_errors(DOING):
             return [int(broker) for broker in self._admin.list_topics(timeout=self._timeout_s).brokers]
 
@@ -50,7 +50,7 @@ class TopicCalls:
         *,
         if_not_exists: bool,
     ) -> bool:
-        """Create a topic; whether it was created, which it is not when it exists and may."""
+        """Create a topic. Return False if it already exists and `if_not_exists` is set."""
         from confluent_kafka import KafkaError, KafkaException
         from confluent_kafka.admin import NewTopic
 
@@ -58,7 +58,7 @@ class TopicCalls:
         if assignment is not None:
             shape = {"num_partitions": len(assignment), "replica_assignment": [list(each) for each in assignment]}
         with kafka_errors(DOING):
-            future = self._admin.create_topics([NewTopic(name, config=configs, **shape)], **self._limits())[name]
+            future = self._admin.create_topics([NewTopic(name, config=configs, **shape)], **self._timeouts())[name]
             try:
                 future.result()
             except KafkaException as error:
@@ -70,11 +70,11 @@ class TopicCalls:
     def delete(self, names: Sequence[str]) -> None:
         """Delete topics."""
         with kafka_errors(DOING):
-            for future in self._admin.delete_topics(list(names), **self._limits()).values():
+            for future in self._admin.delete_topics(list(names), **self._timeouts()).values():
                 future.result()
 
     def add_partitions(self, names: Sequence[str], count: int, assignment: Sequence[Sequence[int]] | None) -> None:
-        """Raise the number of partitions to `count`; an assignment covers all, those that exist are passed over."""
+        """Increase the partition count. `assignment` covers all partitions; the existing ones are skipped."""
         from confluent_kafka.admin import NewPartitions
 
         wanted = []
@@ -83,11 +83,11 @@ class TopicCalls:
             shape = {} if added is None else {"replica_assignment": added}
             wanted.append(NewPartitions(topic.name, count, **shape))
         with kafka_errors(DOING):
-            for future in self._admin.create_partitions(wanted, **self._limits()).values():
+            for future in self._admin.create_partitions(wanted, **self._timeouts()).values():
                 future.result()
 
     def describe(self, names: Sequence[str]) -> list[TopicFacts]:
-        """Return what the brokers say about topics."""
+        """Fetch the topics' partitions and configs."""
         from confluent_kafka import TopicCollection
         from confluent_kafka.admin import ConfigResource
 
@@ -103,27 +103,27 @@ class TopicCalls:
             }
             return [_facts(described[name].result(), configs[name]) for name in names]
 
-    def _limits(self) -> dict[str, float]:
+    def _timeouts(self) -> dict[str, float]:
         return {"operation_timeout": self._timeout_s, "request_timeout": self._timeout_s}
 
 
 def with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts]) -> list[TopicFacts]:
-    """Return the topics with the ELR of their partitions (KIP-966), as far as the brokers know of it."""
+    """Return the topics with each partition's ELR (KIP-966), if the brokers support it."""
     if not topics or not client.serves(ApiKey.DESCRIBE_TOPIC_PARTITIONS):
         return list(topics)
-    asked: Fields = {
+    request: Fields = {
         "topics": tuple({"name": topic.name} for topic in topics),
-        "response_partition_limit": _PARTITIONS_ASKED_FOR,
+        "response_partition_limit": _RESPONSE_PARTITION_LIMIT,
     }
     eligible: dict[tuple[str, int], Mapping[str, Any]] = {}
     cursor: Fields | None = None
     while True:
-        answer = client.ask(ApiKey.DESCRIBE_TOPIC_PARTITIONS, {**asked, "cursor": cursor})
-        for topic in answer.topics:
+        response = client.ask(ApiKey.DESCRIBE_TOPIC_PARTITIONS, {**request, "cursor": cursor})
+        for topic in response.topics:
             for each in topic.partitions:
-                told = {"elr": each.eligible_leader_replicas, "last_known_elr": each.last_known_elr}
-                eligible[topic.name, each.partition_index] = told
-        if (rest := answer.next_cursor) is None:
+                elr_fields = {"elr": each.eligible_leader_replicas, "last_known_elr": each.last_known_elr}
+                eligible[topic.name, each.partition_index] = elr_fields
+        if (rest := response.next_cursor) is None:
             break
         cursor = {"topic_name": rest.topic_name, "partition_index": rest.partition_index}
 

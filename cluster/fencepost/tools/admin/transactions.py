@@ -49,7 +49,7 @@ HANGING_COLUMNS = (
 
 @dataclass(frozen=True, slots=True)
 class Marker:
-    """The transaction that is to be aborted, as its partition's leader knows it."""
+    """Identifies the transaction to abort, using the partition leader's producer state."""
 
     producer_id: int
     producer_epoch: int
@@ -57,7 +57,7 @@ class Marker:
 
 
 class TransactionCalls:
-    """Calls that wait for the answer. All of them raise LabError."""
+    """Blocking transaction requests. All methods raise LabError."""
 
     def __init__(self, client: ProtocolClient, now_ms: int) -> None:
         self._client = client
@@ -69,20 +69,20 @@ class TransactionCalls:
         fields = {"state_filters": (), "producer_id_filters": (), "duration_filter": duration_ms}
         rows = []
         for broker in sorted(self._nodes):
-            asked = fields if pattern is None else {**fields, "transactional_id_pattern": pattern}
-            reply = self._ask(broker, ApiKey.LIST_TRANSACTIONS, asked)
-            check(reply.error_code, None, f"{DOING}: broker {broker}")
+            request = fields if pattern is None else {**fields, "transactional_id_pattern": pattern}
+            response = self._send(broker, ApiKey.LIST_TRANSACTIONS, request)
+            check(response.error_code, None, f"{DOING}: broker {broker}")
             rows += [
                 (each.transactional_id, str(broker), str(each.producer_id), each.transaction_state)
-                for each in reply.transaction_states
+                for each in response.transaction_states
             ]
         return sorted(rows)
 
     def describe(self, transactional_id: str) -> tuple[str, ...]:
         """Return the row of `describe`."""
         coordinator = self._coordinator(transactional_id)
-        asked = {"transactional_ids": (transactional_id,)}
-        found = self._ask(coordinator, ApiKey.DESCRIBE_TRANSACTIONS, asked).transaction_states[0]
+        request = {"transactional_ids": (transactional_id,)}
+        found = self._send(coordinator, ApiKey.DESCRIBE_TRANSACTIONS, request).transaction_states[0]
         check(found.error_code, None, f"{DOING}: {transactional_id}")
         begun_ms: int = found.transaction_start_time
         has_begun = begun_ms >= 0 and found.transaction_state not in ("Empty", "CompleteCommit", "CompleteAbort")
@@ -100,15 +100,15 @@ class TransactionCalls:
         )
 
     def producers(self, topic: str, partition: int, broker: int | None = None) -> list[Any]:
-        """Return the producers that a replica of a partition remembers, its leader's when no broker is named."""
-        asked = {"topics": ({"name": topic, "partition_indexes": (partition,)},)}
+        """Return a partition's active producers on the given broker, by default the leader."""
+        request = {"topics": ({"name": topic, "partition_indexes": (partition,)},)}
         where = self._leader(topic, partition) if broker is None else broker
-        found = self._ask(where, ApiKey.DESCRIBE_PRODUCERS, asked).topics[0].partitions[0]
+        found = self._send(where, ApiKey.DESCRIBE_PRODUCERS, request).topics[0].partitions[0]
         check(found.error_code, None, f"{DOING}: {topic}-{partition}")
         return list(found.active_producers)
 
     def marker_of(self, topic: str, partition: int, start_offset: int) -> Marker:
-        """Return whose transaction begins at an offset."""
+        """Return the abort marker for the transaction that starts at an offset."""
         for each in self.producers(topic, partition):
             if each.current_txn_start_offset == start_offset:
                 return Marker(each.producer_id, each.producer_epoch, max(each.coordinator_epoch, 0))
@@ -118,7 +118,7 @@ class TransactionCalls:
         )
 
     def abort(self, topic: str, partition: int, marker: Marker) -> None:
-        """End one producer's transaction in one partition."""
+        """Abort one producer's transaction in one partition."""
         written = {
             "producer_id": marker.producer_id,
             "producer_epoch": marker.producer_epoch,
@@ -127,19 +127,19 @@ class TransactionCalls:
             "topics": ({"name": topic, "partition_indexes": (partition,)},),
         }
         leader = self._leader(topic, partition)
-        reply = self._ask(leader, ApiKey.WRITE_TXN_MARKERS, {"markers": (written,)})
-        check(reply.markers[0].topics[0].partitions[0].error_code, None, f"{DOING}: {topic}-{partition}")
+        response = self._send(leader, ApiKey.WRITE_TXN_MARKERS, {"markers": (written,)})
+        check(response.markers[0].topics[0].partitions[0].error_code, None, f"{DOING}: {topic}-{partition}")
 
     def force_terminate(self, transactional_id: str) -> None:
-        """Shut the producer of a transactional id out; what it has open is aborted."""
+        """Fence the producer of a transactional ID, which aborts its open transaction."""
         fields = {"transactional_id": transactional_id, "transaction_timeout": timedelta(minutes=1)}
         coordinator = self._coordinator(transactional_id)
-        reply = self._ask(coordinator, ApiKey.INIT_PRODUCER_ID, {**fields, "producer_id": -1, "producer_epoch": -1})
-        if reply.error_code != ErrorCode.CONCURRENT_TRANSACTIONS:  # it is being aborted just now
-            check(reply.error_code, None, f"{DOING}: {transactional_id}")
+        response = self._send(coordinator, ApiKey.INIT_PRODUCER_ID, {**fields, "producer_id": -1, "producer_epoch": -1})
+        if response.error_code != ErrorCode.CONCURRENT_TRANSACTIONS:  # the abort is in progress
+            check(response.error_code, None, f"{DOING}: {transactional_id}")
 
     def hanging(self, names: Sequence[tuple[str, int]], longest_ms: int) -> list[tuple[str, ...]]:
-        """Return the rows of `find-hanging`: open for longer than any transaction may be, and no coordinator knows."""
+        """Return the rows of `find-hanging`: transactions older than `longest_ms` that no coordinator tracks."""
         known = {(row[2], row[3]) for row in self.listings(-1, None)}
         rows = []
         for topic, partition in names:
@@ -153,7 +153,7 @@ class TransactionCalls:
         return rows
 
     def all_partitions(self, broker: int | None, topic: str | None, partition: int | None) -> list[tuple[str, int]]:
-        """Return the partitions to look at: those that a broker leads, or those of a topic."""
+        """Return the partitions that have a leader, filtered by leader, topic and partition."""
         return [
             name
             for name, leader in sorted(self._client.leaders().items())
@@ -163,9 +163,9 @@ class TransactionCalls:
             and (partition is None or name[1] == partition)
         ]
 
-    # --- inside -----------------------------------------------------------------------------------
+    # --- helpers ----------------------------------------------------------------------------------
 
-    def _ask(self, broker: int, api_key: int, fields: Fields) -> Any:
+    def _send(self, broker: int, api_key: int, fields: Fields) -> Any:
         if broker not in self._nodes:
             raise failure(f"{DOING}: there is no broker {broker}", f"Available brokers: {sorted(self._nodes)}.")
         return self._client.ask_node(self._nodes[broker], api_key, fields)

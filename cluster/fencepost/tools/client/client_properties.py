@@ -18,7 +18,7 @@ from fencepost.tools.errors import usage
 
 
 class Role(Enum):
-    """Whose properties they are."""
+    """The type of client that the properties configure."""
 
     PRODUCER = "producer"
     CONSUMER = "consumer"
@@ -28,7 +28,7 @@ class Role(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Translated:
-    """What librdkafka is given, and what the person should know about the rest."""
+    """The properties for librdkafka, and warnings about those that have no effect."""
 
     properties: dict[str, str]
     notes: tuple[str, ...]
@@ -39,7 +39,7 @@ _RENAMED: Mapping[str, str] = {
     "receive.buffer.bytes": "socket.receive.buffer.bytes",
     "send.buffer.bytes": "socket.send.buffer.bytes",
     "max.request.size": "message.max.bytes",
-    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",  # librdkafka has that name too, for a cache's limit
+    "metadata.max.age.ms": "topic.metadata.refresh.interval.ms",  # in librdkafka, the Java name is a cache limit
     "compression.gzip.level": "compression.level",
     "compression.lz4.level": "compression.level",
     "compression.zstd.level": "compression.level",
@@ -50,7 +50,7 @@ _ALIASES: Mapping[str, str] = {
     "fetch.message.max.bytes": "max.partition.fetch.bytes",
     "queue.buffering.max.ms": "linger.ms",
 }
-"""What librdkafka calls a property when it complains, though it knows Kafka's name, too."""
+"""The names that librdkafka uses in error messages for properties that it also accepts under Kafka's name."""
 
 _OUT_OF_RANGE = re.compile(r'property "([^"]+)" value.*? is outside allowed range (-?\d+)\.\.(-?\d+)')
 
@@ -84,7 +84,7 @@ _WITHOUT_EFFECT: Mapping[str, str] = {
     "internal.auto.downgrade.txn.commit": "it is internal to Kafka Streams",
 }
 
-_IMPOSSIBLE: Mapping[str, str] = {
+_UNSUPPORTED: Mapping[str, str] = {
     "sasl.jaas.config": "Set sasl.username and sasl.password instead.",
     "sasl.client.callback.handler.class": "Java classes cannot be loaded; set sasl.username and sasl.password.",
     "ssl.truststore.location": "Export the certificates as PEM and set ssl.ca.location.",
@@ -158,7 +158,7 @@ _KNOWN = (
     "transactional.id",
     "transaction.timeout.ms",
 )
-"""What a misspelled name is compared with."""
+"""Candidates for spelling suggestions."""
 
 
 _LOGIN = re.compile(r"""(\w+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|'([^']*)'|([^\s;]+))""")
@@ -169,19 +169,19 @@ _PEM: Mapping[str, tuple[str, ...]] = {
     "ssl.keystore.certificate.chain": ("ssl.certificate.pem",),
     "ssl.keystore.key": ("ssl.key.pem",),
 }
-"""What Java calls files and texts in PEM, and librdkafka's words."""
+"""Java's properties for PEM files and strings, and their librdkafka equivalents."""
 
 
-def _with_own_security(properties: Mapping[str, str]) -> dict[str, str]:
-    """Return what a Java client says of its login and its certificates as librdkafka takes it, as far as it does."""
+def _translate_security(properties: Mapping[str, str]) -> dict[str, str]:
+    """Translate Java's JAAS and certificate properties, where librdkafka has an equivalent."""
     result = dict(properties)
     login = result.get("sasl.jaas.config", "")
     if "LoginModule" in login:
-        said = {name: quoted or single or bare for name, quoted, single, bare in _LOGIN.findall(login)}
-        if "username" in said and "password" in said:
+        options = {name: quoted or single or bare for name, quoted, single, bare in _LOGIN.findall(login)}
+        if "username" in options and "password" in options:
             del result["sasl.jaas.config"]
-            result["sasl.username"] = re.sub(r"\\(.)", r"\1", said["username"])
-            result["sasl.password"] = re.sub(r"\\(.)", r"\1", said["password"])
+            result["sasl.username"] = re.sub(r"\\(.)", r"\1", options["username"])
+            result["sasl.password"] = re.sub(r"\\(.)", r"\1", options["password"])
     if result.get("ssl.keystore.type", "").upper() == "PKCS12":  # the only type that librdkafka has
         del result["ssl.keystore.type"]
     for kind in ("truststore", "keystore"):
@@ -194,31 +194,31 @@ def _with_own_security(properties: Mapping[str, str]) -> dict[str, str]:
 
 
 def translate(properties: Mapping[str, str], role: Role) -> Translated:
-    """Return the properties as librdkafka takes them. Raises LabError (usage) for what it cannot do, or cannot read."""
+    """Return the properties for librdkafka. Raises LabError (usage) for an unsupported or invalid property."""
     result: dict[str, str] = {}
     notes: list[str] = []
-    for name, given in _with_own_security(properties).items():
+    for name, given in _translate_security(properties).items():
         value = checked(name, given)
-        if name in _IMPOSSIBLE:
-            raise usage(f"Only the Java client supports the property {name}.", _IMPOSSIBLE[name])
+        if name in _UNSUPPORTED:
+            raise usage(f"Only the Java client supports the property {name}.", _UNSUPPORTED[name])
         if name in _WITHOUT_EFFECT:
             notes.append(f"{name} has no effect: {_WITHOUT_EFFECT[name]}.")
             continue
         result.update(_translated(name, value, role))
     if role is Role.CONSUMER:
-        result.setdefault("allow.auto.create.topics", "true")  # as Java's
-        result.setdefault("isolation.level", "read_uncommitted")  # Java's, too: librdkafka hides open transactions
+        result.setdefault("allow.auto.create.topics", "true")  # Java's default
+        result.setdefault("isolation.level", "read_uncommitted")  # Java's default, but not librdkafka's
     if role is Role.PRODUCER:
-        result.setdefault("partitioner", "murmur2_random")  # Java's: a key goes to the same partition
+        result.setdefault("partitioner", "murmur2_random")  # Java's default, so that keys map to the same partitions
         if "enable.idempotence" not in result and _may_be_idempotent(result):
             result["enable.idempotence"] = "true"
     return Translated(result, tuple(notes))
 
 
 def nearest(reason: str, properties: Mapping[str, str]) -> tuple[str, str] | None:
-    """Return a property that librdkafka refuses for its size, and what it takes in its place; None for other reasons.
+    """Return the property that librdkafka rejected as out of range and its nearest valid value, or else None.
 
-    Java's clients take more: -1 for the system's buffers, or the greatest number there is for "never".
+    Java clients accept wider ranges: -1 for the system's buffer size, or the maximum integer for "never".
     """
     found = _OUT_OF_RANGE.search(reason)
     if found is None:
@@ -230,18 +230,18 @@ def nearest(reason: str, properties: Mapping[str, str]) -> tuple[str, str] | Non
 
 
 def kafka_name(name: str, properties: Mapping[str, str]) -> str:
-    """Return what Kafka calls a property of librdkafka's, as it was given."""
+    """Map a librdkafka property name back to the Java name that the user gave."""
     names = {**_RENAMED, "request.timeout.ms": "socket.timeout.ms"}
     return next((given for given, renamed in names.items() if renamed == name and given in properties), name)
 
 
 def not_accepted(reason: str, properties: Mapping[str, str]) -> LabError:
-    """Return the error for properties that librdkafka refuses, with the name that was probably meant."""
+    """Return the error for properties that librdkafka rejects, with a spelling suggestion."""
     reason = reason.strip()
     for name, renamed in _RENAMED.items():
         reason = reason.replace(f'"{renamed}"', f'"{name}"') if renamed in properties else reason
-    refused = [name for name in properties if f'"{name}"' in reason]
-    close = get_close_matches(refused[0], [*_KNOWN, *_WITHOUT_EFFECT], 1) if refused else []
+    rejected = [name for name in properties if f'"{name}"' in reason]
+    close = get_close_matches(rejected[0], [*_KNOWN, *_WITHOUT_EFFECT], 1) if rejected else []
     if "Invalid value" in reason or "outside allowed range" in reason:
         remedy = "Correct the value; times are in milliseconds, sizes in bytes."
     elif close:
@@ -252,7 +252,7 @@ def not_accepted(reason: str, properties: Mapping[str, str]) -> LabError:
 
 
 def checked(name: str, value: str) -> str:
-    """Return a value without blanks around it. Raises LabError (usage) for one that Kafka's clients refuse."""
+    """Return the stripped value. Raises LabError (usage) if Kafka's clients would reject it."""
     value = value.strip()
     reason = refusal(name, value)
     if reason is not None:
@@ -265,10 +265,10 @@ def checked(name: str, value: str) -> str:
 def _translated(name: str, value: str, role: Role) -> dict[str, str]:
     if name == "buffer.memory":
         return {"queue.buffering.max.kbytes": str(max(1, int(value) // 1024))}
-    if name == "batch.size" and int(value) == 0:  # Java's way to send every record by itself
+    if name == "batch.size" and int(value) == 0:  # disables batching in Java
         return {"batch.num.messages": "1"}
     if name == "fetch.max.bytes" and (limit := max(1000, int(value))) < 1_000_000:
-        return {name: str(limit), "message.max.bytes": str(limit)}  # which must not be larger, and is by default
+        return {name: str(limit), "message.max.bytes": str(limit)}  # message.max.bytes must not be larger
     if name == "request.timeout.ms" and role is not Role.PRODUCER:
         return {"socket.timeout.ms": value}
     if name == "auto.offset.reset" and value == "none":

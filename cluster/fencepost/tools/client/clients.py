@@ -15,12 +15,12 @@ if TYPE_CHECKING:
     from confluent_kafka.admin import AdminClient
 
 CONNECT_S = 5.0
-_LOOK_S = 0.5
+_PROBE_TIMEOUT_S = 0.5
 
 _AFTER = re.compile(r" \(after \d+ms in state \w+\)")
 
 Say = Callable[[str], None]
-"""Tells the person something, on standard error."""
+"""Prints a message on standard error."""
 
 
 def make_producer(properties: Mapping[str, str], say: Say) -> Producer:
@@ -40,7 +40,7 @@ def make_consumer(properties: Mapping[str, str], say: Say) -> Consumer:
 
 
 def make_share_consumer(properties: Mapping[str, str], say: Say) -> ShareConsumer:
-    """Make a share consumer that says of each record what becomes of it. Raises LabError (usage)."""
+    """Create a share consumer with explicit acknowledgement. Raises LabError (usage)."""
     from confluent_kafka import ShareConsumer
 
     explicit = {**properties, "share.acknowledgement.mode": "explicit"}
@@ -49,40 +49,42 @@ def make_share_consumer(properties: Mapping[str, str], say: Say) -> ShareConsume
 
 
 def make_admin(properties: Mapping[str, str], say: Say) -> AdminClient:
-    """Make an admin client. Raises LabError when a property is not accepted, or nothing listens at any address.
+    """Create an admin client. Raises LabError if a property is rejected or no broker is reachable.
 
-    The library would try until the time is up, and cannot be interrupted meanwhile.
+    Reachability is checked first because librdkafka would retry until the timeout and cannot be interrupted.
     """
     from confluent_kafka.admin import AdminClient
 
     reason = why_unreachable(properties["bootstrap.servers"])
     if reason is not None:
         raise failure(f"No response from a broker at {reason}.", remedy_for("_ALL_BROKERS_DOWN"))
-    refusals: list[str] = []
-    admin: AdminClient = _make(AdminClient, properties, Role.ADMIN, say, refusals.append)
+    errors: list[str] = []
+    admin: AdminClient = _make(AdminClient, properties, Role.ADMIN, say, errors.append)
     if properties.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT":
-        _check_login(admin, refusals)
+        _check_login(admin, errors)
     return admin
 
 
-def _check_login(admin: AdminClient, refusals: list[str]) -> None:
-    """Raise LabError when brokers refuse the client. The library would try again and tell of time that is up."""
+def _check_login(admin: AdminClient, errors: list[str]) -> None:
+    """Raise LabError if authentication fails. librdkafka would retry and report only a timeout."""
     from confluent_kafka import KafkaException
 
     for _ in range(round(CONNECT_S)):
         try:
             admin.list_topics(timeout=1)
         except KafkaException:
-            admin.poll(0)  # hands over what the library complains about
+            admin.poll(0)  # runs the error callback
         else:
             return
-        refusal = next((each for each in refusals if each.startswith(("AUTHENTICATION", "SSL"))), None)
-        if refusal is not None:
-            raise failure(f"The broker rejected the login: {refusal}.", "Check the credentials and the certificates.")
+        login_error = next((each for each in errors if each.startswith(("AUTHENTICATION", "SSL"))), None)
+        if login_error is not None:
+            raise failure(
+                f"The broker rejected the login: {login_error}.", "Check the credentials and the certificates."
+            )
 
 
 def why_unreachable(servers: str, timeout_s: float = CONNECT_S) -> str | None:
-    """Return the addresses with their reasons when nothing accepts connections at any; None when something does."""
+    """Return the connection error for each address, or None if any address accepts a connection."""
     reasons = []
     for address in servers.split(","):
         host, _, port = address.strip().rpartition(":")
@@ -100,37 +102,37 @@ def _make(
     properties: Mapping[str, str],
     role: Role,
     say: Say,
-    complain: Say | None = None,
+    on_error: Say | None = None,
 ) -> Any:
-    """Make a client; `complain`, or else `say`, is told of its errors."""
+    """Create a client whose errors go to `on_error`, or by default to `say`."""
     from confluent_kafka import KafkaException
 
     translated = translate(properties, role)
     for note in translated.notes:
         say(note)
-    # librdkafka's own log lines repeat what the callback is told, in another style.
+    # librdkafka's own log lines would duplicate the error callback's.
     config = {
         "log_level": "0",
         **translated.properties,
-        "error_cb": _ClientErrors(complain or say, properties["bootstrap.servers"]),
+        "error_cb": _ClientErrors(on_error or say, properties["bootstrap.servers"]),
     }
     while True:
         try:
             return kind(config)
         except (KafkaException, ValueError, TypeError) as error:
             reason = str(error.args[0].str() if hasattr(error.args[0], "str") else error.args[0])
-            taken = nearest(reason, translated.properties)
-            if taken is None or config[taken[0]] == taken[1]:
+            clamped = nearest(reason, translated.properties)
+            if clamped is None or config[clamped[0]] == clamped[1]:
                 raise not_accepted(reason, translated.properties) from error
-            name, value = taken
-            if config[name] != "-1":  # which stands for a default
+            name, value = clamped
+            if config[name] != "-1":  # -1 selects the default
                 given = f"{kafka_name(name, properties)}={config[name]}"
                 say(f"{given} is clamped to {value}: that is the limit of librdkafka's range.")
             config[name] = value
 
 
 class _ClientErrors:
-    """Tells each error once, until another one comes: a broker that is down is complained about every second."""
+    """Reports errors without consecutive repeats: librdkafka reports a broker that is down every second."""
 
     def __init__(self, say: Say, servers: str) -> None:
         self._say = say
@@ -142,7 +144,7 @@ class _ClientErrors:
             return
         if error.name() == "_ALL_BROKERS_DOWN":
             text = f"No response from a broker at {self._servers}; retrying."
-            if why_unreachable(self._servers, _LOOK_S) is None:
+            if why_unreachable(self._servers, _PROBE_TIMEOUT_S) is None:
                 text += " The port is open: check whether it requires TLS or a login (security.protocol)."
         else:
             text = f"{error.name().lstrip('_')}: {_AFTER.sub('', error.str())}"

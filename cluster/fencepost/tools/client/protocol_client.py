@@ -21,7 +21,7 @@ T = TypeVar("T")
 GROUP_KEY, TRANSACTION_KEY = 0, 1
 """The key types of FindCoordinator."""
 
-_SEVERAL_KEYS_FROM = 4  # the version of FindCoordinator that KIP-699 made
+_BATCHED_KEYS_VERSION = 4  # the FindCoordinator version that added batching (KIP-699)
 _CLIENT_ID = "fencepost-admin"
 
 
@@ -90,10 +90,10 @@ class ProtocolClient:
 
     def coordinator(self, key_type: int, name: str, doing: str) -> Node:
         """Return the coordinator of a group or transactional ID. `doing` is the prefix of an error message."""
-        takes_several = self._version(ApiKey.FIND_COORDINATOR) >= _SEVERAL_KEYS_FROM
-        key: Fields = {"coordinator_keys": (name,)} if takes_several else {"key": name}
+        is_batched = self._version(ApiKey.FIND_COORDINATOR) >= _BATCHED_KEYS_VERSION
+        key: Fields = {"coordinator_keys": (name,)} if is_batched else {"key": name}
         response = self.ask(ApiKey.FIND_COORDINATOR, {"key_type": key_type, **key})
-        found = response.coordinators[0] if takes_several else response
+        found = response.coordinators[0] if is_batched else response
         check(found.error_code, found.error_message, f"{doing}: {name}")
         return Node(found.node_id, found.host, found.port, None)
 

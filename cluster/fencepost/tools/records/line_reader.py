@@ -26,7 +26,7 @@ KNOWN = (*DEFAULTS, "null.marker")
 
 @dataclass(frozen=True, slots=True)
 class ParsedLine:
-    """What a line holds; None is Kafka's null."""
+    """A parsed input line. None is Kafka's null."""
 
     key: str | None
     value: str | None
@@ -34,10 +34,10 @@ class ParsedLine:
 
 
 class LineReader:
-    """Splits lines as its properties say."""
+    """Parses input lines according to the reader properties."""
 
     def __init__(self, properties: Mapping[str, str]) -> None:
-        """Raises LabError (usage) when two separators are the same, or one is no regular expression."""
+        """Raises LabError (usage) if two separators are equal or `headers.separator` is an invalid regex."""
         chosen = {**DEFAULTS, **properties}
         self._parses_key = is_true(chosen["parse.key"])
         self._parses_headers = is_true(chosen["parse.headers"])
@@ -46,7 +46,7 @@ class LineReader:
         self._headers_delimiter = chosen["headers.delimiter"]
         self._headers_key_separator = chosen["headers.key.separator"]
         self._null_marker = chosen.get("null.marker")
-        _refuse_equal_separators(chosen)
+        _check_separators_differ(chosen)
         try:
             self._headers_separator = re.compile(chosen["headers.separator"])
         except re.error as error:
@@ -56,21 +56,21 @@ class LineReader:
             ) from error
 
     def parse(self, line: str, number: int) -> ParsedLine:
-        """Split a line, without its end. `number` counts lines from 1. Raises LabError when a separator is missing."""
+        """Parse a line without its terminator. `number` starts at 1. Raises LabError if a separator is missing."""
         start = 0
         headers = key = None
         if self._parses_headers:
-            headers = self._cut(line, start, self._headers_delimiter, "headers delimiter", number)
+            headers = self._read_field(line, start, self._headers_delimiter, "headers delimiter", number)
         if headers is not None:
             start += len(headers) + len(self._headers_delimiter)
         if self._parses_key:
-            key = self._cut(line, start, self._key_separator, "key separator", number)
+            key = self._read_field(line, start, self._key_separator, "key separator", number)
         if key is not None:
             start += len(key) + len(self._key_separator)
         split = self._split_headers(headers, number) if headers is not None and headers != self._null_marker else []
         return ParsedLine(self._or_null(key), self._or_null(line[start:]), tuple(split))
 
-    def _cut(self, line: str, start: int, separator: str, name: str, number: int) -> str | None:
+    def _read_field(self, line: str, start: int, separator: str, name: str, number: int) -> str | None:
         end = line.find(separator, start)
         if end >= 0:
             return line[start:end]
@@ -110,7 +110,7 @@ def is_true(text: str) -> bool:
     return text.strip().lower() == "true"
 
 
-def _refuse_equal_separators(chosen: Mapping[str, str]) -> None:
+def _check_separators_differ(chosen: Mapping[str, str]) -> None:
     names = ("headers.delimiter", "headers.separator", "headers.key.separator")
     pairs = [(one, other) for index, one in enumerate(names) for other in names[index + 1 :]]
     if "null.marker" in chosen:

@@ -32,7 +32,7 @@ BYTES_MAX = 2**31 - 1
 
 @dataclass(frozen=True, slots=True)
 class DumpOptions:
-    """What is shown of a segment."""
+    """Selects what to print from a segment."""
 
     with_records: bool = False
     """Every record's metadata (`--deep-iteration`)."""
@@ -41,11 +41,11 @@ class DumpOptions:
     skip_metadata: bool = False
     bytes_max: int = BYTES_MAX
     verify_only: bool = False
-    """Show nothing of indexes but what is wrong."""
+    """Print only the errors in indexes, not their entries."""
 
 
 def dump_file(path: Path, options: DumpOptions) -> Iterator[tuple[bool, str]]:
-    """Yield each line, and whether it tells of something wrong. Raises LabError when the file cannot be read."""
+    """Yield (is_error, line) for each output line. Raises LabError if the file cannot be read."""
     yield False, f"Dumping {path}"
     try:
         content = path.read_bytes()
@@ -91,7 +91,7 @@ def _dump_log(path: Path, content: bytes, options: DumpOptions) -> Iterator[tupl
 
 
 def _batches(content: bytes, end: int) -> Iterator[tuple[int, BatchHeader]]:
-    """Yield whole batches; unlike `iterate_headers` this leaves the reader to find how far it came."""
+    """Yield complete batches with their positions. Unlike `iterate_headers`, leave trailing bytes to the caller."""
     position = 0
     while end - position >= 61:
         header = read_header(content, position)
@@ -155,7 +155,7 @@ def _control(record: Record) -> str:
 
 
 def _dump_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tuple[bool, str]]:
-    """Every entry, and those whose batch ends at another offset than the entry says."""
+    """Dump an offset index, and report entries that do not match their batch's last offset."""
     entries = _entries(_OFFSET_ENTRY, content)
     if not entries:
         yield False, f"{path} is empty."
@@ -176,7 +176,7 @@ def _dump_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tu
 
 
 def _dump_time_index(path: Path, content: bytes, options: DumpOptions) -> Iterator[tuple[bool, str]]:
-    """Every entry, and those whose timestamp is not the batch's, or not larger than the one before."""
+    """Dump a time index, and report timestamps that do not match their batch or do not increase."""
     base = _base_offset(path)
     log = _log_of(path)
     stamps = {header.last_offset: header.max_timestamp for _, header in _batches(log, len(log))}
@@ -217,7 +217,7 @@ def _dump_producers(path: Path, content: bytes) -> Iterator[tuple[bool, str]]:
 
 
 def _entries(layout: struct.Struct, content: bytes) -> list[tuple[int, int]]:
-    """Return the entries; Kafka allocates index files ahead, so zeros after the first entry are none."""
+    """Return the index entries. Kafka preallocates index files, so zeros after the first entry are padding."""
     whole = content[: len(content) // layout.size * layout.size]
     pairs = [(first, second) for first, second in layout.iter_unpack(whole)]
     return [pair for index, pair in enumerate(pairs) if index == 0 or pair != (0, 0)]

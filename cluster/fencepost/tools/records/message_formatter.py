@@ -11,7 +11,7 @@ from fencepost.tools.errors import usage
 from fencepost.tools.records.line_reader import is_true
 
 Decoder = Callable[[bytes], bytes]
-"""From stored bytes to the text that is printed. Raises ValueError or LabError when they cannot be read."""
+"""Converts stored bytes to printable text. Raises ValueError or LabError for invalid bytes."""
 
 TIMESTAMP_TYPES = {1: "CreateTime", 2: "LogAppendTime"}
 """By librdkafka's numbers; anything else is NO_TIMESTAMP."""
@@ -38,7 +38,7 @@ KNOWN = (
 
 @dataclass(frozen=True, slots=True)
 class ConsumedRecord:
-    """A record as a client hands it over. `timestamp_type` is a key of `TIMESTAMP_TYPES`, or 0."""
+    """A record returned by a consumer. `timestamp_type` is a key of `TIMESTAMP_TYPES`, or 0."""
 
     partition: int
     offset: int
@@ -50,20 +50,20 @@ class ConsumedRecord:
     timestamp_ms: int = -1
     leader_epoch: int | None = None
     delivery_count: int | None = None
-    """For which time a member of a share group is given it."""
+    """The number of deliveries to a share group, including this one."""
 
 
 Printer = Callable[[ConsumedRecord], bytes]
-"""From a record to what is printed. Raises LabError or ValueError when a decoder cannot read it."""
+"""Formats a record. Raises LabError or ValueError if decoding fails."""
 
 
 class MessageFormatter:
-    """Prints records as its properties say."""
+    """Formats records according to the formatter properties."""
 
     def __init__(
         self, properties: Mapping[str, str], key_decoder: Decoder | None = None, value_decoder: Decoder | None = None
     ) -> None:
-        """Decoders, when given, win over the deserialisers in the properties. Raises LabError (usage)."""
+        """Explicit decoders override the deserializers in the properties. Raises LabError (usage)."""
         self._shown = {
             name: is_true(properties.get(f"print.{name}", "true" if name == "value" else "false"))
             for name in ("timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value")
@@ -77,7 +77,7 @@ class MessageFormatter:
         self._decode_header = deserializer(properties.get("headers.deserializer"))
 
     def format(self, record: ConsumedRecord) -> bytes:
-        """Return the line, its end included; nothing when no column is shown. Raises what a decoder raises."""
+        """Return the line and its terminator, or nothing if no column is enabled. Decoder errors propagate."""
         columns = [column(self, record) for name, column in _COLUMNS if self._shown[name]]
         return self._separator.join(columns) + self._line_separator if columns else b""
 
@@ -157,7 +157,7 @@ def _number(form: str) -> Decoder:
 
 
 def _shortest_float(digits: bytes) -> bytes:
-    """Return the fewest digits that make the same float of 32 bits, as Java prints it."""
+    """Return the shortest decimal that round-trips as a 32-bit float, as Java prints it."""
     exact = struct.pack(">f", float(digits))
     shorter = (repr(float(f"{float(digits):.{count}g}")) for count in range(1, 10))
     return next((text for text in shorter if struct.pack(">f", float(text)) == exact), digits.decode()).encode()

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, tzinfo
 
 WINDOW_MS = 5_000
 LATENCIES_MAX = 500_000
-"""So many latencies are kept for the percentiles, evenly spread over all records."""
+"""The maximum number of latencies sampled for percentiles, spread evenly over all records."""
 
 _MB = 1024 * 1024
 
@@ -58,14 +58,14 @@ class ProducerStatistics:
         )
 
     def total(self, now_ms: int) -> str:
-        """Return the line about everything."""
+        """Return the final summary line."""
         per_s, mb_per_s = _rates(self._count, self._bytes, now_ms - self._start_ms)
         average = self._latency_sum / self._count if self._count else 0.0
-        half, most, nearly, tail = (_percentile(sorted(self._latencies), share) for share in (0.5, 0.95, 0.99, 0.999))
+        p50, p95, p99, p999 = (_percentile(sorted(self._latencies), share) for share in (0.5, 0.95, 0.99, 0.999))
         return (
             f"{self._count} records sent, {per_s:.1f} records/sec ({mb_per_s:.2f} MB/sec), "
             f"{average:.2f} ms avg latency, {self._latency_max:.2f} ms max latency, "
-            f"{half} ms 50th, {most} ms 95th, {nearly} ms 99th, {tail} ms 99.9th."
+            f"{p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th."
         )
 
 
@@ -91,7 +91,7 @@ class ConsumerStatistics:
         self._joining_round_ms += took_ms
 
     def progress(self, now_ms: int) -> str:
-        """Return the line about the time since the last one (`--show-detailed-stats`)."""
+        """Return the statistics since the previous call (`--show-detailed-stats`)."""
         elapsed_ms = now_ms - self._reported_ms
         count, size = self.count - self._reported_count, self._bytes - self._reported_bytes
         fetching_ms = elapsed_ms - self._joining_round_ms
@@ -106,7 +106,7 @@ class ConsumerStatistics:
         return line
 
     def total(self, now_ms: int) -> str:
-        """Return the line about everything."""
+        """Return the final summary line."""
         elapsed_ms = now_ms - self._start_ms
         fetching_ms = elapsed_ms - self._joining_ms
         per_s, mb_per_s = _rates(self.count, self._bytes, elapsed_ms)
@@ -118,7 +118,7 @@ class ConsumerStatistics:
 
 
 def date_formatter(pattern: str, zone: tzinfo | None) -> Callable[[int], str]:
-    """Return what shows milliseconds since 1970 as java.text.SimpleDateFormat does: y M d H m s S, and quoted text."""
+    """Return a formatter for epoch milliseconds. Supports SimpleDateFormat's y M d H m s S and quoted text."""
     runs: list[str] = []
     for character in pattern:
         if runs and runs[-1][0] == character:
@@ -145,7 +145,7 @@ def date_formatter(pattern: str, zone: tzinfo | None) -> Callable[[int], str]:
 
 
 def _rates(count: int, size_bytes: int, elapsed_ms: int) -> tuple[float, float]:
-    """Return records and megabytes a second; a time of nothing counts as a millisecond."""
+    """Return records/s and MB/s. The elapsed time counts as at least 1 ms."""
     elapsed_s = max(1, elapsed_ms) / 1000
     return count / elapsed_s, size_bytes / _MB / elapsed_s
 

@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 
 POLL_S = 0.1
 TIMEOUT_S = 2.0
-"""How long records may be under way at the end before the person is told what is waited for."""
+"""How long a flush may block before a waiting message is printed."""
 
 
 class RecordSender:
-    """Sends to one topic. Close it: what is under way is awaited there."""
+    """Sends records to one topic. Call `close` to flush the records in flight."""
 
     def __init__(self, producer: Producer, topic: str, interrupts: Interrupts, *, sync: bool, say: Say) -> None:
         self.failed = 0
@@ -35,12 +35,12 @@ class RecordSender:
         self._sync = sync
         self._say = say
         self._closing = threading.Event()
-        self._reports = threading.Thread(target=self._ask_for_reports, daemon=True)
+        self._reports = threading.Thread(target=self._poll_delivery_reports, daemon=True)
         if not sync:
             self._reports.start()
 
     def send(self, key: bytes | None, value: bytes | None, headers: Sequence[tuple[str, bytes | None]] = ()) -> None:
-        """Send a record; with `sync` wait until it is acknowledged, and with a full buffer until there is room."""
+        """Send a record. Blocks while the buffer is full, and with `sync` until the record is acknowledged."""
         from confluent_kafka import KafkaException
 
         with kafka_errors(f"Cannot send to topic {self._topic}"):
@@ -55,45 +55,45 @@ class RecordSender:
                 except KafkaException as error:
                     if error.args[0].name() != "MSG_SIZE_TOO_LARGE":
                         raise
-                    self._tell(key, value, "RECORD_TOO_LARGE: it is larger than max.request.size permits")
+                    self._report_failure(key, value, "RECORD_TOO_LARGE: it is larger than max.request.size permits")
                     break
         if self._sync:
-            self._wait()
+            self._flush()
 
     def give_up(self) -> None:
-        """Let every record that is under way fail, so that `close` need not wait."""
+        """Fail all records in flight, so that `close` does not block."""
         self._producer.purge()
 
     def close(self) -> None:
         """Wait until every record is delivered or has failed."""
-        self._wait()
+        self._flush()
         self._closing.set()
         if not self._sync:
             self._reports.join()
 
-    def _wait(self) -> None:
+    def _flush(self) -> None:
         began_s = time.monotonic()
-        is_told = False
+        is_reported = False
         while remaining := self._interrupts.call(self._producer.flush, POLL_S):
-            if not is_told and time.monotonic() - began_s > TIMEOUT_S:
-                is_told = True
+            if not is_reported and time.monotonic() - began_s > TIMEOUT_S:
+                is_reported = True
                 self._say(f"Waiting for {remaining} records to be acknowledged. Press Ctrl-C to give up.")
 
-    def _ask_for_reports(self) -> None:
+    def _poll_delivery_reports(self) -> None:
         while not self._closing.is_set():
             self._producer.poll(POLL_S)
 
     def _on_delivery(self, error: Any, message: Any) -> None:
         if error is not None:
-            self._tell_failure(message.key(), message.value(), error)
+            self._report_delivery_error(message.key(), message.value(), error)
 
-    def _tell_failure(self, key: bytes | None, value: bytes | None, error: Any) -> None:
+    def _report_delivery_error(self, key: bytes | None, value: bytes | None, error: Any) -> None:
         name = error.name()
         keyless = "; a compacted topic requires a key" if key is None and name == "INVALID_RECORD" else ""
-        self._tell(key, value, f"{name.lstrip('_')}: {error.str()}{keyless}")
+        self._report_failure(key, value, f"{name.lstrip('_')}: {error.str()}{keyless}")
 
-    def _tell(self, key: bytes | None, value: bytes | None, reason: str) -> None:
-        """Say that a record was not sent; the others still are."""
+    def _report_failure(self, key: bytes | None, value: bytes | None, reason: str) -> None:
+        """Report a failed record without stopping the others."""
         self.failed += 1
         self._say(
             f"Error when sending message to topic {self._topic} with key: {_size(key)}, value: {_size(value)} "

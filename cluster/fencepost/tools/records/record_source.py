@@ -21,19 +21,19 @@ LATEST = -1
 """The offsets that Kafka's protocol has for the two ends of a log."""
 
 POLL_S = 0.1
-"""How long Ctrl-C may have to wait."""
+"""Also the maximum delay before Ctrl-C takes effect."""
 
 METADATA_TIMEOUT_S = 2.0
 
 OFFSETS_ARE_STORED_HERE = {"enable.auto.offset.store": "false"}
-"""Properties of a consumer that `consume` is given."""
+"""Properties that `consume` requires of its consumer."""
 
 _TEMPORARY = ("_TRANSPORT", "_ALL_BROKERS_DOWN", "UNKNOWN_TOPIC_OR_PART", "LEADER_NOT_AVAILABLE", "_TIMED_OUT")
 
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """What is read: a topic or a pattern of topics, or one partition from an offset (or `EARLIEST`, `LATEST`)."""
+    """What to consume: a topic, a topic pattern, or one partition from an offset (or `EARLIEST`, `LATEST`)."""
 
     topic: str | None = None
     pattern: str | None = None
@@ -42,14 +42,14 @@ class Selection:
 
 
 def select(consumer: Consumer, selection: Selection, say: Say) -> None:
-    """Tell the consumer what to read. One partition is assigned without a group."""
+    """Subscribe the consumer, or assign it a single partition without joining a group."""
     from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, TopicPartition
 
     with kafka_errors("Cannot consume"):
         if selection.partition is not None:
             assert selection.topic is not None, "a partition belongs to a topic"
             partitions = _known_partitions(consumer, selection.topic)
-            if partitions and selection.partition not in partitions:  # the client library waits without a word
+            if partitions and selection.partition not in partitions:  # librdkafka would wait silently
                 say(f"Topic {selection.topic} has no partition {selection.partition}, only {partitions}; waiting.")
             start = {EARLIEST: OFFSET_BEGINNING, LATEST: OFFSET_END}.get(selection.offset, selection.offset)
             consumer.assign([TopicPartition(selection.topic, selection.partition, start)])
@@ -62,26 +62,25 @@ def select(consumer: Consumer, selection: Selection, say: Say) -> None:
 def consume(
     consumer: Consumer, max_messages: int, timeout_ms: int, say: Say, interrupts: Interrupts
 ) -> Iterator[ConsumedRecord]:
-    """Yield records until there were `max_messages` (-1: no end), or none came for `timeout_ms` (-1: wait for ever).
+    """Yield up to `max_messages` records, stopping after `timeout_ms` without one. -1 disables either limit.
 
-    A record counts as consumed when the next one is asked for: Ctrl-C may come before it is printed, and then the group
-    gets it again. The consumer must leave that to us (`OFFSETS_ARE_STORED_HERE`). Raises LabError for what waiting does
-    not heal.
+    A record's offset is stored only when the next record is requested, so the group receives it again if Ctrl-C arrives
+    before it is printed. This requires `OFFSETS_ARE_STORED_HERE`. Raises LabError for a non-retriable error.
     """
     count = 0
     last_s = time.monotonic()
-    told: set[str] = set()
+    reported: set[str] = set()
     while count < max_messages or max_messages < 0:
         message = interrupts.call(consumer.poll, POLL_S)
         if message is not None and message.error() is None:
             count += 1
             yield record_of(message)
-            _count_as_consumed(consumer, message)
+            _store_offset(consumer, message)
             last_s = time.monotonic()
         elif message is not None:
-            tell(message.error(), told, say)
+            tell(message.error(), reported, say)
         elif timeout_ms >= 0 and (time.monotonic() - last_s) * 1000 > timeout_ms:
-            if not told and not consumer.assignment():  # or it looks as if there were no records
+            if not reported and not consumer.assignment():  # otherwise the topic would look empty
                 say(
                     f"No partition was assigned within {timeout_ms} ms. A new group first waits for "
                     "members (group.initial.rebalance.delay.ms): raise --timeout-ms."
@@ -89,27 +88,27 @@ def consume(
             return
 
 
-def _count_as_consumed(consumer: Consumer, message: Any) -> None:
+def _store_offset(consumer: Consumer, message: Any) -> None:
     from confluent_kafka import KafkaException
 
     try:
         consumer.store_offsets(message)
     except KafkaException as error:
-        if error.args[0].name() != "_STATE":  # the partition is another member's by now, which gets the record again
+        if error.args[0].name() != "_STATE":  # the partition was revoked; its new owner gets the record again
             raise
 
 
 def _known_partitions(consumer: Consumer, topic: str) -> list[int]:
-    """Return the partitions; librdkafka looks for offsets half a second later when it has not heard who leads them."""
+    """Return a topic's partitions. Without this metadata, librdkafka delays its offset lookup by half a second."""
     from confluent_kafka import KafkaException
 
-    with suppress(KafkaException):  # that nobody answers yet is told while waiting for records
+    with suppress(KafkaException):  # the poll loop reports unreachable brokers
         return sorted(consumer.list_topics(topic, timeout=METADATA_TIMEOUT_S).topics[topic].partitions)
     return []
 
 
 def record_of(message: Any) -> ConsumedRecord:
-    """Return what a message of confluent-kafka holds."""
+    """Convert a confluent-kafka message."""
     timestamp_type, timestamp_ms = message.timestamp()
     return ConsumedRecord(
         message.partition(),
@@ -124,13 +123,13 @@ def record_of(message: Any) -> ConsumedRecord:
     )
 
 
-def tell(error: Any, told: set[str], say: Say) -> None:
-    """Say what may heal by itself, once; raise what does not."""
+def tell(error: Any, reported: set[str], say: Say) -> None:
+    """Report each retriable error once. Raises LabError for any other error."""
     name = error.name()
     if name == "_PARTITION_EOF":
         return
     if name not in _TEMPORARY and not error.retriable():
         raise failure(f"Cannot consume: {name.lstrip('_')}: {error.str()}", remedy_for(name))
-    if name not in told:
-        told.add(name)
+    if name not in reported:
+        reported.add(name)
         say(f"{name.lstrip('_')}: {error.str()}; waiting.")

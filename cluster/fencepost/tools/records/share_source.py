@@ -18,27 +18,27 @@ if TYPE_CHECKING:
 
 
 def consume_shared(
-    consumer: ShareConsumer, answer: AcknowledgeType, until: tuple[int, int], say: Say, interrupts: Interrupts
+    consumer: ShareConsumer, acknowledge_type: AcknowledgeType, until: tuple[int, int], say: Say, interrupts: Interrupts
 ) -> Iterator[ConsumedRecord]:
-    """Yield records `until` there were so many (-1: no end), or none came for so many ms (-1: wait for ever).
+    """Yield records until a limit in `until` is reached: (record count, idle timeout in ms), -1 for no limit.
 
-    A record counts as dealt with when the next one is asked for, and gets its answer then. Raises LabError.
+    A record is acknowledged when the next one is requested. Raises LabError.
     """
     max_messages, timeout_ms = until
     count = 0
     last_s = time.monotonic()
-    told: set[str] = set()
+    reported: set[str] = set()
     while True:
         with kafka_errors("Cannot consume"):
             messages = list(interrupts.call(consumer.poll, POLL_S))
         for message in messages:
             error = message.error()
             if error is not None:
-                tell(error, told, say)
+                tell(error, reported, say)
                 continue
             yield replace(record_of(message), delivery_count=message.delivery_count())
             with kafka_errors("Cannot acknowledge"):
-                consumer.acknowledge(message, answer)
+                consumer.acknowledge(message, acknowledge_type)
             count += 1
             last_s = time.monotonic()
             if count == max_messages:

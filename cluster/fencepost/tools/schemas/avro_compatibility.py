@@ -73,7 +73,7 @@ class _Avro:
                 yield Problem(f"{path}/{field['name']}", "only the reader has this field, and it has no default")
 
     def _resolved(self, schema: Any, names: Mapping[str, Any]) -> Any:
-        """Return a schema as a union's list or a dict; a name stands for what it names, a primitive for itself."""
+        """Resolve a schema to a list (a union) or a dict, looking up named types and wrapping primitives."""
         if isinstance(schema, str):
             return names.get(schema, {"type": schema})
         if isinstance(schema, dict) and isinstance(schema["type"], dict | list):

@@ -16,9 +16,9 @@ from fencepost.tools.schemas.avro_json import AvroJson, without_logical_types
 
 
 def parse_avro(text: str, imports: Mapping[str, str], *, as_stored: bool = False) -> tuple[Any, dict[str, Any]]:
-    """Return a schema with full names, and all named types. Raises what the library finds wrong.
+    """Return a schema with full names, and all named types. fastavro's errors propagate.
 
-    `as_stored`: dates and decimals are the numbers and bytes that records hold.
+    `as_stored` removes logical types, so that dates and decimals stay raw numbers and bytes.
     """
     import fastavro
 
@@ -75,7 +75,7 @@ def _self_contained(schema: Any, names: Mapping[str, Any], defined: set[str]) ->
 
 
 def _reason(error: Exception) -> str:
-    """Say what the library found wrong, without the whole schema that it shows."""
+    """Return fastavro's error message without the schema that it quotes."""
     unknown = getattr(error, "name", None)  # of an UnknownType, which may be a type's whole definition
     if unknown is not None:
         return f"there is no type {unknown.get('type') if isinstance(unknown, dict) else unknown!r}"
@@ -83,10 +83,10 @@ def _reason(error: Exception) -> str:
 
 
 class AvroSchema:
-    """One schema."""
+    """Encodes and decodes values with one Avro schema."""
 
     def __init__(self, text: str, imports: Mapping[str, str]) -> None:
-        """`imports`: schemas whose types this one names. Raises LabError (usage) when the text is no Avro schema."""
+        """`imports` has the referenced schemas. Raises LabError (usage) for an invalid schema."""
         import fastavro
         from fastavro.schema import SchemaParseException, UnknownType
 

@@ -22,19 +22,19 @@ class AvroJson:
         self._names = names
 
     def value(self, given: Any) -> Any:
-        """Return what a JSON value means, as fastavro writes it. Raises ValueError with the place of a misfit."""
+        """Convert a JSON value to fastavro's form. Raises ValueError with the path of a mismatch."""
         return self._value(given, self._schema, "value")
 
     def json(self, value: Any) -> Any:
-        """Return the JSON value of what fastavro read."""
+        """Convert a value from fastavro's form to JSON."""
         return self._json(value, self._schema)
 
     # --- from JSON ---------------------------------------------------------------------------------
 
-    def _value(self, given: Any, schema: Any, place: str) -> Any:
+    def _value(self, given: Any, schema: Any, path: str) -> Any:
         schema = self._defined(schema)
         if isinstance(schema, list):
-            return self._branch(given, schema, place)
+            return self._branch(given, schema, path)
         kind = _kind(schema)
         match kind:
             case "null" if given is None:
@@ -51,47 +51,47 @@ class AvroJson:
                 return given
             case "bytes" | "fixed" if isinstance(given, str) and (content := _bytes(given)) is not None:
                 if kind == "fixed" and len(content) != schema["size"]:
-                    raise ValueError(f"{place}: {schema['name']} has {schema['size']} bytes, not {len(content)}")
+                    raise ValueError(f"{path}: {schema['name']} has {schema['size']} bytes, not {len(content)}")
                 return content
             case "enum" if given in schema["symbols"]:
                 return given
             case "array" if isinstance(given, list):
-                return [self._value(one, schema["items"], f"{place}[{index}]") for index, one in enumerate(given)]
+                return [self._value(one, schema["items"], f"{path}[{index}]") for index, one in enumerate(given)]
             case "map" if isinstance(given, dict):
-                return {key: self._value(one, schema["values"], f"{place}.{key}") for key, one in given.items()}
+                return {key: self._value(one, schema["values"], f"{path}.{key}") for key, one in given.items()}
             case "record" | "error" if isinstance(given, dict):
-                return self._record(given, schema, place)
-        raise ValueError(f"{place}: {_shown(given)} is not a valid {_told(schema)}")
+                return self._record(given, schema, path)
+        raise ValueError(f"{path}: {_shown(given)} is not a valid {_type_description(schema)}")
 
-    def _record(self, given: Mapping[str, Any], schema: Mapping[str, Any], place: str) -> dict[str, Any]:
+    def _record(self, given: Mapping[str, Any], schema: Mapping[str, Any], path: str) -> dict[str, Any]:
         fields = {field["name"]: field for field in schema["fields"]}
-        for name in given:  # the library would pass over a misspelt field that has a default
+        for name in given:  # fastavro would ignore a misspelled field that has a default
             if name not in fields:
-                raise ValueError(f"{place}: {schema['name']} has no field {name}; it has {', '.join(fields)}")
+                raise ValueError(f"{path}: {schema['name']} has no field {name}; it has {', '.join(fields)}")
         for name, field in fields.items():
             if name not in given and "default" not in field:
-                raise ValueError(f"{place}: {schema['name']} needs the field {name}")
-        return {name: self._value(one, fields[name]["type"], f"{place}.{name}") for name, one in given.items()}
+                raise ValueError(f"{path}: {schema['name']} needs the field {name}")
+        return {name: self._value(one, fields[name]["type"], f"{path}.{name}") for name, one in given.items()}
 
-    def _branch(self, given: Any, union: list[Any], place: str) -> Any:
+    def _branch(self, given: Any, union: list[Any], path: str) -> Any:
         branches = {_branch_name(self._defined(branch)): branch for branch in union}
         if given is None:
             if "null" not in branches:
-                raise ValueError(f"{place}: null does not match any of {', '.join(branches)}")
+                raise ValueError(f"{path}: null does not match any of {', '.join(branches)}")
             return None
         if isinstance(given, dict) and len(given) == 1:
             ((name, held),) = given.items()
             full = [known for known in branches if name in (known, known.rpartition(".")[2])]
             if len(full) == 1 and full[0] != "null":
-                return full[0], self._value(held, branches[full[0]], place)
+                return full[0], self._value(held, branches[full[0]], path)
         reasons = []
         for name, branch in branches.items():
             if name != "null":
                 try:
-                    return name, self._value(given, branch, place)
+                    return name, self._value(given, branch, path)
                 except ValueError as error:
                     reasons.append(str(error))
-        raise ValueError("; ".join(reasons) or f"{place}: {_shown(given)} is not null")
+        raise ValueError("; ".join(reasons) or f"{path}: {_shown(given)} is not null")
 
     # --- to JSON -----------------------------------------------------------------------------------
 
@@ -136,11 +136,11 @@ _KINDS_OF: Mapping[type, tuple[str, ...]] = {
     list: ("array",),
     dict: ("map",),
 }
-"""The kinds of branch that a value without a name can come from, as fastavro reads them."""
+"""The Avro types that an untagged union value from fastavro can have, by its Python type."""
 
 
 def without_logical_types(schema: Any) -> Any:
-    """Return a schema whose dates and decimals are the numbers and bytes that records hold."""
+    """Remove logical types, so that dates and decimals stay raw numbers and bytes."""
     if isinstance(schema, list):
         return [without_logical_types(each) for each in schema]
     if isinstance(schema, dict):
@@ -158,14 +158,14 @@ def _branch_name(schema: Any) -> str:
 
 
 def _bytes(text: str) -> bytes | None:
-    """Avro writes bytes as characters with the same numbers."""
+    """Avro's JSON encoding represents each byte as the code point of the same value."""
     try:
         return text.encode("latin-1")
     except UnicodeEncodeError:
         return None
 
 
-def _told(schema: Any) -> str:
+def _type_description(schema: Any) -> str:
     kind = _kind(schema)
     if kind == "enum":
         return f"{schema['name']}, which is {', '.join(schema['symbols'])}"

@@ -11,10 +11,10 @@ from fencepost.tools.errors import usage
 
 
 class JsonSchema:
-    """Checks that values are JSON, and when there is a schema that they fit it."""
+    """Validates that values are JSON and, if there is a schema, that they match it."""
 
     def __init__(self, text: str | None, imports: Mapping[str, str]) -> None:
-        """`imports`: schemas by the names that $ref has for them. Raises LabError (usage) when it is no JSON Schema."""
+        """`imports` maps `$ref` names to schemas. Raises LabError (usage) for an invalid schema."""
         self.text = text or ""
         self._validator: Any = None
         if text is not None:
@@ -35,14 +35,14 @@ class JsonSchema:
             self._validator = kind(schema, registry=Registry().with_resources(known))
 
     def encode(self, text: str, *, framed: bool) -> bytes:
-        """Return the line as it is. Raises ValueError when it does not fit."""
+        """Return the line unchanged. Raises ValueError if it is invalid."""
         self._check(read_record(text))
         return text.encode()
 
     def decode(self, payload: bytes, *, framed: bool) -> str:
-        """Return the value on one line. Raises ValueError when it does not fit."""
+        """Return the value on one line. Raises ValueError if it is invalid."""
         text = payload.decode(json.detect_encoding(payload))
-        self._check(json.loads(text))  # whatever other clients write
+        self._check(json.loads(text))  # lenient, because other clients wrote it
         return on_one_line(text)
 
     def _check(self, value: object) -> None:

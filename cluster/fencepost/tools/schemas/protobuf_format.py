@@ -1,7 +1,7 @@
-"""Protobuf: binary in the record, its JSON mapping on the line; the schema is a .proto file.
+"""Protobuf serialization: binary in records, the JSON mapping on the console, and a .proto file as the schema.
 
-A schema holds several messages. Confluent's wire format says which one by its indexes, from the outermost in: their
-count and each of them as a zigzag varint; a single zero byte stands for the first message, which is nearly every case.
+A schema can define several messages. Confluent's wire format selects one with a path of indexes, outermost first: the
+count and then each index, as zigzag varints. A single zero byte is shorthand for the first message.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class ProtobufFile:
 
 
 class ProtobufSchema(ProtobufFile):
-    """A file, and the message in it that records hold."""
+    """A .proto file and the message type of the records."""
 
     def __init__(self, text: str, message: str | None, imports: Mapping[str, str]) -> None:
         """`message` defaults to the first one. Raises LabError (usage)."""
@@ -89,7 +89,7 @@ class ProtobufSchema(ProtobufFile):
         return write_indexes(indexes) + content
 
     def decode(self, payload: bytes, *, framed: bool) -> str:
-        """Turn Protobuf into JSON; when framed, the indexes say which message it is. Raises ValueError."""
+        """Convert Protobuf to JSON. If `framed`, leading indexes select the message type. Raises ValueError."""
         from google.protobuf.json_format import MessageToDict
         from google.protobuf.message import DecodeError
 
@@ -124,14 +124,14 @@ class ProtobufSchema(ProtobufFile):
 
 
 def write_indexes(indexes: list[int]) -> bytes:
-    """Return the indexes as the wire format has them."""
+    """Encode message indexes in Confluent's wire format."""
     if indexes == [0]:
         return b"\0"
     return b"".join(_varint(number << 1) for number in (len(indexes), *indexes))
 
 
 def read_indexes(payload: bytes) -> tuple[list[int], int]:
-    """Return the indexes, and where the message begins. Raises ValueError when the bytes end too early."""
+    """Return the message indexes and the position of the message. Raises ValueError if they are truncated."""
     position = 0
 
     def number() -> int:
@@ -251,12 +251,12 @@ def _compiled(text: str, name: str, known: Mapping[str, FileDescriptorProto]) ->
 
 
 def _run_compiler(arguments: list[str]) -> str | None:
-    """Return the first thing that the compiler finds wrong. It is C++, and writes past Python to standard error."""
+    """Run protoc and return its first error, or None. It is C++ code that writes directly to file descriptor 2."""
     from grpc_tools import protoc
 
-    with tempfile.TemporaryFile() as said:
+    with tempfile.TemporaryFile() as output:
         stderr = os.dup(2)
-        os.dup2(said.fileno(), 2)
+        os.dup2(output.fileno(), 2)
         try:
             code = protoc.main(arguments)
         finally:
@@ -264,7 +264,7 @@ def _run_compiler(arguments: list[str]) -> str | None:
             os.close(stderr)
         if code == 0:
             return None
-        said.seek(0)
-        reasons = said.read().decode(errors="replace")
+        output.seek(0)
+        reasons = output.read().decode(errors="replace")
     found = _REASON.search(reasons)
     return shown(reasons) if found is None else f"line {found[1]}, column {found[2]}: {found[3]}"

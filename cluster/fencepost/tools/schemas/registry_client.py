@@ -1,4 +1,4 @@
-"""The calls of Confluent's schema registry that the console tools make, over its REST API."""
+"""A client for the parts of Confluent's schema registry REST API that the console tools use."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ _CONTENT = "application/vnd.schemaregistry.v1+json"
 
 
 class SchemaRegistry:
-    """One registry, by its URL; a name and a password may stand in the URL."""
+    """A registry client. The URL may contain a user name and password."""
 
     def __init__(self, url: str) -> None:
-        """Raises LabError (usage) when it is no URL."""
+        """Raises LabError (usage) for an invalid URL."""
         parts = urllib.parse.urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname:
             raise usage(f"{url!r} is not a schema registry URL.", "Write http://host:port.")
@@ -49,9 +49,9 @@ class SchemaRegistry:
         return int(self._call("POST", path, _schema(kind, text, references))["id"])
 
     def find(self, schema_id: int, kind: str) -> tuple[str, dict[str, str]]:
-        """Return the text of a schema, and those that it refers to by name, each after what it needs itself.
+        """Return a schema's text and its references by name, in dependency order.
 
-        Raises LabError when there is none, or it is of another kind.
+        Raises LabError if the schema does not exist or has another type.
         """
         found = self._call("GET", f"/schemas/ids/{schema_id}", None)
         if found.get("schemaType", "AVRO") != kind:
@@ -73,8 +73,8 @@ class SchemaRegistry:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self._base + path, data, self._headers, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as reply:
-                return json.load(reply)
+            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
+                return json.load(response)
         except urllib.error.HTTPError as error:
             raise failure(
                 f"The schema registry rejected {method} {path}: {_reason(error)}",

@@ -37,7 +37,7 @@ class RegistryError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Reference:
-    """Another schema, under the name that a schema has for it."""
+    """A reference to another schema, with the name under which it is imported."""
 
     name: str
     subject: str
@@ -70,7 +70,7 @@ class Version:
 
 
 class SchemaStore:
-    """Everything, in memory; `to_json` and `from_json` are how it is kept."""
+    """The registry's in-memory state, persisted with `to_json` and `from_json`."""
 
     def __init__(self) -> None:
         self._schemas: dict[int, Schema] = {}
@@ -101,7 +101,7 @@ class SchemaStore:
         raise RegistryError(40403, f"Schema {guid} not found")
 
     def source(self, schema: Schema) -> Source:
-        """Return a schema's text with all that it refers to. Raises RegistryError when a part of that is not there."""
+        """Return a schema's text and its transitive references. Raises RegistryError if one is missing."""
         imports: dict[str, str] = {}
         for each in schema.references:
             found = self._schemas[self._referenced(each).schema_id]
@@ -173,7 +173,7 @@ class SchemaStore:
         raise RegistryError(40403, "Schema not found")
 
     def problems(self, subject: str, schema: Schema, number: str | None = None) -> list[str]:
-        """Return why a schema may not follow the subject's versions, or the one with this number, at its level."""
+        """Return a schema's incompatibilities with the subject's versions, or only `number`, at the subject's level."""
         level = self.level(subject) or self._level
         earlier = self._versions(subject, False)
         if number is not None:
@@ -199,11 +199,11 @@ class SchemaStore:
         return [str(problem) for problem in found]
 
     def delete_version(self, subject: str, number: str, *, permanent: bool) -> int:
-        """Hide a version, or when it is hidden take it out. Raises RegistryError."""
+        """Soft-delete a version, or permanently delete a soft-deleted one. Raises RegistryError."""
         version = self.version(subject, number, deleted=permanent or number not in _LATEST)
         if version.is_deleted and not permanent:
-            said = f"Subject '{subject}' Version {version.number} was soft deleted."
-            raise RegistryError(40406, f"{said}Set permanent=true to delete permanently")
+            message = f"Subject '{subject}' Version {version.number} was soft deleted."
+            raise RegistryError(40406, f"{message}Set permanent=true to delete permanently")
         if permanent and not version.is_deleted:
             raise RegistryError(
                 40407,
@@ -223,8 +223,8 @@ class SchemaStore:
         if not permanent:
             numbers = [version.number for version in self._versions(subject, False)]
             if not numbers:
-                said = f"Subject '{subject}' was soft deleted.Set permanent=true to delete permanently"
-                raise RegistryError(40404, said)
+                message = f"Subject '{subject}' was soft deleted.Set permanent=true to delete permanently"
+                raise RegistryError(40404, message)
         for number in numbers:
             self._reject_referred(subject, number)
         for number in numbers:
@@ -235,11 +235,11 @@ class SchemaStore:
         return numbers
 
     def level(self, subject: str | None) -> str | None:
-        """Return the compatibility level of a subject, None when it has none of its own; or the global one."""
+        """Return a subject's own compatibility level, if any, or the global level if `subject` is None."""
         return self._level if subject is None else self._levels.get(subject)
 
     def set_level(self, subject: str | None, level: str) -> None:
-        """Set it. Raises RegistryError."""
+        """Set the compatibility level of a subject, or the global one. Raises RegistryError."""
         if level.upper() not in LEVELS:
             raise RegistryError(42203, f"Invalid compatibility level. Valid values are {', '.join(LEVELS)}")
         if subject is None:
@@ -248,11 +248,11 @@ class SchemaStore:
             self._levels[subject] = level.upper()
 
     def normalizes(self, subject: str | None) -> bool:
-        """Return whether schemas are normalized even if a request does not say so."""
+        """Return whether schemas are normalized by default."""
         return self._normalize.get(subject or "", self._normalize.get("", False))
 
     def set_normalize(self, subject: str | None, normalize: bool) -> None:
-        """Set that for a subject, or globally."""
+        """Set the default for normalization, for a subject or globally."""
         self._normalize[subject or ""] = normalize
 
     def reset_config(self, subject: str | None) -> None:
@@ -264,7 +264,7 @@ class SchemaStore:
             self._levels.pop(subject, None)
 
     def to_json(self) -> dict[str, Any]:
-        """Return everything, as JSON can hold it."""
+        """Return the whole state in JSON-serializable form."""
         return {
             "schemas": [
                 [
@@ -288,7 +288,7 @@ class SchemaStore:
 
     @classmethod
     def from_json(cls, content: dict[str, Any]) -> SchemaStore:
-        """Return what `to_json` was made of. Raises KeyError, ValueError, TypeError for anything else."""
+        """Restore a store from `to_json`. Raises KeyError, ValueError or TypeError for invalid content."""
         store = cls()
         store.restore(content)
         return store

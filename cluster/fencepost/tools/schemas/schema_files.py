@@ -18,9 +18,9 @@ _PROTO_IMPORT = re.compile(r"""\bimport\s+(?:public\s+|weak\s+)?["']([^"']+)["']
 
 
 def read_schema(path: Path, format_name: str) -> tuple[str, dict[str, str]]:
-    """Return a schema's text, and those that it needs by the names that it has for them, each after what it needs.
+    """Return a schema's text and its imports by name, in dependency order. Raises LabError (usage).
 
-    A name without a file beside the schema is left out: it may be well known. Raises LabError (usage).
+    An import without a local file is skipped, because it may be a well-known type.
     """
     text = _read(path, format_name)
     found: dict[str, str] = {}
@@ -41,7 +41,7 @@ def _read(path: Path, format_name: str) -> str:
 def _collect(
     folder: Path, text: str, format_name: str, found: dict[str, str], seen: set[str], *, inside: str = ""
 ) -> None:
-    """Add what a text needs; it lies `inside` a folder of the folder, from where a `$ref` leads, but no import."""
+    """Collect a schema's imports. `inside` is its subfolder, which is the base of a `$ref` but not of an `import`."""
     for written in imported_names(text, format_name):
         name = posixpath.normpath(posixpath.join(inside, written)) if format_name == "json" else written
         if name in seen or not (folder / name).is_file():
@@ -62,7 +62,7 @@ def imported_names(text: str, format_name: str) -> list[str]:
 
 
 def _references(schema: Any) -> Iterator[str]:
-    """Yield the files that `$ref` names, without what it names inside them."""
+    """Yield the file name in each `$ref`, without the fragment."""
     if isinstance(schema, dict):
         reference = schema.get("$ref")
         if isinstance(reference, str) and (name := reference.partition("#")[0]):

@@ -27,10 +27,10 @@ class Schema(Protocol):
     """A schema and its format."""
 
     text: str
-    """As a registry keeps it."""
+    """The schema as stored in a registry."""
 
     def encode(self, text: str, *, framed: bool) -> bytes:
-        """Turn a line into bytes; `framed` when a schema id goes before them. Raises ValueError."""
+        """Encode a line. `framed` means that a schema ID will precede the result. Raises ValueError."""
         ...
 
     def decode(self, payload: bytes, *, framed: bool) -> str:
@@ -40,7 +40,7 @@ class Schema(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Serialization:
-    """What the command line says: the format, the schema's file, which message of it, and the registry's URL."""
+    """Serialization options: the format, schema file, Protobuf message name and registry URL."""
 
     format: str = "string"
     schema_file: Path | None = None
@@ -54,9 +54,9 @@ class Serialization:
 
 
 def make_encoder(chosen: Serialization, subject: str) -> Encoder:
-    """Return what turns lines into bytes; the schema is registered under `subject` when there is a registry.
+    """Return an encoder for input lines. With a registry, the schema is registered under `subject`.
 
-    Raises LabError, as the encoder does for a line that does not fit the schema.
+    Raises LabError. So does the encoder, for a line that does not match the schema.
     """
     chosen.check()
     if chosen.format == "string":
@@ -88,10 +88,10 @@ def _remedy(chosen: Serialization, text: str) -> str:
 
 
 def make_decoder(chosen: Serialization) -> Decoder | None:
-    """Return what turns bytes into text; None for strings, which are printed as they are.
+    """Return a decoder, or None for strings, which are printed unchanged.
 
-    With a registry, each record's schema is the one whose id it carries. Raises LabError (usage); the decoder raises
-    LabError for bytes that do not fit the schema.
+    With a registry, each record's schema is looked up by its schema ID. Raises LabError (usage). The decoder raises
+    LabError for bytes that do not match the schema.
     """
     chosen.check()
     if chosen.format == "string":
@@ -109,7 +109,7 @@ def make_decoder(chosen: Serialization) -> Decoder | None:
 
 
 class _RegistryDecoder:
-    """Decodes records that carry their schema's id; every schema is asked for once."""
+    """Decodes records that start with a schema ID, and caches the schemas."""
 
     def __init__(self, chosen: Serialization, registry: SchemaRegistry) -> None:
         self._chosen = chosen
@@ -140,9 +140,9 @@ def _decoded(schema: Schema, payload: bytes, name: str, *, framed: bool) -> byte
 
 
 def load_schema(name: str, text: str | None, message: str | None, imports: Mapping[str, str]) -> Schema:
-    """Return the schema of a format (but for strings), with its message if it is Protobuf. Raises LabError (usage).
+    """Parse a JSON, Avro or Protobuf schema. Raises LabError (usage).
 
-    `imports` has the texts of other schemas by the names that this one has for them, those that others need first.
+    `message` selects the Protobuf message type. `imports` has the referenced schemas by name, in dependency order.
     """
     if name == "json":
         from fencepost.tools.schemas.json_format import JsonSchema
