@@ -25,11 +25,11 @@
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_response_before_commit, instead: tests/mutants has similar bugs}
 - {tests: tests/protocol/records/test_record_pieces.py::test_truncated_or_corrupt, instead: tests/protocol/records/test_record_validation.py}
 - {tests: tests/cli/test_screen.py::test_lines_are_coloured, instead: the other tests of that file}
-- {tests: tests/cli/test_known_scenarios.py::test_a_copy_of_an_exercise, instead: tests/ui/test_exported_course.py}
+- {tests: tests/cli/test_known_scenarios.py::test_copied_exercise_omits_the_solution, instead: tests/ui/test_exported_course.py}
 - {tests: tests/server/broker/test_client_quotas.py::test_batch_larger_than, instead: the other tests of that file}
 - {tests: tests/server/raft/test_raft_schedules.py, keeps: '\[[0-9]\]', instead: ten seeds}
-- {tests: tests/cli/test_learn_command.py::test_an_exercise_is_set, instead: tests/scenario/course/test_exercises.py}
-- {tests: tests/cli/test_learn_command.py::test_whoever_cannot_be_asked, instead: the other tests of that file}
+- {tests: tests/cli/test_learn_command.py::test_exercise_is_shown_and_graded, instead: tests/scenario/course/test_exercises.py}
+- {tests: tests/cli/test_learn_command.py::test_invalid_non_interactive_input_is_a_usage_error_with_a_hint, instead: the other tests of that file}
 - {tests: tests/application/test_orders.py::test_an_hour_with_a_broker_down, instead: tests/testing/test_simulated_application.py}
 - {tests: tests/testing/test_simulated_application.py::test_a_seed_repeats_in_pytest, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/analysis/report/test_run_folder.py::test_the_report_of_three_thousand, instead: smaller runs in that file}
@@ -55,10 +55,10 @@
 - {tests: tests/server/broker/test_error_responses.py, named: [match_those_of_kafka], instead: the other tests of that file}
 - {tests: tests/server/broker/test_large_decisions.py, named: [expiry_spans], instead: the other tests of that file}
 - {tests: tests/server/broker/test_share_coordination.py, named: [timely_acknowledgement, wait_concurrently], instead: the other tests of that file}
-- {tests: tests/cli/test_known_scenarios.py, named: [the_list_says, runs_by_name, a_file_of_that_name, a_name_that_nothing_has], keeps: 'arguments0', instead: the other tests of that file}
-- {tests: tests/cli/test_learn_command.py, named: [the_list_has, a_file_of_ones_own, at_a_terminal], instead: one lesson with --answer}
-- {tests: tests/cli/test_command_line.py, named: [the_schema_and_the_catalogue, a_sign_that, a_reader_that], instead: tests/lab/faults/test_catalogue.py}
-- {tests: tests/cli/test_check_command.py, named: [an_option_speaks, what_is_no_history], instead: tests/analysis/checks/test_history_format.py}
+- {tests: tests/cli/test_known_scenarios.py, named: [list_shows_each_summary, runs_by_name, local_file_takes_precedence, unknown_scenario_name_is_rejected], keeps: 'arguments0', instead: the other tests of that file}
+- {tests: tests/cli/test_learn_command.py, named: [list_shows_every_lesson, user_file_can_be_a_lesson, terminal_session], instead: one lesson with --answer}
+- {tests: tests/cli/test_command_line.py, named: [schema_covers_every_fault, unencodable_characters_are_escaped, closed_output_pipe], instead: tests/lab/faults/test_catalogue.py}
+- {tests: tests/cli/test_check_command.py, named: [options_supply_settings, invalid_history_is_rejected], instead: tests/analysis/checks/test_history_format.py}
 - {tests: tests/lab/faults/test_faults_in_simulation.py, named: [a_damaged_log, takes_no_writes, a_wrong_clock, controllers_that_are_wiped], keeps: '\[cut|options0', instead: one case of each fault}
 - {tests: tests/analysis/checks/test_generated_runs.py, named: [seeds_that_exposed], instead: the sample of generated runs}
 - {tests: tests/analysis/report/test_report_in_browser.py, instead: tests/analysis/report/test_run_folder.py}
@@ -78,7 +78,7 @@
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_die, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_stale_coordinator, instead: the other test of that file}
 - {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_only], instead: the other tests of that file}
-- {tests: tests/cli/test_known_scenarios.py::test_a_copy_is_a_scenario, instead: tests/cli/test_command_line.py}
+- {tests: tests/cli/test_known_scenarios.py::test_copied_scenario_is_renamed_and_valid, instead: tests/cli/test_command_line.py}
 - {tests: tests/runtime/sim/test_simulated_time.py::test_a_livelock, instead: the other tests of that file}
 
 # --- live clusters --------------------------------------------------------------------------------------------------------
@@ -97,7 +97,7 @@
 - {tests: tests/cli/test_stop_and_start_again.py, instead: tests/server/storage/test_log_recovery.py}
 - {tests: tests/cli/test_kept_clusters.py, instead: tests/cli/test_purging.py}
 - {tests: tests/cli/test_detaching.py, instead: every live test detaches a cluster}
-- {tests: tests/cli/test_command_line.py::test_a_users_error, keeps: nonsense, instead: some mistakes}
+- {tests: tests/cli/test_command_line.py::test_user_error_has_cause_remedy_and_exit_code, keeps: nonsense, instead: some mistakes}
 - {tests: tests/cli/test_bad_starts.py, keeps: taken_port, instead: one reason that a cluster cannot start}
 - {tests: tests/clients/test_java, instead: librdkafka and aiokafka}
 - {tests: tests/clients/test_transactions.py, instead: tests/server/transactions}
@@ -118,20 +118,20 @@
 - {tests: tests/tools/test_console_tools_live.py::test_performance_and_dump, instead: tests/tools checks their output}
 - {tests: tests/runtime/live/test_watched_trace.py::test_watching_running_cluster, instead: the other test of that file}
 - {tests: tests/tools/test_console_tools_live.py, named: [ctrl_c, an_error_has_a_remedy], keeps: 'words0', instead: the other tests of that file}
-- {tests: tests/clients/test_transactions_tool.py, keeps: 'shut_out', instead: one command}
-- {tests: tests/clients/test_codecs_and_positions.py, named: [in_a_codec, every_kind_of_ack, nulls_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}
-- {tests: tests/clients/test_tls_clients.py, named: [java_reads, no_mapping_rule, to_plain_text], instead: the other tests of that file}
+- {tests: tests/clients/test_transactions_tool.py, keeps: 'force_terminate_fences_the_producer', instead: one command}
+- {tests: tests/clients/test_codecs_and_positions.py, named: [each_codec_is_replicated_unchanged, every_acks_setting, nulls_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}
+- {tests: tests/clients/test_tls_clients.py, named: [java_reads, no_mapping_rule, tls_client_on_plaintext_listener], instead: the other tests of that file}
 - {tests: tests/clients/test_injected_errors.py, instead: tests/server/broker/test_error_responses.py}
-- {tests: tests/clients/test_admin_clients.py, named: [created_grown, written_to_comes], keeps: 'confluent', instead: one client}
+- {tests: tests/clients/test_admin_clients.py, named: [created_grown, produce_auto_creates_the_topic], keeps: 'confluent', instead: one client}
 - {tests: tests/clients/test_acls_tool.py, named: [added_listed], instead: tests/server/broker/test_acls.py}
 - {tests: tests/clients/test_raw_connections.py, instead: tests/server/broker/test_connection.py}
 - {tests: tests/clients/test_internal_topic_formats.py, named: [an_earlier_release_continues], instead: tests/server/storage/test_released_data.py}
-- {tests: tests/cli/test_one_node.py, named: [a_node_advertises, share_a_folder], keeps: 'SIGTERM', instead: one node and one signal}
-- {tests: tests/cli/test_purging.py, named: [a_cluster_that_is_down], instead: the other tests of that file}
+- {tests: tests/cli/test_one_node.py, named: [node_advertises_its_host, share_a_security_dir], keeps: 'SIGTERM', instead: one node and one signal}
+- {tests: tests/cli/test_purging.py, named: [purged_by_name], instead: the other tests of that file}
 - {tests: tests/cli/test_several_listeners.py, named: [clients_of_each_listener], instead: tests/server/broker/test_listeners.py}
 - {tests: tests/cli/test_command_line.py, named: [a_taken_port], instead: tests/cli/test_bad_starts.py}
 - {tests: tests/runtime/live/test_live_processes.py, named: [outlives_a_killed_parent], instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced], instead: the other tests of that file}
 - {tests: tests/scenario/importer/test_import_command.py, named: [a_running_cluster], instead: imports from files}
-- {tests: tests/cli/test_live_cluster.py::test_a_killed_leader_loses_nothing, instead: tests/testing/test_cluster_in_python.py}
-- {tests: tests/cli/test_several_listeners.py::test_clients_find_brokers, instead: tests/server/broker/test_listeners.py}
+- {tests: tests/cli/test_live_cluster.py::test_killed_leader_loses_nothing_and_rejoins_the_isr, instead: tests/testing/test_cluster_in_python.py}
+- {tests: tests/cli/test_several_listeners.py::test_advertised_address_defaults_to_the_listener_host, instead: tests/server/broker/test_listeners.py}

@@ -1,4 +1,4 @@
-"""Commands as a user types them, and clients against the cluster that they started."""
+"""Helpers that run CLI commands in a subprocess, and clients for the cluster that they start."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def read_all(shell: Shell, topic: str, count: int) -> list[str]:
 
 
 def lose_nothing_while_leaders_are_broken(shell: Shell, topic: str, verbs: Sequence[str]) -> None:
-    """Break the leader in one way after the other; the next one takes records, and in the end all are there once."""
+    """Apply each fault to the leader and produce to its successor. Then check that every record is stored once."""
     written: list[str] = []
     for verb in verbs:
         leader = shell.partition(topic)["leader"]

@@ -1,4 +1,4 @@
-"""A start that cannot succeed says why and what to do, and leaves nothing behind."""
+"""A failed `fencepost up` reports a cause and a remedy, and leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.live
 ATTACHED_OR_NOT = pytest.mark.parametrize("detach", [(), ("-d",)], ids=["attached", "detached"])
 
 
-def refused(shell: Shell, *arguments: str, exit_code: int = 4) -> str:
+def failed_start(shell: Shell, *arguments: str, exit_code: int = 4) -> str:
     run = shell.run("up", "-n", "1", "--combined", *arguments)
     assert run.returncode == exit_code, run.stderr
     assert run.stdout == ""
@@ -28,67 +28,67 @@ def refused(shell: Shell, *arguments: str, exit_code: int = 4) -> str:
 
 
 @ATTACHED_OR_NOT
-def test_a_taken_port(tmp_path: Path, detach: tuple[str, ...]) -> None:
+def test_taken_port_is_reported(tmp_path: Path, detach: tuple[str, ...]) -> None:
     with socket.socket() as other:
         other.bind(("127.0.0.1", 0))
         other.listen()
         port = other.getsockname()[1]
-        said = refused(Shell(tmp_path), "--port", str(port), *detach)
-    assert said == f"b1 cannot listen on 127.0.0.1:{port}: the address is in use."
+        cause = failed_start(Shell(tmp_path), "--port", str(port), *detach)
+    assert cause == f"b1 cannot listen on 127.0.0.1:{port}: the address is in use."
     assert list(tmp_path.iterdir()) == []
 
 
 @ATTACHED_OR_NOT
 @pytest.mark.parametrize("port", ["-5", "65536"])
-def test_a_port_that_cannot_be(tmp_path: Path, port: str, detach: tuple[str, ...]) -> None:
-    said = refused(Shell(tmp_path), "--port", port, *detach, exit_code=2)
-    assert said == f"Ports go from 1 to 65535: 1 of them cannot begin at {port}."
+def test_out_of_range_port_is_a_usage_error(tmp_path: Path, port: str, detach: tuple[str, ...]) -> None:
+    cause = failed_start(Shell(tmp_path), "--port", port, *detach, exit_code=2)
+    assert cause == f"Ports go from 1 to 65535: 1 of them cannot begin at {port}."
     assert list(tmp_path.iterdir()) == []
 
 
 @ATTACHED_OR_NOT
-def test_a_directory_with_something_else_in_it(tmp_path: Path, detach: tuple[str, ...]) -> None:
+def test_data_directory_with_unrelated_files_is_rejected(tmp_path: Path, detach: tuple[str, ...]) -> None:
     letters = tmp_path / "letters"
     letters.mkdir()
     (letters / "dear.txt").write_text("x")
-    said = refused(Shell(tmp_path / "home"), "--port", "0", "--data-dir", str(letters), *detach)
-    assert said == f"{letters} is not empty and holds no Fencepost cluster: dear.txt."
+    cause = failed_start(Shell(tmp_path / "home"), "--port", "0", "--data-dir", str(letters), *detach)
+    assert cause == f"{letters} is not empty and holds no Fencepost cluster: dear.txt."
     assert [entry.name for entry in letters.iterdir()] == ["dear.txt"]
     assert list((tmp_path / "home").iterdir()) == []
 
 
-def test_the_data_of_another_cluster_that_is_down(tmp_path: Path) -> None:
-    """Also one of the same shape: two names for one cluster would each purge what the other knows."""
+def test_data_of_another_stopped_cluster_is_rejected(tmp_path: Path) -> None:
+    """Even with the same topology: purging either cluster would delete the other's data."""
     data = tmp_path / "data"
     DataDirectory(data, numbered_cluster(1, 1, combined=True), "first").close()
     shell = Shell(tmp_path / "home")
-    said = refused(shell, "--port", "0", "--data-dir", str(data), "--name", "second")
-    assert said == f"{data} holds the data of another cluster, first."
+    cause = failed_start(shell, "--port", "0", "--data-dir", str(data), "--name", "second")
+    assert cause == f"{data} holds the data of another cluster, first."
     assert list((tmp_path / "home").iterdir()) == []
 
 
 @ATTACHED_OR_NOT
 @pytest.mark.parametrize("what", ["data", "home"])
-def test_a_directory_that_cannot_be_written(tmp_path: Path, what: str, detach: tuple[str, ...]) -> None:
-    """A file in its place, because whoever runs this may be allowed to write everywhere."""
+def test_unwritable_directory_is_reported(tmp_path: Path, what: str, detach: tuple[str, ...]) -> None:
+    """The parent is a file, because permissions would not stop root."""
     (tmp_path / "file").write_text("")
     where = tmp_path / "file" / "within"
     if what == "data":
-        said = refused(Shell(tmp_path / "home"), "--port", "0", "--data-dir", str(where), *detach)
-        assert said == f"{where} cannot be used as a data directory: Not a directory."
+        cause = failed_start(Shell(tmp_path / "home"), "--port", "0", "--data-dir", str(where), *detach)
+        assert cause == f"{where} cannot be used as a data directory: Not a directory."
     else:
-        said = refused(Shell(where), "--port", "0", *detach)
-        assert said == f"{where / 'default'} cannot be created: Not a directory."
+        cause = failed_start(Shell(where), "--port", "0", *detach)
+        assert cause == f"{where / 'default'} cannot be created: Not a directory."
 
 
 @pytest.mark.parametrize("topic", ["a b:1:1", "..", "x" * 250, "or/ders"])
-def test_a_topic_that_kafka_would_not_have(tmp_path: Path, topic: str) -> None:
-    assert "Topic name is invalid" in refused(Shell(tmp_path), "--port", "0", "--topic", topic, exit_code=2)
+def test_invalid_topic_name_is_a_usage_error(tmp_path: Path, topic: str) -> None:
+    assert "Topic name is invalid" in failed_start(Shell(tmp_path), "--port", "0", "--topic", topic, exit_code=2)
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no full device")
-def test_a_full_disk(tmp_path: Path) -> None:
+def test_full_disk_is_reported(tmp_path: Path) -> None:
     """A node's first file cannot be written."""
     data = tmp_path / "data"
     shell = Shell(tmp_path / "home")
@@ -97,5 +97,5 @@ def test_a_full_disk(tmp_path: Path) -> None:
     shutil.rmtree(data / "b1")
     (data / "b1").mkdir()
     (data / "b1" / "meta.properties.tmp").symlink_to("/dev/full")
-    said = refused(shell, "--port", "0", "--data-dir", str(data))
-    assert "No space left on device: free some space, or choose another --data-dir" in said
+    cause = failed_start(shell, "--port", "0", "--data-dir", str(data))
+    assert "No space left on device: free some space, or choose another --data-dir" in cause

@@ -1,4 +1,4 @@
-"""`fencepost check` says what is wrong with a history, what of that is permitted, and what is no history at all."""
+"""`fencepost check` reports anomalies and whether they are permitted, and rejects invalid histories."""
 
 from __future__ import annotations
 
@@ -28,26 +28,26 @@ def written(shell: Shell, rows: list[Row]) -> str:
     return str(file)
 
 
-def test_a_sound_history_ends_with_zero(shell: Shell) -> None:
+def test_history_without_anomalies_exits_with_zero(shell: Shell) -> None:
     done = shell.run("check", written(shell, SOUND))
     assert done.returncode == 0, done.stderr
     assert "no anomaly" in done.stdout
 
 
-def test_a_file_that_an_editor_opened_with_a_byte_order_mark_is_read(shell: Shell) -> None:
+def test_byte_order_mark_is_accepted(shell: Shell) -> None:
     file = Path(written(shell, SOUND))
     file.write_text(file.read_text(), encoding="utf-8-sig")
     assert shell.run("check", str(file)).returncode == 0
 
 
-def test_a_loss_that_nothing_permits_ends_with_one(shell: Shell) -> None:
+def test_unpermitted_loss_exits_with_one(shell: Shell) -> None:
     done = shell.run("check", written(shell, LOST))
     assert done.returncode == 1, done.stderr
     assert re.search(r"unseen +1 +not permitted: .*a bug", done.stdout)
     assert "first: b was acknowledged to p1 at k-0@1 and is gone" in done.stdout
 
 
-def test_the_setting_in_the_history_permits_it(shell: Shell) -> None:
+def test_acks_1_in_the_history_permits_loss(shell: Shell) -> None:
     done = shell.run("check", written(shell, [ONE_ACK, *LOST]), "--json")
     assert done.returncode == 0, done.stderr
     (anomaly,) = json.loads(done.stdout)["anomalies"]
@@ -55,7 +55,7 @@ def test_the_setting_in_the_history_permits_it(shell: Shell) -> None:
     assert anomaly["sentence"].startswith("1 acknowledged record lost: permitted, acks=1")
 
 
-def test_an_option_speaks_where_the_history_is_silent(shell: Shell) -> None:
+def test_options_supply_settings_that_the_history_omits(shell: Shell) -> None:
     history = written(shell, LOST)
     assert shell.run("check", history, "--acks", "1").returncode == 0
     assert shell.run("check", history, "--acks", "all").returncode == 1
@@ -79,7 +79,7 @@ def test_a_history_without_a_final_reading_is_inconclusive(shell: Shell) -> None
         (None, "cannot be read"),
     ],
 )
-def test_what_is_no_history_is_refused_with_the_place(shell: Shell, text: str | bytes | None, problem: str) -> None:
+def test_invalid_history_is_rejected_with_its_location(shell: Shell, text: str | bytes | None, problem: str) -> None:
     file = shell.home / "history.jsonl"
     if text is not None:
         file.write_bytes(text.encode() if isinstance(text, str) else text)
@@ -89,14 +89,14 @@ def test_what_is_no_history_is_refused_with_the_place(shell: Shell, text: str | 
     assert "Traceback" not in done.stderr
 
 
-def test_the_documentation_shows_a_history_and_its_verdict_as_they_are(shell: Shell) -> None:
+def test_documented_example_matches_the_output(shell: Shell) -> None:
     page = (ROOT / "docs" / "history.md").read_text()
     shown = page.split("$ cat history.jsonl\n")[1].split("```")[0]
     history, verdict = shown.split("$ fencepost check history.jsonl\n")
     file = shell.home / "history.jsonl"
     file.write_text(history)
-    said = shell.run("check", str(file)).stdout.replace(str(file), "history.jsonl")
-    assert said == verdict
+    output = shell.run("check", str(file)).stdout.replace(str(file), "history.jsonl")
+    assert output == verdict
 
 
 def test_the_documentation_lists_every_anomaly_as_the_code_defines_it() -> None:

@@ -1,4 +1,4 @@
-"""The command line tells a user what is wrong and what to do, with the exit code that the design gives it."""
+"""Option parsing, help, error messages and exit codes of the command line."""
 
 from __future__ import annotations
 
@@ -31,17 +31,17 @@ def fencepost(home: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     ("text", "microseconds"),
     [("300ms", 300_000), ("1.5s", 1_500_000), ("2m", 120_000_000), ("500us", 500), ("1h", 3_600_000_000)],
 )
-def test_a_duration_has_a_unit(text: str, microseconds: int) -> None:
+def test_duration_units_are_parsed(text: str, microseconds: int) -> None:
     assert duration_us(text, "--for") == microseconds
 
 
 @pytest.mark.parametrize("text", ["300", "s", "-1s", "1 fortnight", ""])
-def test_a_duration_without_a_unit_is_refused(text: str) -> None:
+def test_invalid_duration_is_rejected(text: str) -> None:
     with pytest.raises(LabError, match="not a duration"):
         duration_us(text, "--for")
 
 
-def test_a_share_is_a_percentage_or_a_fraction() -> None:
+def test_rate_accepts_percentage_or_fraction() -> None:
     def share(text: str) -> float:
         return fault_request("drop", "b1 -> b2", {"rate": text})["settings"]["rate"]
 
@@ -51,7 +51,7 @@ def test_a_share_is_a_percentage_or_a_fraction() -> None:
             share(text)
 
 
-def test_new_writes_a_scenario_that_is_sound_and_never_over_another(tmp_path: Path) -> None:
+def test_new_writes_a_valid_scenario_and_never_overwrites(tmp_path: Path) -> None:
     wanted = tmp_path / "My outage.yaml"
     assert fencepost(tmp_path, "new", str(wanted)).returncode == 0
     assert "name: my-outage" in wanted.read_text()
@@ -62,7 +62,7 @@ def test_new_writes_a_scenario_that_is_sound_and_never_over_another(tmp_path: Pa
     assert "already exists" in again.stderr
 
 
-def test_the_schema_and_the_catalogue_are_data(tmp_path: Path) -> None:
+def test_schema_covers_every_fault_in_the_catalogue(tmp_path: Path) -> None:
     schema = json.loads(fencepost(tmp_path, "schema").stdout)
     catalogue = json.loads(fencepost(tmp_path, "faults", "--catalogue", "--json").stdout)
     step = schema["$defs"]["Step"]["properties"]
@@ -71,7 +71,7 @@ def test_the_schema_and_the_catalogue_are_data(tmp_path: Path) -> None:
     assert "torn-write" in fencepost(tmp_path, "faults", "--catalogue").stdout
 
 
-def test_help_lists_every_command_that_has_a_file_in_a_whole_sentence(tmp_path: Path) -> None:
+def test_help_lists_every_command_without_truncation(tmp_path: Path) -> None:
     files = (ROOT / "cluster" / "fencepost" / "cli").rglob("*.py")
     commands = {path.stem.rstrip("_").replace("_", "-") for path in files if "def register(" in path.read_text()}
     shown = fencepost(tmp_path, "--help").stdout
@@ -85,13 +85,13 @@ def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
     assert re.findall(r"<[a-z][^>]*>", shown) == []
 
 
-def test_a_sign_that_the_output_lacks_is_spelled_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
     shown = fencepost(tmp_path, "learn", "1")
     assert shown.stdout.startswith("Lesson 1 \\xb7 Replication") and "Traceback" not in shown.stderr
 
 
-def test_a_reader_that_has_seen_enough_is_no_failure(tmp_path: Path) -> None:
+def test_closed_output_pipe_is_not_an_error(tmp_path: Path) -> None:
     reader, writer = os.pipe()
     os.close(reader)
     environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path), "PYTHONPATH": str(ROOT / "cluster")}
@@ -106,7 +106,7 @@ def test_properties_may_hold_an_equals_sign_in_their_value() -> None:
         properties(["a"], "--config")
 
 
-def test_a_topic_is_written_with_colons() -> None:
+def test_topic_spec_is_parsed_from_colon_syntax() -> None:
     assert TopicSpec.parse("orders") == TopicSpec("orders", 1, 1)
     assert TopicSpec.parse("orders:6") == TopicSpec("orders", 6, 1)
     assert TopicSpec.parse("orders:6:3") == TopicSpec("orders", 6, 3)
@@ -115,7 +115,7 @@ def test_a_topic_is_written_with_colons() -> None:
             TopicSpec.parse(text)
 
 
-def test_ids_of_brokers_and_controllers_never_meet() -> None:
+def test_broker_and_controller_ids_do_not_overlap() -> None:
     spec = numbered_cluster(3, 3)
     assert dict(spec.node_ids) == {"b1": 1, "b2": 2, "b3": 3, "c1": 101, "c2": 102, "c3": 103}
     addresses = {name: NodeAddress("127.0.0.1", 1000 + number) for number, name in enumerate(spec.node_names)}
@@ -124,7 +124,7 @@ def test_ids_of_brokers_and_controllers_never_meet() -> None:
     assert [voter.node_id for voter in configs["b1"].voters] == [101, 102, 103]
 
 
-def test_in_combined_mode_the_first_brokers_vote() -> None:
+def test_first_brokers_are_voters_in_combined_mode() -> None:
     spec = numbered_cluster(5, 3, combined=True)
     addresses = {name: NodeAddress("127.0.0.1", 1000 + number) for number, name in enumerate(spec.node_names)}
     roles = {config.name: config.roles for config in layout(spec, addresses, "id")}
@@ -160,7 +160,7 @@ def test_in_combined_mode_the_first_brokers_vote() -> None:
     ],
     ids=lambda value: " ".join(value) if isinstance(value, list) else None,
 )
-def test_a_users_error_has_a_cause_a_remedy_and_an_exit_code(
+def test_user_error_has_cause_remedy_and_exit_code(
     tmp_path: Path, arguments: list[str], exit_code: int, said: str
 ) -> None:
     run = fencepost(tmp_path, *arguments)

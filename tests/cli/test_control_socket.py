@@ -1,4 +1,4 @@
-"""What a command says when the supervisor of a cluster cannot be asked, and what a supervisor makes of nonsense."""
+"""Errors for an unreachable supervisor, and the supervisor's handling of failed or malformed requests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fencepost.lab.supervisor.client import ask
 from fencepost.lab.supervisor.server import Supervisor, _request_in
 
 
-def cause_of_asking(home: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+def request_error(home: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     monkeypatch.setenv("FENCEPOST_HOME", str(home))
     with pytest.raises(LabError) as raised:
         ask("mine", "ps")
@@ -23,7 +23,7 @@ def cause_of_asking(home: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 def test_a_cluster_that_was_never_started_is_not_running(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert cause_of_asking(tmp_path, monkeypatch) == "No cluster called mine is running."
+    assert request_error(tmp_path, monkeypatch) == "No cluster called mine is running."
 
 
 def test_a_socket_that_a_killed_supervisor_left_means_not_running(
@@ -33,26 +33,26 @@ def test_a_socket_that_a_killed_supervisor_left_means_not_running(
     directory = cluster_home("mine")
     os.makedirs(directory, exist_ok=True)
     (directory / SOCKET_FILE).touch()
-    assert cause_of_asking(tmp_path, monkeypatch) == "No cluster called mine is running."
+    assert request_error(tmp_path, monkeypatch) == "No cluster called mine is running."
 
 
-def test_any_other_failure_is_told_as_what_it_is(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_other_socket_errors_are_reported_with_their_cause(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     not_a_directory = tmp_path / "home"
     not_a_directory.touch()
-    assert cause_of_asking(not_a_directory, monkeypatch) == "The supervisor of mine is unreachable: Not a directory."
+    assert request_error(not_a_directory, monkeypatch) == "The supervisor of mine is unreachable: Not a directory."
 
 
-def test_a_file_that_cannot_be_broken_is_an_answer() -> None:
-    async def refuse(_request: object) -> None:
+def test_os_error_in_a_command_becomes_an_error_response() -> None:
+    async def fail(_request: object) -> None:
         raise FileNotFoundError(errno.ENOENT, "No such file or directory", "/data/b1")
 
     supervisor = object.__new__(Supervisor)
-    supervisor.commands = {"break": refuse}
-    answer = asyncio.run(supervisor._respond({"command": "break"}))
-    assert answer["error"]["cause"] == "break: No such file or directory: /data/b1."
+    supervisor.commands = {"break": fail}
+    response = asyncio.run(supervisor._respond({"command": "break"}))
+    assert response["error"]["cause"] == "break: No such file or directory: /data/b1."
 
 
-def test_what_is_no_request_is_not_answered() -> None:
+def test_malformed_request_is_ignored() -> None:
     assert _request_in(b'{"command": "ps"}\n') == {"command": "ps"}
     assert _request_in(b"GET / HTTP/1.1\n") is None
     assert _request_in(b"[1]\n") is None

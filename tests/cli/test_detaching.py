@@ -23,7 +23,7 @@ ONE_NODE = ("--combined", "--port", "0", "--json")
 
 
 def processes_of(home: Path) -> list[int]:
-    """Return the processes that carry a home in their environment, which all of a cluster's do."""
+    """Return the processes whose FENCEPOST_HOME is `home`, which includes all of a cluster's processes."""
     wanted = f"FENCEPOST_HOME={home}".encode()
     found = []
     for entry in Path("/proc").iterdir():
@@ -35,7 +35,7 @@ def processes_of(home: Path) -> list[int]:
     return found
 
 
-def test_letters_written_together_detach_too(tmp_path: Path) -> None:
+def test_combined_short_options_detach(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     run = shell.run("up", "-dn1", *ONE_NODE)
     assert run.returncode == 0, run.stderr
@@ -46,7 +46,7 @@ def test_letters_written_together_detach_too(tmp_path: Path) -> None:
     eventually(lambda: processes_of(tmp_path) == [])
 
 
-def test_what_lies_in_the_current_directory_is_not_taken_for_a_module(tmp_path: Path) -> None:
+def test_current_directory_does_not_shadow_modules(tmp_path: Path) -> None:
     here = tmp_path / "here"
     for name in ("asyncio", "grpc", "cluster", "fencepost"):
         (here / name).mkdir(parents=True)
@@ -72,17 +72,17 @@ def test_an_interrupted_start_leaves_nothing_behind(tmp_path: Path, number: sign
     ) as up:
         eventually(lambda: len(processes_of(tmp_path)) >= processes, pause_s=0.005)
         os.killpg(up.pid, number)
-        said, complained = up.communicate(timeout=SOON_S)
-    if up.returncode == 0:  # it was quicker
-        assert json.loads(said)
+        stdout, stderr = up.communicate(timeout=SOON_S)
+    if up.returncode == 0:  # startup finished before the signal
+        assert json.loads(stdout)
         shell.run("down")
     else:
-        assert up.returncode in (130, -number), complained
-        assert (said, b"Traceback" in complained) == (b"", False), complained.decode()
+        assert up.returncode in (130, -number), stderr
+        assert (stdout, b"Traceback" in stderr) == (b"", False), stderr.decode()
     eventually(lambda: processes_of(tmp_path) == [])
 
 
-def test_a_killed_waiter_takes_the_start_with_it(tmp_path: Path) -> None:
+def test_killing_the_waiting_parent_aborts_startup(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     with subprocess.Popen(
         [*COMMAND, "up", "-d", "-n", "3", *ONE_NODE], env=shell.environment, stdout=subprocess.PIPE
@@ -94,9 +94,7 @@ def test_a_killed_waiter_takes_the_start_with_it(tmp_path: Path) -> None:
     eventually(lambda: processes_of(tmp_path) == [])
 
 
-def test_a_start_that_takes_its_time_has_its_name_already_and_can_be_stopped(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_starting_cluster_holds_its_name_and_can_be_stopped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
     one_node = numbered_cluster(1, 1, combined=True)
 

@@ -1,4 +1,4 @@
-"""A cluster that is down and has its data is not forgotten: `ps` says what starts it, and it has its old ports then."""
+"""`ps` lists a stopped cluster with its start command, and a restart reuses its ports."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from command_line import Shell, bootstrap, eventually
 pytestmark = pytest.mark.live
 
 
-def test_a_kept_cluster_is_listed_and_comes_back_on_its_ports(tmp_path: Path) -> None:
+def test_stopped_cluster_is_listed_and_restarts_on_the_same_ports(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     start = ["up", "-n", "1", "-c", "1", "--port", "0", "--topic", "orders", "-d"]
     assert shell.run(*start).returncode == 0

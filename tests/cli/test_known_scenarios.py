@@ -1,4 +1,4 @@
-"""Scenarios that come with Fencepost are known by name in any folder; so are its lessons, and its version."""
+"""Bundled scenarios and lessons are found by name from any directory. Also covers `--version`."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def fencepost(cwd: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(words, capture_output=True, text=True, check=False, cwd=cwd, env=HERE)
 
 
-def test_every_file_of_the_repository_is_known_by_the_name_that_it_gives_itself() -> None:
+def test_every_bundled_scenario_is_listed_under_its_own_name() -> None:
     known = known_scenarios()
     files = {path.resolve() for path in (ROOT / "scenarios").rglob("*.yaml")}
     service_files = {path for path in files if path.parent.name in ("suite", "example")}  # they need a program
@@ -34,15 +34,15 @@ def test_every_file_of_the_repository_is_known_by_the_name_that_it_gives_itself(
         assert scenario.summary, "the list says what it shows"
 
 
-def test_the_list_says_what_each_shows(tmp_path: Path) -> None:
-    told = fencepost(tmp_path, "scenarios")
-    assert told.returncode == 0, told.stderr
-    assert "acks-1-loses " in told.stdout and "With acks=1, an acknowledged record is lost" in told.stdout
+def test_list_shows_each_summary(tmp_path: Path) -> None:
+    listed = fencepost(tmp_path, "scenarios")
+    assert listed.returncode == 0, listed.stderr
+    assert "acks-1-loses " in listed.stdout and "With acks=1, an acknowledged record is lost" in listed.stdout
     rows = json.loads(fencepost(tmp_path, "scenarios", "--json").stdout)
     assert [row["lesson"] for row in rows if row["name"] == "acks-1-loses"] == [13]
 
 
-def test_a_scenario_runs_by_name_and_says_how_it_is_replayed(tmp_path: Path) -> None:
+def test_scenario_runs_by_name_and_prints_replay_command(tmp_path: Path) -> None:
     run = fencepost(tmp_path, "run", "standard-cluster", "--no-report", "--json")
     assert run.returncode == 0, run.stderr
     assert json.loads(run.stdout)["replay"] == "fencepost run standard-cluster --on sim --seed 1"
@@ -50,7 +50,7 @@ def test_a_scenario_runs_by_name_and_says_how_it_is_replayed(tmp_path: Path) -> 
     assert explored.returncode == 0, explored.stderr
 
 
-def test_a_file_of_that_name_is_meant_before_the_scenario(tmp_path: Path) -> None:
+def test_local_file_takes_precedence_over_bundled_scenario(tmp_path: Path) -> None:
     (tmp_path / "standard-cluster").write_text("not a scenario")
     assert "standard-cluster: a scenario is a mapping" in fencepost(tmp_path, "run", "standard-cluster").stderr
 
@@ -64,21 +64,21 @@ def test_a_file_of_that_name_is_meant_before_the_scenario(tmp_path: Path) -> Non
         (["new", "my.yaml", "--from", "acks-1-lose"], "did you mean acks-1-loses"),
     ],
 )
-def test_a_name_that_nothing_has_is_refused(tmp_path: Path, arguments: list[str], hint: str) -> None:
-    refused = fencepost(tmp_path, *arguments)
-    assert refused.returncode == 2
-    assert hint in refused.stderr
+def test_unknown_scenario_name_is_rejected(tmp_path: Path, arguments: list[str], hint: str) -> None:
+    rejected = fencepost(tmp_path, *arguments)
+    assert rejected.returncode == 2
+    assert hint in rejected.stderr
     assert not list(tmp_path.iterdir())
 
 
-def test_a_copy_is_a_scenario_of_its_own(tmp_path: Path) -> None:
+def test_copied_scenario_is_renamed_and_valid(tmp_path: Path) -> None:
     assert fencepost(tmp_path, "new", "my-outage.yaml", "--from", "acks-1-loses").returncode == 0
     copied = check_schema(read_document((tmp_path / "my-outage.yaml").read_text()))
     assert copied.name == "my-outage" and copied.lesson is not None
     assert fencepost(tmp_path, "validate", "my-outage.yaml").returncode == 0
 
 
-def test_a_copy_of_an_exercise_does_not_give_its_solution_away(tmp_path: Path) -> None:
+def test_copied_exercise_omits_the_solution(tmp_path: Path) -> None:
     for known in (one for one in known_scenarios() if one.is_exercise):
         assert fencepost(tmp_path, "new", f"{known.name}.yaml", "--from", known.name).returncode == 0
         whole = read_document(known.path.read_text())
@@ -86,5 +86,5 @@ def test_a_copy_of_an_exercise_does_not_give_its_solution_away(tmp_path: Path) -
         assert read_document((tmp_path / f"{known.name}.yaml").read_text()) == whole
 
 
-def test_the_version_is_the_package_s(tmp_path: Path) -> None:
+def test_version_matches_the_package(tmp_path: Path) -> None:
     assert fencepost(tmp_path, "--version").stdout == f"fencepost {__version__}\n"

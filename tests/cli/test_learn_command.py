@@ -1,4 +1,4 @@
-"""`fencepost learn` as a learner and as a script meet it."""
+"""`fencepost learn`, used interactively and from scripts."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from fencepost.scenario import check_schema, patch_in_words, read_document
 ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "scenarios" / "lessons").glob("*.yaml"))
 COMMAND = (sys.executable, "-c", "from fencepost.cli import main; main()", "learn")
-OUR_WORDS = re.compile(r"as.expected|different|violated|verdict|\bseeds?\b|invariant", re.IGNORECASE)
-"""How a run is held to what its scenario expects is no matter of a learner."""
+JARGON = re.compile(r"as.expected|different|violated|verdict|\bseeds?\b|invariant", re.IGNORECASE)
+"""Scenario-checking jargon, which learners should not see."""
 
 _LESSON_18 = check_schema(read_document(LESSONS[17].read_text())).lesson
 ANSWER_18 = "abc"[_LESSON_18.choices.index(_LESSON_18.answer)]
@@ -66,40 +66,40 @@ def learn(cwd: Path, *arguments: str, said: str = "") -> subprocess.CompletedPro
     return subprocess.run(words, input=said, capture_output=True, text=True, check=False, cwd=cwd, env=environment(cwd))
 
 
-def test_the_list_has_every_lesson_and_what_was_learned(tmp_path: Path) -> None:
+def test_list_shows_every_lesson_and_progress(tmp_path: Path) -> None:
     (tmp_path / "home").mkdir()
     (tmp_path / "home" / "learned.json").write_text('{"acks-1-loses": true, "isr-of-one": false}')
-    told = learn(tmp_path).stdout
+    output = learn(tmp_path).stdout
     for path in LESSONS:
         number, _, name = path.stem.partition("-")
-        assert f"{int(number):>3}  {name}" in told
-    assert " 13  acks-1-loses ✔\n" in told and " 14  isr-of-one ✖\n" in told and " e3  each-order-once\n" in told
+        assert f"{int(number):>3}  {name}" in output
+    assert " 13  acks-1-loses ✔\n" in output and " 14  isr-of-one ✖\n" in output and " e3  each-order-once\n" in output
 
 
-def test_a_prediction_is_graded_and_kept_and_the_variant_is_run(tmp_path: Path) -> None:
+def test_prediction_is_graded_and_saved_and_variant_runs(tmp_path: Path) -> None:
     right = learn(tmp_path, "18", "--answer", ANSWER_18, "--variant", "more-time", "--report", "kept")
     assert right.returncode == 0, right.stderr
     assert "✔ Correct: None, and it processes the same 20 again and again." in right.stdout
     assert re.search(r"\d s  The worker is five records into a batch", right.stdout)
     assert "→ all committed? no before, yes now." in right.stdout
     assert "Report: kept/report.html" in right.stdout
-    assert not OUR_WORDS.search(right.stdout + right.stderr)
+    assert not JARGON.search(right.stdout + right.stderr)
     assert (tmp_path / "kept" / "report.html").exists()
     assert json.loads((tmp_path / "home" / "learned.json").read_text()) == {"max-poll-eviction": True}
 
 
-def test_a_file_of_ones_own_is_a_lesson_too(tmp_path: Path) -> None:
+def test_user_file_can_be_a_lesson(tmp_path: Path) -> None:
     (tmp_path / "own-lesson.yaml").write_text(OWN)
     wrong = learn(tmp_path, "own-lesson.yaml", "--no-report", said="1\n")
     assert wrong.stdout.startswith("Lesson: own-lesson\n")
     assert wrong.returncode == 0, "a wrong guess is no failure"
     assert "✖ Not quite. The answer is: Something." in wrong.stdout
     assert "fencepost learn own-lesson.yaml --answer 1 --variant acks-all" in wrong.stdout
-    assert not OUR_WORDS.search(wrong.stdout + wrong.stderr)
+    assert not JARGON.search(wrong.stdout + wrong.stderr)
     assert not (tmp_path / "runs").exists()
 
 
-def test_whoever_cannot_be_asked_is_told_how_to_answer(tmp_path: Path) -> None:
+def test_invalid_non_interactive_input_is_a_usage_error_with_a_hint(tmp_path: Path) -> None:
     for arguments, said, hint in [
         (("13",), "", "--answer NUMBER"),
         (("13", "--answer", "z"), "", "'z' is not one of 1, 2, 3"),
@@ -110,14 +110,14 @@ def test_whoever_cannot_be_asked_is_told_how_to_answer(tmp_path: Path) -> None:
         (("13", "--answer", "a", "--variant", "acks-al"), "", "did you mean acks-all?"),
         (("13", "--report", "x", "--no-report"), "", "mutually exclusive"),
     ]:
-        asked = learn(tmp_path, *arguments, said=said)
-        assert asked.returncode == 2, (arguments, asked.stdout, asked.stderr)
-        assert hint in asked.stderr and "Traceback" not in asked.stderr
+        result = learn(tmp_path, *arguments, said=said)
+        assert result.returncode == 2, (arguments, result.stdout, result.stderr)
+        assert hint in result.stderr and "Traceback" not in result.stderr
         assert not (tmp_path / "runs").exists()
 
 
 def at_terminal(folder: Path, typed: bytes, *arguments: str) -> tuple[int, str]:
-    """Learn at a terminal of 80 by 24; return the exit code and all that was shown."""
+    """Run `learn` in an 80x24 terminal, and return its exit code and output."""
     ours, theirs = pty.openpty()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
     words = [*COMMAND, *arguments]
@@ -126,23 +126,23 @@ def at_terminal(folder: Path, typed: bytes, *arguments: str) -> tuple[int, str]:
     ) as run:
         os.close(theirs)
         os.write(ours, typed)
-        told = ""
+        output = ""
         try:
             while said := os.read(ours, 4096):
-                told += said.decode(errors="replace")
+                output += said.decode(errors="replace")
         except OSError:
-            pass  # the other side has closed it
+            pass  # the child closed the terminal
         os.close(ours)
-    return run.returncode, told
+    return run.returncode, output
 
 
-def test_at_a_terminal_numbers_are_enough(tmp_path: Path) -> None:
+def test_terminal_session_accepts_numbered_choices(tmp_path: Path) -> None:
     (tmp_path / "own-lesson.yaml").write_text(OWN)
-    # no such answer; the prediction; why; no such variant; the first; the end
-    code, told = at_terminal(tmp_path, b"7\n2\n\n9\n1\nq\n", "own-lesson.yaml", "--no-report")
-    assert code == 0, told
-    assert "'7' is not one of 1, 2." in told and "'9' is not one of the choices." in told
-    pages = told.split("\033[H\033[2J")
+    # Input: invalid answer, prediction, Enter, invalid variant, first variant, quit.
+    code, output = at_terminal(tmp_path, b"7\n2\n\n9\n1\nq\n", "own-lesson.yaml", "--no-report")
+    assert code == 0, output
+    assert "'7' is not one of 1, 2." in output and "'9' is not one of the choices." in output
+    pages = output.split("\033[H\033[2J")
     assert [page.splitlines()[0] for page in pages[2:]] == [
         "What happened",
         "✔ Correct: Something.",
@@ -151,14 +151,14 @@ def test_at_a_terminal_numbers_are_enough(tmp_path: Path) -> None:
     assert "→ durable? no before, yes now." in pages[-1]
 
 
-def test_at_a_terminal_a_slip_ends_nothing_and_q_ends_it_anywhere(tmp_path: Path) -> None:
-    code, told = at_terminal(tmp_path, b"99\ne1\n\nq\n")  # no such lesson; an exercise; what follows; no prediction
-    assert code == 0, told
-    assert "There is no lesson '99'" in told and "Exercise: keep-writing" in told
-    assert "Next lesson? Enter: 6, q: quit." in told, "a chapter ends with its exercise"
-    assert "Lesson 6 · Leader election" in told and "Simulating" not in told
-    code, told = at_terminal(tmp_path, b"\x04", "1")
-    assert code == 0 and "Your prediction" in told
+def test_terminal_session_survives_invalid_input_and_quits_on_q(tmp_path: Path) -> None:
+    code, output = at_terminal(tmp_path, b"99\ne1\n\nq\n")  # unknown lesson, exercise, next lesson, quit
+    assert code == 0, output
+    assert "There is no lesson '99'" in output and "Exercise: keep-writing" in output
+    assert "Next lesson? Enter: 6, q: quit." in output, "a chapter ends with its exercise"
+    assert "Lesson 6 · Leader election" in output and "Simulating" not in output
+    code, output = at_terminal(tmp_path, b"\x04", "1")
+    assert code == 0 and "Your prediction" in output
 
 
 @pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
@@ -181,10 +181,10 @@ def test_every_page_of_a_lesson_fits_on_a_small_screen(path: Path, monkeypatch: 
     ]
     for page in pages:
         assert max(map(len, page)) <= 80
-        assert len(page) < 24 and not OUR_WORDS.search("\n".join(page))
+        assert len(page) < 24 and not JARGON.search("\n".join(page))
 
 
-def test_an_exercise_is_set_and_graded(tmp_path: Path) -> None:
+def test_exercise_is_shown_and_graded(tmp_path: Path) -> None:
     (tmp_path / "task.yaml").write_text(EXERCISE)
     (tmp_path / "mine.yaml").write_text(EXERCISE.replace("acks: 1", "acks: all"))
     task = learn(tmp_path, "task.yaml")

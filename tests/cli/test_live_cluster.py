@@ -30,7 +30,7 @@ def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
     assert list(shell.home.iterdir()) == []
 
 
-def test_a_killed_leader_loses_nothing_and_comes_back_in_sync(shell: Shell) -> None:
+def test_killed_leader_loses_nothing_and_rejoins_the_isr(shell: Shell) -> None:
     first = [f"before-{number}" for number in range(50)]
     produce(shell, "orders", first)
     before = shell.partition("orders")
@@ -51,7 +51,7 @@ def test_a_killed_leader_loses_nothing_and_comes_back_in_sync(shell: Shell) -> N
     assert shell.ask("faults") == []
 
 
-def test_a_broker_that_is_cut_off_leaves_the_isr_and_returns_when_it_is_healed(shell: Shell) -> None:
+def test_isolated_broker_leaves_the_isr_and_rejoins_when_healed(shell: Shell) -> None:
     victim = shell.partition("orders")["replicas"][0]["node"]
     shell.ask("break", "isolate", victim)
     eventually(lambda: victim not in shell.partition("orders")["isr"])
@@ -59,7 +59,7 @@ def test_a_broker_that_is_cut_off_leaves_the_isr_and_returns_when_it_is_healed(s
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
-def test_a_node_that_somebody_else_killed_is_not_passed_over(shell: Shell) -> None:
+def test_externally_killed_node_is_reported(shell: Shell) -> None:
     victim = shell.partition("orders")["leader"]
     os.kill(next(node["pid"] for node in shell.ask("ps")["nodes"] if node["name"] == victim), signal.SIGKILL)
     eventually(lambda: f"{victim} exited unexpectedly" in shell.run("heal").stderr)
@@ -68,7 +68,7 @@ def test_a_node_that_somebody_else_killed_is_not_passed_over(shell: Shell) -> No
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
-def test_a_fault_with_a_time_heals_by_itself(shell: Shell) -> None:
+def test_fault_with_duration_heals_automatically(shell: Shell) -> None:
     fault = shell.ask("break", "pause", "one(followers(orders-0))", "--for", "300ms")
     assert fault["until_ms"] - fault["since_ms"] == 300
     eventually(lambda: shell.ask("faults") == [])
@@ -76,7 +76,7 @@ def test_a_fault_with_a_time_heals_by_itself(shell: Shell) -> None:
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
-def test_a_cluster_of_which_nobody_is_left_does_not_deny_its_topics(shell: Shell) -> None:
+def test_topic_describe_reports_no_response_when_all_nodes_are_down(shell: Shell) -> None:
     shell.ask("break", "kill", "brokers")
     run = shell.run("topic", "describe", "orders")
     assert run.returncode != 0
@@ -86,18 +86,18 @@ def test_a_cluster_of_which_nobody_is_left_does_not_deny_its_topics(shell: Shell
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
-def test_topics_come_and_go(shell: Shell) -> None:
+def test_topic_is_created_listed_and_removed(shell: Shell) -> None:
     assert shell.ask("topic", "create", "events:2", "--config", "min.insync.replicas=1")["replication_factor"] == 3
-    refused = shell.run("topic", "create", "events:2")
-    assert refused.returncode == 2
-    assert "TOPIC_ALREADY_EXISTS" in refused.stderr
+    rejected = shell.run("topic", "create", "events:2")
+    assert rejected.returncode == 2
+    assert "TOPIC_ALREADY_EXISTS" in rejected.stderr
     assert "events" in [row["topic"] for row in shell.ask("topic", "ls")]
     shell.ask("topic", "rm", "events")
     eventually(lambda: "events" not in [row["topic"] for row in shell.ask("topic", "ls")])
 
 
-def test_what_cannot_be_broken_is_refused_with_a_reason(shell: Shell) -> None:
-    for arguments, said in (
+def test_invalid_command_is_rejected_with_a_reason(shell: Shell) -> None:
+    for arguments, message in (
         (("break", "kill", "leader(nothing-0)"), "unknown topic 'nothing'"),
         (("break", "kill", "b9"), "unknown selector 'b9'"),
         (("break", "start", "b1"), "b1 is running"),
@@ -107,16 +107,16 @@ def test_what_cannot_be_broken_is_refused_with_a_reason(shell: Shell) -> None:
     ):
         run = shell.run(*arguments)
         assert run.returncode in (2, 4), run.stderr
-        assert said in run.stderr
+        assert message in run.stderr
 
 
-def test_logs_name_their_node(shell: Shell) -> None:
+def test_log_lines_are_prefixed_with_the_node_name(shell: Shell) -> None:
     run = shell.run("logs")
     assert run.returncode == 0, run.stderr
     assert all(line[:3] in ("b1 ", "b2 ", "b3 ") for line in run.stdout.splitlines())
 
 
-def test_an_attached_cluster_stops_in_good_order_when_it_is_interrupted(tmp_path: Path) -> None:
+def test_attached_cluster_shuts_down_gracefully_on_sigint(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     command = [*COMMAND, "up", "-n", "1", "-c", "1", "--combined", "--port", "0", "--json"]
     with subprocess.Popen(

@@ -1,4 +1,4 @@
-"""`cluster.json` is lost, emptied or damaged: it is rebuilt from the nodes beside it, and no data go."""
+"""A missing, empty or corrupt `cluster.json` is rebuilt from the node directories without data loss."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def stored(path: Path, spec: ClusterSpec = SPEC) -> str:
 
 
 @pytest.mark.parametrize("content", [None, "", "{", "[]", "{}", '{"cluster_id": 3}'])
-def test_it_is_made_anew_with_the_id_that_the_nodes_know(tmp_path: Path, content: str | None) -> None:
+def test_cluster_file_is_rebuilt_with_the_nodes_cluster_id(tmp_path: Path, content: str | None) -> None:
     cluster_id = stored(tmp_path)
     file = tmp_path / "cluster.json"
     before = json.loads(file.read_text())
@@ -38,7 +38,7 @@ def test_it_is_made_anew_with_the_id_that_the_nodes_know(tmp_path: Path, content
     assert json.loads(file.read_text()) == before
 
 
-def test_a_node_whose_own_file_is_empty_does_not_matter(tmp_path: Path) -> None:
+def test_empty_meta_properties_of_one_node_is_ignored(tmp_path: Path) -> None:
     cluster_id = stored(tmp_path)
     (tmp_path / "cluster.json").unlink()
     (tmp_path / "b1" / "meta.properties").write_text("")
@@ -47,16 +47,16 @@ def test_a_node_whose_own_file_is_empty_does_not_matter(tmp_path: Path) -> None:
     assert again.cluster_id == cluster_id
 
 
-def test_other_nodes_than_there_were_are_refused_with_their_names(tmp_path: Path) -> None:
+def test_different_topology_is_rejected_with_the_stored_node_names(tmp_path: Path) -> None:
     stored(tmp_path)
     (tmp_path / "cluster.json").unlink()
-    with pytest.raises(LabError) as refusal:
+    with pytest.raises(LabError) as raised:
         DataDirectory(tmp_path, numbered_cluster(3, 1))
-    assert refusal.value.cause.endswith("holds other nodes than these: b1, b2, c1.")
-    assert "as many brokers and controllers as there were" in refusal.value.remedy
+    assert raised.value.cause.endswith("holds other nodes than these: b1, b2, c1.")
+    assert "as many brokers and controllers as there were" in raised.value.remedy
 
 
-def test_nodes_of_two_clusters_are_refused(tmp_path: Path) -> None:
+def test_nodes_of_two_clusters_are_rejected(tmp_path: Path) -> None:
     stored(tmp_path)
     (tmp_path / "cluster.json").unlink()
     (tmp_path / "b2" / "meta.properties").write_text("cluster.id=another\n")

@@ -14,7 +14,7 @@ from fencepost.lab.security.certificates import make_authority, make_keystore, r
 
 
 def shake_hands(folder: Path) -> None:
-    """Let a strict client and a server with the brokers' certificate talk, in memory. Raises SSLError."""
+    """Run an in-memory handshake between a strict client and the broker certificate. Raises SSLError."""
     client_context = ssl.create_default_context(cafile=folder / "ca.pem")
     client_context.verify_flags |= ssl.VERIFY_X509_STRICT
     server_context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -32,7 +32,7 @@ def shake_hands(folder: Path) -> None:
 
 
 def without_key_usage(folder: Path) -> None:
-    """Replace the authority's certificate by one as earlier releases made it."""
+    """Replace the CA certificate with one that lacks KeyUsage, as in earlier releases."""
     new = x509.load_pem_x509_certificate((folder / "ca.pem").read_bytes())
     key = load_pem_private_key((folder / "ca-key.pem").read_bytes(), None)
     builder = (
@@ -57,7 +57,7 @@ def test_a_strict_client_accepts_the_certificate_of_a_broker(tmp_path: Path) -> 
     shake_hands(tmp_path)
 
 
-def test_an_authority_of_an_earlier_release_is_renewed_and_what_it_signed_stays_valid(tmp_path: Path) -> None:
+def test_ca_of_an_earlier_release_is_renewed_and_its_certificates_stay_valid(tmp_path: Path) -> None:
     make_authority(tmp_path, ("client",))
     make_keystore(tmp_path / "broker.pem", ("localhost",))
     without_key_usage(tmp_path)

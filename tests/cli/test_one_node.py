@@ -1,4 +1,4 @@
-"""`fencepost node`, as a container runs it: one process, told what it is by its environment."""
+"""`fencepost node` as a container runs it: one process, configured by environment variables."""
 
 from __future__ import annotations
 
@@ -25,9 +25,7 @@ from fencepost.lab.targets.local.rpc import NodeCalls
 
 @pytest.mark.live
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT], ids=["SIGTERM", "Ctrl-C"])
-def test_a_node_advertises_what_clients_can_reach_and_stops_in_good_order(
-    tmp_path: Path, number: signal.Signals
-) -> None:
+def test_node_advertises_its_host_and_shuts_down_gracefully(tmp_path: Path, number: signal.Signals) -> None:
     address = assign_addresses(numbered_cluster(1, 1, combined=True), "127.0.0.1", 0)["b1"]
     settings = {
         "NODE_ID": "1",
@@ -57,16 +55,16 @@ def test_a_node_advertises_what_clients_can_reach_and_stops_in_good_order(
 
         eventually(lambda: advertised() == [("localhost", address.kafka_port)])
         node.send_signal(number)
-        _, said = node.communicate(timeout=SOON_S)
-    assert node.returncode == 0, said
-    assert [line for line in said.splitlines() if " INFO fencepost." not in line] == [], (
+        _, stderr = node.communicate(timeout=SOON_S)
+    assert node.returncode == 0, stderr
+    assert [line for line in stderr.splitlines() if " INFO fencepost." not in line] == [], (
         "gRPC complains of its settings"
     )
     assert (tmp_path / "data" / ".kafka_cleanshutdown").exists()
 
 
 @pytest.mark.live
-def test_nodes_that_share_a_folder_let_its_users_in_and_talk_tls(tmp_path: Path) -> None:
+def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> None:
     addresses = assign_addresses(numbered_cluster(1, 1), "127.0.0.1", 0)
     common = ["--cluster-id", "x", "--voters", f"101@127.0.0.1:{addresses['c1'].rpc_port}", "--host", "127.0.0.1"]
     common += ["--security", "both", "--security-dir", str(tmp_path / "shared"), "--profile", "fast"]
@@ -77,7 +75,7 @@ def test_nodes_that_share_a_folder_let_its_users_in_and_talk_tls(tmp_path: Path)
         ports = ["--rpc-port", str(addresses[name].rpc_port), "--port", str(addresses[name].kafka_port or 1)]
         return subprocess.Popen([*COMMAND, "node", *common, *own, *ports], env=environment, stderr=subprocess.DEVNULL)
 
-    async def who_answers(identity: str) -> list[str]:
+    async def responding_nodes(identity: str) -> list[str]:
         calls = NodeCalls(addresses, {"c1": NodeId(101), "b1": NodeId(1)}, identity)
         replies = await calls.describe_all(["c1", "b1"])
         await calls.close()
@@ -89,16 +87,16 @@ def test_nodes_that_share_a_folder_let_its_users_in_and_talk_tls(tmp_path: Path)
         def knows_user() -> bool:
             assert controller.poll() is None and broker.poll() is None
             try:
-                told = (tmp_path / "shared" / "librdkafka.properties").read_text().splitlines()
-                properties = dict(line.partition("=")[::2] for line in told)
+                lines = (tmp_path / "shared" / "librdkafka.properties").read_text().splitlines()
+                properties = dict(line.partition("=")[::2] for line in lines)
                 assert properties["security.protocol"] == "SASL_SSL"
                 return len(AdminClient({**bootstrap, **properties}).list_topics(timeout=1).brokers) == 1
             except (KafkaException, FileNotFoundError):  # they are starting
                 return False
 
         eventually(knows_user)
-        assert asyncio.run(who_answers(str(tmp_path / "shared" / "nodes.pem"))) == ["b1", "c1"]
-        assert asyncio.run(who_answers("")) == [], "nobody without the nodes' key hears anything"
+        assert asyncio.run(responding_nodes(str(tmp_path / "shared" / "nodes.pem"))) == ["b1", "c1"]
+        assert asyncio.run(responding_nodes("")) == [], "nobody without the nodes' key hears anything"
         broker.terminate()
         assert broker.wait(SOON_S) == 0
         controller.terminate()
@@ -119,7 +117,7 @@ def test_nodes_that_share_a_folder_let_its_users_in_and_talk_tls(tmp_path: Path)
         ("--profile", "slow"),
     ],
 )
-def test_a_setting_that_cannot_be_understood_is_a_usage_error(wrong: tuple[str, str]) -> None:
+def test_invalid_setting_is_a_usage_error(wrong: tuple[str, str]) -> None:
     settings = {"--node-id": "1", "--cluster-id": "x", "--voters": "101@h:1", "--host": "h"} | dict([wrong])
     assert command_line(["node", *(word for setting in settings.items() for word in setting)]) == 2
 
@@ -128,7 +126,7 @@ def test_controllers_may_be_named_in_any_order() -> None:
     assert _quorum("103@c3:1,101@c1:1", 101, True) == [(101, "c1", 1), (103, "c3", 1)]
 
 
-def test_every_setting_in_the_compose_file_is_one_of_the_command() -> None:
+def test_compose_file_uses_only_supported_settings() -> None:
     services = yaml.safe_load((ROOT / "docker-compose.yml").read_text())["services"]
     assert sorted(services) == ["b1", "b2", "b3", "c1", "c2", "c3"]
     assert len([each for each in services.values() if "build" in each]) == 1, (

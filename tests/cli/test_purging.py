@@ -1,4 +1,4 @@
-"""`fencepost down --purge` removes the data of a cluster, wherever it is, and never anybody else's."""
+"""`fencepost down --purge` removes a cluster's data, wherever it is, and nothing else."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fencepost.lab.targets.local.data_directory import DataDirectory, remove_dat
 
 
 @pytest.mark.live
-def test_a_cluster_that_is_down_is_known_by_its_name(tmp_path: Path) -> None:
+def test_stopped_cluster_is_purged_by_name(tmp_path: Path) -> None:
     shell, elsewhere = Shell(tmp_path / "home"), tmp_path / "elsewhere"
     started = shell.run("up", "-d", "-n", "1", "--combined", "--port", "0", "--data-dir", str(elsewhere))
     assert started.returncode == 0, started.stderr
@@ -38,32 +38,32 @@ def test_data_that_another_cluster_uses_is_left_alone(tmp_path: Path) -> None:
     remove_data(tmp_path / "data")
 
 
-def test_a_supervisor_that_is_about_to_let_go_is_waited_for(tmp_path: Path) -> None:
+def test_purge_waits_for_the_supervisor_to_release_the_directory(tmp_path: Path) -> None:
     used = DataDirectory(tmp_path / "data", numbered_cluster(1, 1, combined=True))
-    letting_go = threading.Timer(0.2, used.close)
-    letting_go.start()
+    release = threading.Timer(0.2, used.close)
+    release.start()
     remove_data(tmp_path / "data", timeout_s=30.0)
-    letting_go.join()
+    release.join()
     assert not (tmp_path / "data").exists()
 
 
 def test_data_that_belongs_to_another_cluster_by_now_is_left_alone(tmp_path: Path) -> None:
     DataDirectory(tmp_path / "data", numbered_cluster(1, 1, combined=True), "second").close()
-    with pytest.raises(LabError, match="now holds the data of another cluster, second") as refused:
+    with pytest.raises(LabError, match="now holds the data of another cluster, second") as raised:
         remove_data(tmp_path / "data", "first")
-    assert "down --purge --name second" in refused.value.remedy
+    assert "down --purge --name second" in raised.value.remedy
     remove_data(tmp_path / "data", "second")
     assert not (tmp_path / "data").exists()
 
 
-def test_what_is_no_cluster_is_left_alone(tmp_path: Path) -> None:
+def test_directory_without_a_cluster_is_left_alone(tmp_path: Path) -> None:
     (tmp_path / "letter").write_text("mine")
     with pytest.raises(LabError, match="no Fencepost cluster"):
         remove_data(tmp_path)
     assert (tmp_path / "letter").read_text() == "mine"
 
 
-def test_an_unrelated_cluster_json_does_not_make_a_folder_ours(tmp_path: Path) -> None:
+def test_unrelated_cluster_json_is_not_treated_as_a_cluster(tmp_path: Path) -> None:
     (tmp_path / "cluster.json").write_text('{"cluster_id": "production"}')
     with pytest.raises(LabError, match="no Fencepost cluster"):
         DataDirectory(tmp_path, numbered_cluster(1, 1))

@@ -1,4 +1,4 @@
-"""At a terminal a run says where it is, and its lines end between words; a pipe gets neither."""
+"""In a terminal, a run shows its progress and wraps lines between words. A pipe gets plain output."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ expect: [{id: durable, finally: no-lost-acks}]
 """
 
 
-def test_progress_tells_time_faults_and_acknowledgements() -> None:
+def test_progress_shows_time_faults_and_acknowledgements() -> None:
     progress = Progress(60_000_000)
     progress.on_event(Traced(1_000_000, "lab", PhaseBegan("faults")))
     progress.on_event(Traced(9_000_000, "lab", StepFired("crash", "kill", ("b1",))))
@@ -48,7 +48,7 @@ def test_lines_are_coloured_and_broken_between_words_at_a_terminal_only(tmp_path
         while part := os.read(ours, 65536):
             seen += part
     except OSError:
-        pass  # Linux says so that the other end is closed
+        pass  # how Linux reports that the other end is closed
     text = seen.decode()
     assert "acknowledged\r" in text or "acknowledged" in text.split("AS EXPECTED")[0]
     assert "\033[32m  ✔ 4 checks hold" in text
@@ -66,8 +66,8 @@ def test_a_long_replay_command_fits_the_terminal_and_can_be_pasted(monkeypatch) 
     assert pasted.splitlines() == words
 
 
-def test_words_of_other_tools_lead_to_ours() -> None:
+def test_command_names_of_other_tools_get_a_suggestion() -> None:
     command = [sys.executable, "-m", "fencepost", "stop"]
-    refused = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
-    assert refused.returncode == 2
-    assert "Did you mean 'down'?" in refused.stderr
+    rejected = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    assert rejected.returncode == 2
+    assert "Did you mean 'down'?" in rejected.stderr

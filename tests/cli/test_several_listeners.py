@@ -1,4 +1,4 @@
-"""Several listeners of a running cluster: clients of each are sent on to its own addresses."""
+"""With several listeners, clients receive the advertised addresses of the listener that they connect to."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from fencepost.lab.targets.node_layout import NodeAddress
 
 
 @pytest.mark.live
-def test_clients_of_each_listener_are_told_its_own_addresses(tmp_path: Path) -> None:
+def test_clients_of_each_listener_receive_its_advertised_addresses(tmp_path: Path) -> None:
     free = assign_addresses(numbered_cluster(2, 1), "127.0.0.1", 0)
     first, second = sorted((free["b1"].kafka_port, free["b2"].kafka_port))
     shell = Shell(tmp_path)
@@ -31,14 +31,14 @@ def test_clients_of_each_listener_are_told_its_own_addresses(tmp_path: Path) -> 
             client = AdminClient({"bootstrap.servers": f"127.0.0.1:{port}"})
             [broker] = client.list_topics(timeout=10).brokers.values()
             assert (broker.host, broker.port) == (host, port)
-        [answer] = client.describe_configs([ConfigResource(ResourceType.BROKER, "1")]).values()
-        assert answer.result()["listeners"].value == f"HOST://127.0.0.1:{first},NETWORK://0.0.0.0:{second}"
+        [future] = client.describe_configs([ConfigResource(ResourceType.BROKER, "1")]).values()
+        assert future.result()["listeners"].value == f"HOST://127.0.0.1:{first},NETWORK://0.0.0.0:{second}"
     finally:
         shell.run("down")
 
 
 @pytest.mark.live
-def test_clients_find_brokers_where_these_listen(tmp_path: Path) -> None:
+def test_advertised_address_defaults_to_the_listener_host(tmp_path: Path) -> None:
     port = assign_addresses(numbered_cluster(1, 1), "127.0.0.2", 0)["b1"].kafka_port
     shell = Shell(tmp_path)
     try:
@@ -56,18 +56,18 @@ def test_clients_find_brokers_where_these_listen(tmp_path: Path) -> None:
             "ssl.certificate.location": str(authority.with_name("client.pem")),
             "ssl.key.location": str(authority.with_name("client.pem")),
         }
-        [told] = AdminClient(client).list_topics(timeout=10).brokers.values()
-        assert (told.host, told.port) == ("127.0.0.2", port)
+        [advertised] = AdminClient(client).list_topics(timeout=10).brokers.values()
+        assert (advertised.host, advertised.port) == ("127.0.0.2", port)
     finally:
         shell.run("down")
 
 
-def test_addresses_are_written_as_clients_read_them() -> None:
+def test_ipv6_address_is_bracketed() -> None:
     assert NodeAddress("127.0.0.1", 1, 2).kafka == "127.0.0.1:2"
     assert NodeAddress("127.0.0.1", 1, 2, "::1").kafka == "[::1]:2"
 
 
-def test_files_tell_how_to_log_in_where_the_first_listener_lets_everybody_in(tmp_path: Path) -> None:
+def test_client_files_have_sasl_settings_when_first_listener_is_plaintext(tmp_path: Path) -> None:
     access = prepare_access(tmp_path / "security", ["PLAINTEXT", "SASL_PLAINTEXT"], users_file=None, given={})
     assert access.client_properties() == {}
     for file in ("librdkafka.properties", "client.properties"):
@@ -83,7 +83,9 @@ def test_files_tell_how_to_log_in_where_the_first_listener_lets_everybody_in(tmp
     ],
     ids=("listeners", "address", "advertised"),
 )
-def test_a_slip_is_told_before_anything_starts(tmp_path: Path, options: list[str], complaint: str, code: int) -> None:
+def test_invalid_listeners_are_rejected_before_startup(
+    tmp_path: Path, options: list[str], complaint: str, code: int
+) -> None:
     run = Shell(tmp_path).run("up", *options)
     assert run.returncode == code
     assert complaint in run.stderr

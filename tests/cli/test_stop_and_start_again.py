@@ -16,9 +16,7 @@ VALUES = [f"value-{number}" for number in range(100)]
 
 
 @pytest.mark.parametrize("combined", [("--combined",), ()], ids=["combined", "separate"])
-def test_a_cluster_that_was_stopped_is_back_within_a_session_and_has_lost_nothing(
-    tmp_path: Path, combined: tuple[str, ...]
-) -> None:
+def test_clean_restart_loses_nothing_and_needs_no_session_expiry(tmp_path: Path, combined: tuple[str, ...]) -> None:
     shell = Shell(tmp_path)
     up = ("up", "-d", *combined, "--port", "0", "--topic", "orders:1:3", "--config", SESSION)
     started = shell.run(*up)

@@ -36,7 +36,7 @@ class Admin(Protocol):
     def alter(self, bootstrap: str, topic: str, name: str, value: str) -> str: ...
 
     def configs(self, bootstrap: str, topic: str) -> Mapping[str, str]:
-        """The configs of a topic that are in force."""
+        """The topic's effective configs."""
 
     def partition_count(self, bootstrap: str, topic: str) -> int:
         """0 when there is no such topic."""
@@ -75,7 +75,7 @@ class ConfluentAdmin:
         return AdminClient({"bootstrap.servers": bootstrap})
 
     def _outcome(self, bootstrap: str, call: Callable[[AdminClient], Any]) -> str:
-        client = self._client(bootstrap)  # kept: a client that is forgotten answers nothing
+        client = self._client(bootstrap)  # keep a reference, or the future never completes
         try:
             call(client).result(TIMEOUT_S)
         except KafkaException as error:
@@ -99,20 +99,20 @@ class KafkaPythonAdmin:
 
     def alter(self, bootstrap: str, topic: str, name: str, value: str) -> str:
         resource = kafka.admin.ConfigResource(kafka.admin.ConfigResourceType.TOPIC, topic, {name: value})
-        found = self._ask(bootstrap, lambda client: client.alter_configs([resource]))
+        found = self._call(bootstrap, lambda client: client.alter_configs([resource]))
         failure = re.match(r"\[Error (\d+)\]", found["topic"][topic])  # or OK
         return ErrorCode(int(failure[1])).name if failure else "NONE"
 
     def configs(self, bootstrap: str, topic: str) -> Mapping[str, str]:
         resource = kafka.admin.ConfigResource(kafka.admin.ConfigResourceType.TOPIC, topic)
-        found = self._ask(bootstrap, lambda client: client.describe_configs([resource], config_filter="all"))
+        found = self._call(bootstrap, lambda client: client.describe_configs([resource], config_filter="all"))
         return {name: entry["value"] for name, entry in found["topic"][topic].items()}
 
     def partition_count(self, bootstrap: str, topic: str) -> int:
-        rows = self._ask(bootstrap, lambda client: client.describe_topics())
+        rows = self._call(bootstrap, lambda client: client.describe_topics())
         return next((len(row["partitions"]) for row in rows if row["name"] == topic), 0)
 
-    def _ask(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
+    def _call(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
         client = kafka.admin.KafkaAdminClient(bootstrap_servers=bootstrap)
         try:
             return call(client)
@@ -121,7 +121,7 @@ class KafkaPythonAdmin:
 
     def _outcome(self, bootstrap: str, call: Callable[[Any], Any]) -> str:
         try:
-            self._ask(bootstrap, call)
+            self._call(bootstrap, call)
         except kafka.errors.BrokerResponseError as error:
             return ErrorCode(error.errno).name
         return "NONE"
@@ -145,14 +145,14 @@ class AiokafkaAdmin:
         resource = aiokafka.admin.config_resource.ConfigResource(
             aiokafka.admin.config_resource.ConfigResourceType.TOPIC, topic
         )
-        (reply,) = self._ask(bootstrap, lambda client: client.describe_configs([resource]))
-        return {entry[0]: entry[1] for entry in reply.resources[0][4]}
+        (response,) = self._call(bootstrap, lambda client: client.describe_configs([resource]))
+        return {entry[0]: entry[1] for entry in response.resources[0][4]}
 
     def partition_count(self, bootstrap: str, topic: str) -> int:
-        rows = self._ask(bootstrap, lambda client: client.describe_topics())  # by its name it would be created
+        rows = self._call(bootstrap, lambda client: client.describe_topics())  # describing it by name would create it
         return next((len(row["partitions"]) for row in rows if row["topic"] == topic), 0)
 
-    def _ask(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
+    def _call(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
         async def main() -> Any:
             client = aiokafka.admin.AIOKafkaAdminClient(bootstrap_servers=bootstrap)
             await client.start()
@@ -164,12 +164,12 @@ class AiokafkaAdmin:
         return asyncio.run(asyncio.wait_for(main(), TIMEOUT_S))
 
     def _outcome(self, bootstrap: str, call: Callable[[Any], Any]) -> str:
-        """Tell the error, which some calls raise and others return in their reply."""
+        """Return the error name. Some calls raise the error, and others return it in the response."""
         try:
-            reply = self._ask(bootstrap, call).to_object()
+            response = self._call(bootstrap, call).to_object()
         except aiokafka.errors.BrokerResponseError as error:
             return ErrorCode(error.errno).name
-        (row,) = reply.get("topic_errors") or reply["topic_error_codes"]
+        (row,) = response.get("topic_errors") or response["topic_error_codes"]
         return ErrorCode(row["error_code"]).name
 
 

@@ -30,7 +30,7 @@ Acks = Literal["0", "1", "all"]
 
 @dataclass(frozen=True, slots=True)
 class Given:
-    """A record as it is handed to a producer."""
+    """A record to produce."""
 
     value: bytes | None
     key: bytes | None = None
@@ -40,7 +40,7 @@ class Given:
 
 @dataclass(frozen=True, slots=True)
 class Got:
-    """A record as a consumer is given it."""
+    """A consumed record."""
 
     offset: int
     value: bytes | None
@@ -50,13 +50,13 @@ class Got:
 
     @property
     def given(self) -> Given:
-        """What must have been given to a producer."""
+        """The record as it was produced."""
         return Given(self.value, self.key, self.headers)
 
 
 @dataclass(frozen=True, slots=True)
 class Start:
-    """Where to begin to read: the beginning, the end, or the first record that is not older than a time."""
+    """The start position: the beginning, the end, or the first record at or after a timestamp."""
 
     place: Literal["beginning", "end", "time"]
     timestamp_ms: int = -1
@@ -67,15 +67,15 @@ END = Start("end")
 
 
 class Client(Protocol):
-    """What a client can do. All methods raise when it takes more than a while or when the client reports an error."""
+    """A Kafka client. All methods raise on a timeout or a client error."""
 
     def produce(
         self, bootstrap: str, to: TopicPartition, records: Sequence[Given], codec: str = "none", acks: Acks = "all"
     ) -> None:
-        """Write all records; return when the client says that they are delivered."""
+        """Produce the records and wait for their delivery reports."""
 
     def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
-        """Read so many records by assignment."""
+        """Consume `count` records with a manual assignment."""
 
 
 class Confluent:
@@ -98,17 +98,17 @@ class Confluent:
     def read(self, bootstrap: str, of: TopicPartition, start: Start, count: int) -> list[Got]:
         consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "nobody", "enable.auto.commit": False})
         try:
-            # librdkafka that is told a place before it knows the leader asks for its offset half a second later.
+            # Without the leader's metadata, librdkafka delays its offset lookup by half a second.
             consumer.list_topics(of.topic, TIMEOUT_S)
-            consumer.assign([self._place(consumer, of, start)])
+            consumer.assign([self._start_position(consumer, of, start)])
             return [self._got(message) for message in self._messages(consumer, count)]
         finally:
             consumer.close()
 
-    def _place(self, consumer: Consumer, of: TopicPartition, start: Start) -> ConfluentTopicPartition:
+    def _start_position(self, consumer: Consumer, of: TopicPartition, start: Start) -> ConfluentTopicPartition:
         if start.place == "time":
-            asked = ConfluentTopicPartition(of.topic, of.partition, start.timestamp_ms)
-            (found,) = consumer.offsets_for_times([asked], timeout=TIMEOUT_S)
+            query = ConfluentTopicPartition(of.topic, of.partition, start.timestamp_ms)
+            (found,) = consumer.offsets_for_times([query], timeout=TIMEOUT_S)
             return found
         offset = OFFSET_END if start.place == "end" else OFFSET_BEGINNING
         return ConfluentTopicPartition(of.topic, of.partition, offset)
@@ -209,7 +209,7 @@ class KafkaPython:
             bootstrap_servers=bootstrap,
             acks=acks if acks == "all" else int(acks),
             compression_type=None if codec == "none" else codec,
-            enable_idempotence=acks == "all",  # its default, which it refuses to combine with fewer acknowledgements
+            enable_idempotence=acks == "all",  # on by default, but rejected unless acks=all
         )
         try:
             sent = [

@@ -1,4 +1,4 @@
-"""The cluster that the tests of a file share: it is whole when a test begins, whatever the last one broke."""
+"""A cluster shared by the tests of a module, which is healed after each test."""
 
 from __future__ import annotations
 
@@ -18,4 +18,4 @@ def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ThreeBr
 @pytest.fixture
 def cluster(shared_cluster: ThreeBrokers) -> Iterator[ThreeBrokers]:
     yield shared_cluster
-    shared_cluster.mend()
+    shared_cluster.heal()

@@ -51,11 +51,11 @@ TOOLS = {
 """The class behind each script of Kafka's bin directory, without `kafka-`."""
 
 _OTHERWISE = {"3": {"console-producer": "kafka.tools.ConsoleProducer"}}
-"""What the classes were called before, by major version."""
+"""Earlier class names, by major version."""
 
 
 class JavaTools:
-    """The tools of one version of Kafka. Skips the test that asks when there is no Java or there are no jars."""
+    """The tools of one Kafka version. Skips the calling test if Java or the jars are missing."""
 
     def __init__(self, version: str) -> None:
         self._classes = {**TOOLS, **_OTHERWISE.get(version.partition(".")[0], {})}
@@ -77,9 +77,9 @@ def _is_chatter(line: str) -> bool:
 
 
 def java_command(name: str, artifacts: Sequence[str], version: str) -> list[str]:
-    """Return how to start a small JVM with some of Kafka's artifacts, which are kept in the directory `name-version`.
+    """Return the command for a small JVM with the Kafka artifacts in the directory `name-version`.
 
-    Skips the test that asks when there is no Java or there are no jars.
+    Skips the calling test if Java or the jars are missing.
     """
     java = shutil.which("java")
     if java is None:

@@ -1,4 +1,4 @@
-"""A cluster that `fencepost up --security` starts, and clients that are given the properties that it tells."""
+"""A cluster started with `fencepost up --security`, and clients that use its generated properties."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ TOPIC = "orders"
 
 
 class SecureCluster:
-    """One broker as a process of its own; `told` is what `up --json` says."""
+    """A one-broker cluster in a subprocess. `told` is the output of `up --json`."""
 
     def __init__(self, home: Path, *options: str) -> None:
         command = [sys.executable, "-m", "fencepost", "up", "-n", "1", "-c", "1", "--port", "0", "--rm", "--json"]
@@ -39,7 +39,7 @@ class SecureCluster:
         self.data = Path(self.told["data_directory"])
 
     def properties(self, kind: str, **others: str) -> dict[str, str]:
-        """Return what a kind of client is told, some of it changed."""
+        """Return the generated properties for a client library, with overrides."""
         return {**self.told["client_properties"][kind], **others}
 
     def close(self) -> None:
@@ -48,15 +48,15 @@ class SecureCluster:
 
 
 def produce_with_librdkafka(bootstrap: str, properties: dict[str, str]) -> str:
-    """Return what became of a record: nothing when it was stored, else the first complaint."""
-    complaints: list[str] = []
-    config = {"bootstrap.servers": bootstrap, "log_level": 0, "error_cb": lambda error: complaints.append(str(error))}
+    """Produce one record and return the first error, or an empty string on success."""
+    errors: list[str] = []
+    config = {"bootstrap.servers": bootstrap, "log_level": 0, "error_cb": lambda error: errors.append(str(error))}
     producer = Producer({**config, **properties})
-    producer.produce(TOPIC, b"a", on_delivery=lambda error, _: complaints.append(str(error)) if error else None)
-    while producer.flush(0.1) and not complaints:
+    producer.produce(TOPIC, b"a", on_delivery=lambda error, _: errors.append(str(error)) if error else None)
+    while producer.flush(0.1) and not errors:
         pass
     producer.purge()
-    return complaints[0] if complaints else ""
+    return errors[0] if errors else ""
 
 
 def produce_with_kafka_python(bootstrap: str, properties: dict[str, str]) -> int:

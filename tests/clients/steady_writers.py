@@ -41,7 +41,7 @@ class SteadyWriter:
         self.finish()
 
     def finish(self) -> None:
-        """Write no more, wait for all answers, and raise what went wrong in the client itself."""
+        """Stop producing, wait for all delivery reports, and re-raise any exception from the client."""
         self._stopping.set()
         self._outcome.result(TIMEOUT_S)
         self._thread.join()
@@ -55,7 +55,7 @@ class SteadyWriter:
             self._outcome.set_result(None)
 
     def _write(self) -> None:
-        """Send `self._next()` until `self._stopping`, then wait for the answers."""
+        """Send `self._next()` until `self._stopping` is set, then wait for the delivery reports."""
         raise NotImplementedError
 
     def _next(self) -> bytes:
@@ -72,11 +72,11 @@ class ConfluentWriter(SteadyWriter):
     def _write(self) -> None:
         producer = Producer({"bootstrap.servers": self._bootstrap, "acks": "all", "linger.ms": 1, **self.properties})
         while not self._stopping.is_set():
-            producer.produce(self._to.topic, self._next(), partition=self._to.partition, on_delivery=self._heard)
+            producer.produce(self._to.topic, self._next(), partition=self._to.partition, on_delivery=self._on_delivery)
             producer.poll(PACE_S)
         assert producer.flush(TIMEOUT_S) == 0, "librdkafka did not hear about all records"
 
-    def _heard(self, error: Any, message: Any) -> None:
+    def _on_delivery(self, error: Any, message: Any) -> None:
         if error is None:
             self.acknowledged.append(message.value())
         else:
@@ -84,10 +84,10 @@ class ConfluentWriter(SteadyWriter):
 
 
 class IdempotentConfluentWriter(ConfluentWriter):
-    """librdkafka with idempotence: every record is in the log once, in the order of sending.
+    """librdkafka with idempotence: every record is in the log once, in order.
 
-    It gives up waiting for a leader that is silent after a second, not after half a minute, and asks for metadata as
-    often: neither librdkafka nor the Java client asks when a cut-off leader answers REQUEST_TIMED_OUT.
+    The request timeout is 1 s instead of 30 s, and metadata is refreshed every second: neither librdkafka nor the Java
+    client refreshes it when an isolated leader returns REQUEST_TIMED_OUT.
     """
 
     properties = {  # noqa: RUF012
@@ -99,11 +99,11 @@ class IdempotentConfluentWriter(ConfluentWriter):
 
 
 class KcatWriter(SteadyWriter):
-    """kcat, fed line by line. It tells what failed only when it ends."""
+    """kcat, fed line by line. Its failures are known only after it exits."""
 
     def _write(self) -> None:
         command = ["kcat", "-P", "-b", self._bootstrap, "-t", self._to.topic, "-p", str(self._to.partition)]
-        options = ["-E", "-q", "-X", "acks=all", "-X", "linger.ms=1"]  # -E: go on when a broker goes away
+        options = ["-E", "-q", "-X", "acks=all", "-X", "linger.ms=1"]  # -E: continue when a broker is down
         with subprocess.Popen(
             [*command, *options], stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0
         ) as process:
@@ -111,10 +111,10 @@ class KcatWriter(SteadyWriter):
             while not self._stopping.wait(PACE_S):
                 process.stdin.write(self._next() + b"\n")
             process.stdin.close()
-            said = process.stderr.read().decode()
+            stderr = process.stderr.read().decode()
             code = process.wait(TIMEOUT_S)
-        self.failures += [line for line in said.splitlines() if "Delivery failed" in line]
-        assert code == 0, said
+        self.failures += [line for line in stderr.splitlines() if "Delivery failed" in line]
+        assert code == 0, stderr
         if not self.failures:
             self.acknowledged += self.sent
 
@@ -130,11 +130,11 @@ class AiokafkaWriter(SteadyWriter):
             while not self._stopping.is_set():
                 value = self._next()
                 future = await producer.send(self._to.topic, value, partition=self._to.partition)
-                future.add_done_callback(lambda done, value=value: self._heard(value, done))
+                future.add_done_callback(lambda done, value=value: self._on_delivery(value, done))
                 await asyncio.sleep(PACE_S)
             await producer.flush()
 
-    def _heard(self, value: bytes, future: asyncio.Future[Any]) -> None:
+    def _on_delivery(self, value: bytes, future: asyncio.Future[Any]) -> None:
         if future.exception() is None:
             self.acknowledged.append(value)
         else:
@@ -161,7 +161,7 @@ AT_LEAST_ONCE_WRITERS = [
     pytest.param(ConfluentWriter, id="confluent-kafka"),
     pytest.param(KcatWriter, id="kcat", marks=NEEDS_KCAT),
 ]
-EXACTLY_ONCE_WRITERS = [  # librdkafka's is put through more, in tests of its own
+EXACTLY_ONCE_WRITERS = [  # librdkafka has its own, more extensive tests
     pytest.param(AiokafkaWriter, id="aiokafka"),
     pytest.param(KafkaPythonWriter, id="kafka-python"),
 ]

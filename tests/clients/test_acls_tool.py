@@ -40,10 +40,12 @@ def test_entries_are_added_listed_and_removed(secure: SecureCluster) -> None:
     assert produce_with_librdkafka(secure.bootstrap, client) == ""
 
 
-def test_mistakes_are_named(secure: SecureCluster) -> None:
+def test_invalid_acl_options_are_usage_errors(secure: SecureCluster) -> None:
     assert "at least one resource" in acls(secure, "--add", "--allow-principal", "User:alice", exit_code=2)
     assert "Unknown operation Eat" in acls(
         secure, "--add", "--allow-principal", "User:a", "--operation", "Eat", "--topic", "t", exit_code=2
     )
-    refused = acls(secure, "--add", "--allow-principal", "User:a", "--operation", "Create", "--group", "g", exit_code=2)
-    assert "Resources of type GROUP have no operation CREATE" in refused
+    rejected = acls(
+        secure, "--add", "--allow-principal", "User:a", "--operation", "Create", "--group", "g", exit_code=2
+    )
+    assert "Resources of type GROUP have no operation CREATE" in rejected

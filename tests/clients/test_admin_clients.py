@@ -1,4 +1,4 @@
-"""Admin clients create, grow, configure and delete topics, and what they configure has its effect."""
+"""Admin clients create, expand, configure and delete topics, and config changes take effect."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.live
 
 
 def everywhere(cluster: ThreeBrokers, topic: str, partitions: int) -> None:
-    """Wait until every broker knows so many partitions; the others learn a little later than the one that was asked."""
+    """Wait until every broker's metadata has this partition count; it propagates asynchronously."""
     cluster.until(
         f"every broker knows {partitions} partitions of {topic}",
         lambda now: (
@@ -45,7 +45,7 @@ def test_a_topic_is_created_grown_and_deleted(cluster: ThreeBrokers, admin: Admi
 
 
 @pytest.mark.parametrize("admin", ADMINS)
-def test_what_cannot_be_is_refused_with_kafkas_error(cluster: ThreeBrokers, admin: Admin) -> None:
+def test_invalid_request_is_rejected_with_kafkas_error(cluster: ThreeBrokers, admin: Admin) -> None:
     topic, bootstrap = cluster.new_topic(partitions=2), cluster.bootstrap
     assert admin.create(bootstrap, topic, 1, 1, {}) == "TOPIC_ALREADY_EXISTS"
     assert admin.create(bootstrap, cluster.new_name(), 1, 4, {}) == "INVALID_REPLICATION_FACTOR"
@@ -56,11 +56,11 @@ def test_what_cannot_be_is_refused_with_kafkas_error(cluster: ThreeBrokers, admi
 
 
 @pytest.mark.parametrize("admin", ALTERING_ADMINS)
-def test_an_altered_config_has_its_effect_at_once(cluster: ThreeBrokers, admin: Admin) -> None:
+def test_altered_config_takes_effect_immediately(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     large = [Given(b"x" * 5000)]
     Confluent().produce(cluster.bootstrap, partition, large)
-    leader = cluster.bootstrap_of(cluster.leader(partition))  # it has applied the change when it answers
+    leader = cluster.bootstrap_of(cluster.leader(partition))  # it applies the change before responding
     assert admin.alter(leader, partition.topic, "max.message.bytes", "2000") == "NONE"
     assert admin.configs(leader, partition.topic)["max.message.bytes"] == "2000"
     assert delivery_error(leader, partition, large) == KafkaError.MSG_SIZE_TOO_LARGE
@@ -83,7 +83,7 @@ def delivery_error(bootstrap: str, to: TopicPartition, records: list[Given], **p
     return code
 
 
-def test_too_few_replicas_in_sync_refuse_acks_all_and_nothing_else(cluster: ThreeBrokers) -> None:
+def test_isr_below_min_insync_replicas_rejects_only_acks_all(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(min_insync_replicas="3")
     partition = TopicPartition(topic, 0)
     leader = cluster.leader(partition)
@@ -95,14 +95,14 @@ def test_too_few_replicas_in_sync_refuse_acks_all_and_nothing_else(cluster: Thre
     )
     assert delivery_error(cluster.bootstrap, partition, [Given(b"all")]) == KafkaError.NOT_ENOUGH_REPLICAS
     assert delivery_error(cluster.bootstrap, partition, [Given(b"one")], acks=1) is None
-    cluster.mend()
+    cluster.heal()
     assert delivery_error(cluster.bootstrap, partition, [Given(b"three again")]) is None
     values = [record.value for record in Confluent().read(cluster.bootstrap, partition, BEGINNING, 3)]
     assert values == [b"three", b"one", b"three again"]
 
 
 @pytest.mark.parametrize("client", CLIENTS)
-def test_a_topic_that_is_written_to_comes_to_be(cluster: ThreeBrokers, client: Client) -> None:
+def test_produce_auto_creates_the_topic(cluster: ThreeBrokers, client: Client) -> None:
     partition = TopicPartition(cluster.new_name(), 1)
     client.produce(cluster.bootstrap, partition, [Given(b"first", b"k")])
     assert [record.value for record in client.read(cluster.bootstrap, partition, BEGINNING, 1)] == [b"first"]
@@ -111,7 +111,7 @@ def test_a_topic_that_is_written_to_comes_to_be(cluster: ThreeBrokers, client: C
     assert sorted(replicas) == ["b1", "b2", "b3"]
 
 
-def test_the_cluster_describes_itself(cluster: ThreeBrokers) -> None:
+def test_describe_cluster_returns_id_brokers_and_controller(cluster: ThreeBrokers) -> None:
     admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
     found = admin.describe_cluster().result(15)
     assert found.cluster_id == cluster.target.cluster_id

@@ -31,7 +31,7 @@ FEATURE = "eligible.leader.replicas.version"
 
 
 class Admin(Protocol):
-    """What both clients can do beyond topics."""
+    """The admin operations that both clients support, apart from topic management."""
 
     def elect_preferred(self, bootstrap: str, partition: TopicPartition) -> None: ...
     def set_configs(self, bootstrap: str, kind: str, name: str, values: Mapping[str, str]) -> None: ...
@@ -40,7 +40,7 @@ class Admin(Protocol):
         """The earliest, the latest, and the one with the greatest timestamp."""
 
     def delete_records(self, bootstrap: str, partition: TopicPartition, before: int) -> int:
-        """Delete what lies before an offset; return the low watermark."""
+        """Delete the records before an offset, and return the low watermark."""
 
 
 class ConfluentAdmin:
@@ -99,7 +99,7 @@ class KafkaPythonAdmin:
             python_admin(bootstrap, lambda client, time=time: client.list_partition_offsets({key: time}))
             for time in (-2, -1, -3)
         ]
-        return [answer[key].offset for answer in found]
+        return [response[key].offset for response in found]
 
     def delete_records(self, bootstrap: str, partition: TopicPartition, before: int) -> int:
         key = kafka.TopicPartition(*partition)
@@ -137,13 +137,13 @@ def on_every_broker(cluster: ThreeBrokers, partition: TopicPartition, replicas: 
 
 
 def kill_and_fence(cluster: ThreeBrokers, name: str) -> None:
-    """Kill a broker and wait until no client is sent to it any more."""
+    """Kill a broker and wait until it is fenced."""
     witness = TopicPartition(cluster.new_topic(), 0)
     cluster.kill(name)
     cluster.until(f"{name} is fenced", lambda now: len(now.isr(witness)) == 2 and len(now.replies) == 2)
 
 
-def test_a_move_waits_for_a_dead_broker_ends_when_it_is_back_and_can_be_taken_back(cluster: ThreeBrokers) -> None:
+def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     key = kafka.TopicPartition(*partition)
     others = cluster.bootstrap_without("b3")
@@ -165,7 +165,7 @@ def test_a_move_waits_for_a_dead_broker_ends_when_it_is_back_and_can_be_taken_ba
     assert moving() is None
     assert move(None) is kafka.errors.NoReassignmentInProgressError
     assert move([3, 1]) is None
-    cluster.mend()
+    cluster.heal()
     in_sync(cluster, partition, "b1", "b3")
     on_every_broker(cluster, partition, [3, 1])
     assert moving() is None
@@ -177,28 +177,26 @@ def test_a_move_waits_for_a_dead_broker_ends_when_it_is_back_and_can_be_taken_ba
 
 
 @pytest.mark.parametrize("admin", ADMINS)
-def test_leadership_returns_to_a_broker_that_was_killed_when_it_is_asked_for(
-    cluster: ThreeBrokers, admin: Admin
-) -> None:
+def test_preferred_election_restores_a_restarted_leader(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     first = cluster.leader(partition)
     cluster.kill(first)
     other = cluster.new_leader(partition, first)
     Confluent().produce(cluster.bootstrap_of(other), partition, [Given(b"without it")])
-    cluster.mend()
+    cluster.heal()
     admin.elect_preferred(cluster.bootstrap, partition)
     cluster.until("the first leader leads again", lambda now: now.leader(partition) == first)
     assert [record.value for record in Confluent().read(cluster.bootstrap, partition, BEGINNING, 1)] == [b"without it"]
 
 
 @pytest.mark.parametrize("admin", ADMINS)
-def test_configs_that_change_while_a_broker_is_down_hold_when_it_is_back(cluster: ThreeBrokers, admin: Admin) -> None:
+def test_config_changes_during_an_outage_apply_after_restart(cluster: ThreeBrokers, admin: Admin) -> None:
     topic = cluster.new_topic()
     kill_and_fence(cluster, "b2")
     others = cluster.bootstrap_without("b2")
     admin.set_configs(others, "TOPIC", topic, {"retention.ms": "123456"})
     admin.set_configs(others, "BROKER", "1", {"log.retention.ms": "7777777"})
-    cluster.mend()
+    cluster.heal()
     assert admin.configs(cluster.bootstrap_of("b2"), "TOPIC", topic)["retention.ms"] == "123456"
     assert admin.configs(cluster.bootstrap_of("b1"), "BROKER", "1")["log.retention.ms"] == "7777777"
     assert admin.configs(cluster.bootstrap_of("b2"), "BROKER", "2")["log.retention.ms"] is None
@@ -220,9 +218,7 @@ def test_offsets_are_the_same_before_and_after_a_leader_is_killed(cluster: Three
 
 
 @pytest.mark.parametrize("admin", ADMINS)
-def test_records_that_are_deleted_while_a_replica_is_dead_are_gone_from_it_when_it_is_back(
-    cluster: ThreeBrokers, admin: Admin
-) -> None:
+def test_delete_records_applies_to_a_replica_that_was_down(cluster: ThreeBrokers, admin: Admin) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     records = [Given(b"%d" % number) for number in range(10)]
     for record in records:
@@ -231,7 +227,7 @@ def test_records_that_are_deleted_while_a_replica_is_dead_are_gone_from_it_when_
     kill_and_fence(cluster, first)
     others = cluster.bootstrap_without(first)
     assert admin.delete_records(others, partition, 6) == 6
-    cluster.mend()
+    cluster.heal()
     admin.elect_preferred(cluster.bootstrap, partition)
     cluster.until("the first leader leads again", lambda now: now.leader(partition) == first)
     assert admin.offsets(cluster.bootstrap, partition)[:2] == [6, 10]
@@ -239,29 +235,29 @@ def test_records_that_are_deleted_while_a_replica_is_dead_are_gone_from_it_when_
     assert [record.given for record in read] == records[6:]
 
 
-def test_the_quorum_features_topics_and_resources_are_told_by_any_broker(cluster: ThreeBrokers) -> None:
+def test_quorum_features_topics_and_resources_are_described_after_a_broker_crash(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=3)
     others = cluster.bootstrap_without("b1")
 
-    def ask(name: str, *words: Any, **more: Any) -> Any:
+    def call(name: str, *words: Any, **more: Any) -> Any:
         return python_admin(others, lambda client: getattr(client, name)(*words, **more))
 
-    before = ask("describe_metadata_quorum")
+    before = call("describe_metadata_quorum")
     assert {voter["replica_id"] for voter in quorum_of(before)["current_voters"]} == {1, 2, 3}
     kill_and_fence(cluster, "b1")
-    first = ask("describe_topic_partitions", [topic], response_partition_limit=2)
+    first = call("describe_topic_partitions", [topic], response_partition_limit=2)
     assert [part["partition_index"] for part in first["topics"][0]["partitions"]] == [0, 1]
-    second = ask("describe_topic_partitions", [topic], response_partition_limit=2, cursor=first["next_cursor"])
+    second = call("describe_topic_partitions", [topic], response_partition_limit=2, cursor=first["next_cursor"])
     assert [part["partition_index"] for part in second["topics"][0]["partitions"]] == [2]
-    assert ask("update_features", {FEATURE: (UpdateFeatureType.SAFE_DOWNGRADE, 0)})[FEATURE] == "OK"
-    assert "finalized" not in ask("describe_features").get(FEATURE, {})
-    assert ask("update_features", {FEATURE: 1})[FEATURE] == "OK"
-    assert ask("describe_features")[FEATURE]["finalized"] == (1, 1)
-    assert topic in ask("list_config_resources", ["TOPIC"])["topic"]
-    after = quorum_of(ask("describe_metadata_quorum"))
+    assert call("update_features", {FEATURE: (UpdateFeatureType.SAFE_DOWNGRADE, 0)})[FEATURE] == "OK"
+    assert "finalized" not in call("describe_features").get(FEATURE, {})
+    assert call("update_features", {FEATURE: 1})[FEATURE] == "OK"
+    assert call("describe_features")[FEATURE]["finalized"] == (1, 1)
+    assert topic in call("list_config_resources", ["TOPIC"])["topic"]
+    after = quorum_of(call("describe_metadata_quorum"))
     assert after["leader_id"] in (2, 3) and after["leader_epoch"] >= quorum_of(before)["leader_epoch"]
-    cluster.mend()
+    cluster.heal()
 
 
-def quorum_of(answer: Any) -> Any:
-    return answer["topics"][0]["partitions"][0]
+def quorum_of(response: Any) -> Any:
+    return response["topics"][0]["partitions"][0]

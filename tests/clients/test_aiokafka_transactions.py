@@ -1,4 +1,4 @@
-"""aiokafka's transactions: whole or not at all, while both coordinators and a leader of theirs are killed."""
+"""aiokafka's transactions stay atomic while both coordinators and a partition leader are killed."""
 
 from __future__ import annotations
 
@@ -23,14 +23,14 @@ TIMEOUT_S = 150.0
 
 
 def victims(cluster: ThreeBrokers, topic: str) -> Iterator[str]:
-    """Who is killed, one after the other, in the middle of a transaction."""
+    """Yield the brokers to kill, each in the middle of a transaction."""
     yield cluster.leader(coordinator(cluster, "__transaction_state", NAME))
     yield cluster.leader(coordinator(cluster, "__consumer_offsets", NAME))
     yield cluster.leader(TopicPartition(topic, 0))
 
 
 async def write_transactions(cluster: ThreeBrokers, topic: str) -> list[bytes]:
-    """Write to two partitions and move a group in each transaction; return what was committed."""
+    """In each transaction, write to two partitions and commit an offset. Return the committed values."""
     committed: list[bytes] = []
     dying = victims(cluster, topic)
     producer = aiokafka.AIOKafkaProducer(bootstrap_servers=cluster.bootstrap, transactional_id=NAME)
@@ -51,7 +51,7 @@ async def write_transactions(cluster: ThreeBrokers, topic: str) -> list[bytes]:
                 await producer.commit_transaction()
                 committed.append(b"%d" % number)
             if victim is not None:
-                await asyncio.to_thread(cluster.mend)
+                await asyncio.to_thread(cluster.heal)
     finally:
         await producer.stop()
     return committed
@@ -66,7 +66,7 @@ async def committed_offset(cluster: ThreeBrokers, topic: str) -> int | None:
         await consumer.stop()
 
 
-def test_aiokafkas_transactions_are_whole_while_brokers_die(cluster: ThreeBrokers) -> None:
+def test_aiokafka_transactions_are_atomic_across_broker_crashes(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(partitions=PARTITIONS)
     committed = asyncio.run(asyncio.wait_for(write_transactions(cluster, topic), TIMEOUT_S))
     assert len(committed) == TRANSACTIONS * 2 // 3

@@ -1,4 +1,4 @@
-"""Every client writes in every codec and reads from every place, on three brokers with acks=all."""
+"""Every client produces with every codec and consumes from every start position, on three brokers."""
 
 from __future__ import annotations
 
@@ -38,9 +38,7 @@ def codecs_on_disk(cluster: ThreeBrokers, partition: TopicPartition, node: str) 
 
 @pytest.mark.parametrize("codec", CODECS)
 @pytest.mark.parametrize("client", CLIENTS)
-def test_what_a_client_writes_in_a_codec_is_replicated_as_it_is_and_read(
-    cluster: ThreeBrokers, client: Client, codec: str
-) -> None:
+def test_each_codec_is_replicated_unchanged_and_consumed(cluster: ThreeBrokers, client: Client, codec: str) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     client.produce(cluster.bootstrap, partition, RECORDS, codec)
     got = client.read(cluster.bootstrap, partition, BEGINNING, len(RECORDS))
@@ -81,7 +79,7 @@ def test_a_client_reads_from_a_timestamp(cluster: ThreeBrokers, client: Client) 
     partition = TopicPartition(cluster.new_topic(), 0)
     first_ms = 1_700_000_000_000
     records = [Given(b"%d" % number, b"k", (), first_ms + number * 1000) for number in range(20)]
-    for half in (records[:10], records[10:]):  # two batches at least: both what is found within one and across
+    for half in (records[:10], records[10:]):  # at least two batches, to search within one and across them
         Confluent().produce(cluster.bootstrap, partition, half)
     for asked_ms, expected in ((first_ms + 5000, 5), (first_ms + 11_001, 12), (first_ms - 1, 0)):
         got = client.read(cluster.bootstrap, partition, Start("time", asked_ms), 20 - expected)
@@ -93,7 +91,7 @@ def test_a_client_reads_from_a_timestamp(cluster: ThreeBrokers, client: Client) 
 def test_a_client_reads_from_the_end_only_what_is_written_later(cluster: ThreeBrokers, client: Client) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     Confluent().produce(cluster.bootstrap, partition, [Given(b"old", b"k")] * 50)
-    # Who begins at the end needs not be waited for when something is written all the time: it sees what comes next.
+    # With a continuous writer, the test need not wait for the consumer to find the end.
     with ConfluentWriter(cluster.bootstrap, partition) as writer:
         got = client.read(cluster.bootstrap, partition, END, 20)
     assert_consecutive(got, not_before=50)
@@ -108,7 +106,7 @@ def assert_consecutive(got: list[Got], not_before: int) -> None:
 
 @pytest.mark.parametrize("acks", ["0", "1", "all"])
 @pytest.mark.parametrize("client", CLIENTS)
-def test_every_kind_of_acknowledgement_brings_the_records_in(cluster: ThreeBrokers, client: Client, acks: Acks) -> None:
+def test_records_are_delivered_with_every_acks_setting(cluster: ThreeBrokers, client: Client, acks: Acks) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     before_ms = time.time() * 1000
     client.produce(cluster.bootstrap, partition, RECORDS[:50], acks=acks)
@@ -118,7 +116,7 @@ def test_every_kind_of_acknowledgement_brings_the_records_in(cluster: ThreeBroke
 
 
 def test_librdkafka_with_a_group_id_reads_by_assignment_and_closes_in_time(cluster: ThreeBrokers) -> None:
-    """It looks for the group's coordinator all the while, commits in the background, and must not mind."""
+    """Coordinator lookups and automatic commits run in the background, and must not disturb it."""
     partition = TopicPartition(cluster.new_topic(), 0)
     records = [Given(b"%d" % number) for number in range(100)]
     Confluent().produce(cluster.bootstrap, partition, records)

@@ -24,7 +24,7 @@ TIMEOUT_MS = 15_000
 
 
 class Admin(Protocol):
-    """What both clients can do to a group without members."""
+    """The operations on an empty group that both clients support."""
 
     def commit(self, bootstrap: str, group: str, offsets: dict[TopicPartition, int]) -> None: ...
     def committed(self, bootstrap: str, group: str) -> dict[TopicPartition, int]: ...
@@ -38,8 +38,8 @@ class ConfluentAdmin:
     def commit(self, bootstrap: str, group: str, offsets: dict[TopicPartition, int]) -> None:
         wanted = [confluent_kafka.TopicPartition(*partition, offset) for partition, offset in offsets.items()]
         client = AdminClient({"bootstrap.servers": bootstrap})
-        asked = client.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, wanted)])
-        assert [each.error for each in asked[group].result(MAX_WAIT_S).topic_partitions] == [None] * len(wanted)
+        futures = client.alter_consumer_group_offsets([ConsumerGroupTopicPartitions(group, wanted)])
+        assert [each.error for each in futures[group].result(MAX_WAIT_S).topic_partitions] == [None] * len(wanted)
 
     def committed(self, bootstrap: str, group: str) -> dict[TopicPartition, int]:
         client = AdminClient({"bootstrap.servers": bootstrap})
@@ -85,7 +85,7 @@ def python_admin(bootstrap: str, call: Callable[[Any], Any]) -> Any:
 
 
 def change_coordinator(cluster: ThreeBrokers, group: str) -> str:
-    """Kill the group's coordinator, wait for another and until nobody is sent to the old one; return where to ask."""
+    """Kill the group's coordinator, wait for failover and fencing, and return the remaining bootstrap servers."""
     state, witness = TopicPartition("__consumer_offsets", key_hash(group) % 50), TopicPartition(cluster.new_topic(), 0)
     old = cluster.leader(state)
     cluster.kill(old)
@@ -98,9 +98,7 @@ def change_coordinator(cluster: ThreeBrokers, group: str) -> str:
     "admin",
     [pytest.param(ConfluentAdmin(), id="confluent-kafka"), pytest.param(KafkaPythonAdmin(), id="kafka-python")],
 )
-def test_groups_and_offsets_that_were_set_or_deleted_are_so_with_the_next_coordinator(
-    cluster: ThreeBrokers, admin: Admin
-) -> None:
+def test_group_and_offset_changes_survive_coordinator_failover(cluster: ThreeBrokers, admin: Admin) -> None:
     topic, kept, deleted = cluster.new_topic(partitions=2), cluster.new_name(), cluster.new_name()
     first, second = (TopicPartition(topic, number) for number in range(2))
     for group in (kept, deleted):
@@ -109,11 +107,11 @@ def test_groups_and_offsets_that_were_set_or_deleted_are_so_with_the_next_coordi
     assert admin.committed(others, kept) == {first: 3, second: 5}
     assert {kept, deleted} <= admin.groups(others)
     admin.commit(others, kept, {second: 4})
-    cluster.mend()
+    cluster.heal()
     admin.delete(cluster.bootstrap, deleted)
     assert kept in admin.groups(cluster.bootstrap) and deleted not in admin.groups(cluster.bootstrap)
     others = change_coordinator(cluster, deleted)
     assert deleted not in admin.groups(others)
     assert admin.committed(others, deleted) == {}
-    cluster.mend()
+    cluster.heal()
     assert admin.committed(change_coordinator(cluster, kept), kept) == {first: 3, second: 4}

@@ -1,4 +1,4 @@
-"""librdkafka takes an injected error for one that the broker means: it tells its user, and neither hangs nor aborts."""
+"""librdkafka treats an injected error like a real one: it reports it, and neither hangs nor aborts."""
 
 from __future__ import annotations
 
@@ -41,12 +41,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[fencepost.Clus
             yield cluster
 
 
-def admin(ask: Callable[[AdminClient], dict[Any, Any]]) -> Callable[[fencepost.Cluster], object]:
-    """Return a call that waits for the only answer to a question."""
+def admin(send: Callable[[AdminClient], dict[Any, Any]]) -> Callable[[fencepost.Cluster], object]:
+    """Return a function that sends an admin request and waits for its single result."""
 
     def call(cluster: fencepost.Cluster) -> object:
         client = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
-        (future,) = ask(client).values()
+        (future,) = send(client).values()
         return future.result(SOON_S)
 
     return call
@@ -61,12 +61,12 @@ def commit(cluster: fencepost.Cluster) -> None:
 
 
 def produce(cluster: fencepost.Cluster) -> None:
-    told: list[Any] = []
+    result: list[Any] = []
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
-    producer.produce("orders", b"x", on_delivery=lambda error, _: told.append(error))
+    producer.produce("orders", b"x", on_delivery=lambda error, _: result.append(error))
     producer.flush(SOON_S)
-    if told[0] is not None:
-        raise KafkaException(told[0])
+    if result[0] is not None:
+        raise KafkaException(result[0])
 
 
 def consume(cluster: fencepost.Cluster) -> None:
@@ -78,11 +78,11 @@ def consume(cluster: fencepost.Cluster) -> None:
         raise KafkaException(message.error())
 
 
-def see_the_topic(cluster: fencepost.Cluster) -> None:
-    told = consumer(cluster, "g").list_topics("orders", timeout=SOON_S)
-    assert len(told.brokers) == 3, "who else could be asked?"
-    if told.topics["orders"].error is not None:
-        raise KafkaException(told.topics["orders"].error)
+def fetch_metadata(cluster: fencepost.Cluster) -> None:
+    result = consumer(cluster, "g").list_topics("orders", timeout=SOON_S)
+    assert len(result.brokers) == 3, "who else could be asked?"
+    if result.topics["orders"].error is not None:
+        raise KafkaException(result.topics["orders"].error)
 
 
 def transaction(cluster: fencepost.Cluster) -> None:
@@ -105,7 +105,7 @@ Call = Callable[[fencepost.Cluster], object]
 CALLS: list[tuple[str, str, Call]] = [
     ("Produce", "TOPIC_AUTHORIZATION_FAILED", produce),
     ("Fetch", "TOPIC_AUTHORIZATION_FAILED", consume),
-    ("Metadata", "TOPIC_AUTHORIZATION_FAILED", see_the_topic),
+    ("Metadata", "TOPIC_AUTHORIZATION_FAILED", fetch_metadata),
     ("OffsetCommit", "GROUP_AUTHORIZATION_FAILED", commit),
     ("OffsetFetch", "GROUP_AUTHORIZATION_FAILED", lambda on: consumer(on, "g").committed([FIRST], SOON_S)),
     ("InitProducerId", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", transaction),
@@ -124,7 +124,7 @@ CALLS: list[tuple[str, str, Call]] = [
 
 
 @pytest.mark.parametrize(("api", "error", "call"), CALLS, ids=[api for api, _, _ in CALLS])
-def test_a_client_tells_its_user_of_the_error(cluster: fencepost.Cluster, api: str, error: str, call: Call) -> None:
-    with cluster.fault("fail", "brokers", apis=[api], error=error), pytest.raises(KafkaException) as told:
+def test_injected_error_reaches_the_application(cluster: fencepost.Cluster, api: str, error: str, call: Call) -> None:
+    with cluster.fault("fail", "brokers", apis=[api], error=error), pytest.raises(KafkaException) as result:
         call(cluster)
-    assert told.value.args[0].name() == error
+    assert result.value.args[0].name() == error

@@ -16,7 +16,7 @@ pytestmark = [pytest.mark.live, pytest.mark.java]
 
 
 class SharingTools:
-    """Kafka 4.2, the first with share groups that are not a preview, against three brokers."""
+    """The tools of Kafka 4.2, the first release in which share groups are not a preview."""
 
     def __init__(self, cluster: ThreeBrokers) -> None:
         self.cluster = cluster
@@ -62,7 +62,7 @@ def kafka(cluster: ThreeBrokers) -> Iterator[SharingTools]:
     tools.close()
 
 
-def test_the_share_consumer_goes_on_when_the_leader_is_killed_and_reads_nothing_twice(kafka: SharingTools) -> None:
+def test_share_consumer_survives_leader_crash_without_duplicates(kafka: SharingTools) -> None:
     partition, group = TopicPartition(kafka.topic, 0), ("--group", kafka.group)
     kafka.write(0, 100)
     reading = kafka.reading("--max-messages", "200", "--timeout-ms", "60000")
@@ -78,11 +78,11 @@ def test_the_share_consumer_goes_on_when_the_leader_is_killed_and_reads_nothing_
     kafka.cluster.new_leader(partition, old)
     kafka.write(100, 200)
     assert sorted(map(int, reading.result())) == list(range(200))
-    kafka.cluster.mend()
+    kafka.cluster.heal()
     assert kafka.read("--timeout-ms", "3000") == []
 
 
-def test_the_tool_for_share_groups_lists_describes_moves_and_deletes(kafka: SharingTools) -> None:
+def test_share_groups_tool_lists_describes_resets_and_deletes(kafka: SharingTools) -> None:
     group, topic = ("--group", kafka.group), ("--topic", kafka.topic)
     kafka.write(0, 10)
     assert kafka.read("--max-messages", "10") == [str(number) for number in range(10)]
@@ -104,7 +104,7 @@ def test_the_tool_for_share_groups_lists_describes_moves_and_deletes(kafka: Shar
     assert "not found" in kafka("share-groups", "--describe", *group)
 
 
-def test_released_records_come_again_and_rejected_ones_do_not(kafka: SharingTools) -> None:
+def test_released_records_are_redelivered_and_rejected_ones_are_not(kafka: SharingTools) -> None:
     kafka.write(0, 5)
     counted = ("--formatter-property", "print.delivery=true")
     assert kafka.read("--release", "--max-messages", "5", *counted) == [f"Delivery:1\t{n}" for n in range(5)]

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from confluent_kafka import Consumer, Producer
-from confluent_kafka import TopicPartition as Place
+from confluent_kafka import TopicPartition as ConfluentTopicPartition
 from java_tools import java_command
 from three_brokers import ThreeBrokers
 
@@ -30,9 +30,9 @@ def write(cluster: ThreeBrokers, topic: str, lines: list[str]) -> None:
 
 
 def counts(cluster: ThreeBrokers, topic: str, until: Counter[str]) -> list[dict[str, int]]:
-    """Return how the counts grew, as who reads only what was committed sees it, until they are what they must be."""
+    """Return the successive counts that a read_committed consumer sees, until they equal `until`."""
     consumer = Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "x", "isolation.level": "read_committed"})
-    consumer.assign([Place(topic, partition, 0) for partition in range(PARTITIONS)])
+    consumer.assign([ConfluentTopicPartition(topic, partition, 0) for partition in range(PARTITIONS)])
     seen: list[dict[str, int]] = [{}]
     while seen[-1] != until:
         message = consumer.poll(60)
@@ -76,7 +76,7 @@ def test_words_are_counted_exactly_once_while_brokers_and_an_instance_die(
             if turn == 0:
                 cluster.kill(cluster.leader(TopicPartition(lines_topic, 0)))
             elif turn == 1:
-                cluster.mend()
+                cluster.heal()
                 instances.append(start(2))
                 instances[0].kill()
         instances[1].communicate()

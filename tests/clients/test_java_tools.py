@@ -38,7 +38,7 @@ def kafka(tools: JavaTools, cluster: ThreeBrokers) -> Guide:
     return Guide(tools, cluster)
 
 
-def test_topics_are_made_described_grown_and_deleted(kafka: Guide) -> None:
+def test_topics_are_created_described_expanded_and_deleted(kafka: Guide) -> None:
     topic = ("--topic", kafka.cluster.new_name())
     shape = ("--partitions", "2", "--replication-factor", "3", "--config", "retention.ms=100000")
     assert f"Created topic {topic[1]}." in kafka("topics", "--create", *topic, *shape)
@@ -76,7 +76,7 @@ def test_configs_of_topics_brokers_and_clients_are_changed_and_shown(kafka: Guid
     kafka("configs", "--entity-type", "users", "--describe")
 
 
-def test_what_the_console_producer_writes_its_consumer_reads_and_a_group_remembers(kafka: Guide) -> None:
+def test_console_tools_round_trip_records_and_commit_offsets(kafka: Guide) -> None:
     topic, group = ("--topic", kafka.cluster.new_topic()), ("--group", kafka.cluster.new_name())
     kafka("console-producer", *topic, lines="".join(f"{number}\n" for number in range(100)))
     read = kafka("console-consumer", *topic, *group, "--from-beginning", "--max-messages", "60")
@@ -94,7 +94,7 @@ def test_what_the_console_producer_writes_its_consumer_reads_and_a_group_remembe
     assert 0 <= int(kafka("get-offsets", *topic, "--time", "-3").split(":")[2]) < 100
 
 
-def test_partitions_move_and_their_preferred_leaders_are_elected(kafka: Guide, tmp_path: Path) -> None:
+def test_partitions_are_reassigned_and_preferred_leaders_elected(kafka: Guide, tmp_path: Path) -> None:
     topic = kafka.cluster.new_topic()
     kafka("console-producer", "--topic", topic, lines="kept\n")
     topics, plan = tmp_path / "topics.json", tmp_path / "plan.json"
@@ -152,7 +152,7 @@ def test_the_log_directories_are_described(kafka: Guide) -> None:
     assert len(sizes) == 3 and sizes[0] > 60
 
 
-def test_segment_files_are_kafkas(kafka: Guide, tools: JavaTools) -> None:
+def test_kafka_dump_log_reads_segments_and_indexes(kafka: Guide, tools: JavaTools) -> None:
     topic = kafka.cluster.new_topic()
     keyed = ("--property", "parse.key=true", "--property", "key.separator=:")
     kafka("console-producer", "--topic", topic, *keyed, "--compression-codec", "zstd", lines="k1:first\nk2:second\n")
@@ -172,8 +172,8 @@ def test_segment_files_are_kafkas(kafka: Guide, tools: JavaTools) -> None:
     assert "Found" not in dumped, "mismatches between an index and its log begin so"
 
 
-def test_the_guides_commands_of_kafka_3_work(cluster: ThreeBrokers) -> None:
-    """The producer's older flag went with Kafka 4."""
+def test_kafka_3_console_tools_work(cluster: ThreeBrokers) -> None:
+    """Kafka 4 removed the producer's `--broker-list` flag."""
     tools = JavaTools("3.9.1")
     kafka = Guide(tools, cluster)
     produce = ("console-producer", "--broker-list", cluster.bootstrap, "--topic", "exampleTopic")

@@ -48,9 +48,7 @@ def write(cluster: ThreeBrokers, topic: str, first: int) -> None:
 
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
-def test_a_consumer_of_either_protocol_reads_on_when_its_coordinator_and_its_leader_die(
-    kafka: Tools, protocol: str
-) -> None:
+def test_consumer_survives_coordinator_and_leader_crashes(kafka: Tools, protocol: str) -> None:
     topic, group = kafka.cluster.new_topic(), kafka.cluster.new_name()
     write(kafka.cluster, topic, 0)
     named = ("--topic", topic, "--group", group, "--from-beginning", "--max-messages", str(3 * RECORDS))
@@ -63,27 +61,27 @@ def test_a_consumer_of_either_protocol_reads_on_when_its_coordinator_and_its_lea
         kafka.cluster.kill(old)
         kafka.cluster.new_leader(partition, old)
         write(kafka.cluster, topic, turn * RECORDS)
-        kafka.cluster.mend()
+        kafka.cluster.heal()
     read = [int(line) for line in reading.result().splitlines() if line.isdigit()]
     assert read == list(range(3 * RECORDS)), "each record once, in its order"
     row = kafka("consumer-groups", "--describe", "--group", group).split()
     assert row[row.index(topic) :][:5] == [topic, "0", str(3 * RECORDS), str(3 * RECORDS), "0"]
 
 
-def test_quotas_and_configs_that_are_set_while_a_broker_is_down_are_told_by_it_when_it_is_back(kafka: Tools) -> None:
+def test_quotas_and_configs_set_during_an_outage_are_described_after_restart(kafka: Tools) -> None:
     topic, client = kafka.cluster.new_topic(), ("--entity-type", "clients", "--entity-name", "java")
     kafka.cluster.kill("b2")
     kafka("configs", *client, "--alter", "--add-config", "consumer_byte_rate=123456")
     kafka("configs", "--entity-type", "topics", "--entity-name", topic, "--alter", "--add-config", "retention.ms=4321")
-    kafka.cluster.mend()
+    kafka.cluster.heal()
     shown = kafka("configs", *client, "--describe")
     assert "Quota configs for client-id 'java' are consumer_byte_rate=123456.0" in shown
     assert "retention.ms=4321" in kafka("topics", "--describe", "--topic", topic)
     kafka("configs", *client, "--alter", "--delete-config", "consumer_byte_rate")
 
 
-def test_transactions_of_the_second_version_go_on_when_their_coordinator_and_their_leader_die(kafka: Tools) -> None:
-    """Java's producer is the client here that leaves it to brokers to add partitions, and bumps epochs (KIP-890)."""
+def test_transactions_v2_survive_coordinator_and_leader_crashes(kafka: Tools) -> None:
+    """Only the Java producer here has brokers add partitions and bump its epoch (KIP-890)."""
     count, topic, name = 30 * RECORDS, kafka.cluster.new_topic(), kafka.cluster.new_name()
     rate = ("--num-records", str(count), "--throughput", "200", "--payload-monotonic")
     transactional = ("--transactional-id", name, "--transaction-duration-ms", "50")
@@ -99,7 +97,7 @@ def test_transactions_of_the_second_version_go_on_when_their_coordinator_and_the
         kafka.cluster.kill(old)
         kafka.cluster.new_leader(partition, old)
         assert not writing.done(), "it has to be broken while it writes"
-        kafka.cluster.mend()
+        kafka.cluster.heal()
     assert f"{count} records sent" in writing.result()
     head, row = (line.split() for line in kafka("transactions", "describe", "--transactional-id", name).splitlines())
     described = dict(zip(head, row, strict=False))
@@ -110,9 +108,7 @@ def test_transactions_of_the_second_version_go_on_when_their_coordinator_and_the
     assert [int(line) for line in read.splitlines() if line.isdigit()] == list(range(count)), "each once, in order"
 
 
-def test_moves_wait_for_a_dead_broker_and_end_when_it_is_back_but_for_those_that_were_cancelled(
-    kafka: Tools, tmp_path: Path
-) -> None:
+def test_reassignment_to_a_dead_broker_completes_on_restart_unless_cancelled(kafka: Tools, tmp_path: Path) -> None:
     cluster, topic = kafka.cluster, kafka.cluster.new_topic(partitions=2)
     kept, cancelled = (TopicPartition(topic, number) for number in range(2))
     write(cluster, topic, 0)
@@ -121,7 +117,7 @@ def test_moves_wait_for_a_dead_broker_and_end_when_it_is_back_but_for_those_that
         moves = [{"topic": topic, "partition": each.partition, "replicas": replicas} for each in partitions]
         plan = tmp_path / "plan.json"
         plan.write_text(json.dumps({"version": 1, "partitions": moves}))
-        # To take throttles back the tool would alter the dead broker's own configs, which only that broker does.
+        # Clearing throttles would alter the dead broker's configs, which requires that broker.
         more = ["--preserve-throttles"] if action == "--cancel" else []
         return kafka("reassign-partitions", "--reassignment-json-file", str(plan), action, *more)
 
@@ -142,7 +138,7 @@ def test_moves_wait_for_a_dead_broker_and_end_when_it_is_back_but_for_those_that
     assert f"Reassignment of partition {kept} is still in progress." in reassign("--verify", [3, 1], kept)
     assert "Successfully cancelled" in reassign("--cancel", [3, 1], cancelled)
     assert moving() == [f"{kept}: {on_the_way}"]
-    cluster.mend()
+    cluster.heal()
     in_sync(kept, "b1", "b3")
     in_sync(cancelled, "b1", "b2")
     assert moving() == []
@@ -151,7 +147,7 @@ def test_moves_wait_for_a_dead_broker_and_end_when_it_is_back_but_for_those_that
     assert [int(line) for line in read.splitlines() if line.isdigit()] == list(range(RECORDS))
 
 
-def test_the_quorum_and_its_features_are_told_and_changed_while_the_active_controller_is_dead(kafka: Tools) -> None:
+def test_quorum_and_features_tools_work_after_active_controller_crash(kafka: Tools) -> None:
     feature = "eligible.leader.replicas.version"
 
     def replication() -> dict[str, str]:
@@ -170,14 +166,14 @@ def test_the_quorum_and_its_features_are_told_and_changed_while_the_active_contr
     assert replication() == dict.fromkeys(("b1", "b2", "b3"), "Follower") | {leader: "Leader"}
     assert f"{feature} was downgraded to 0." in kafka("features", "downgrade", "--feature", f"{feature}=0")
     assert finalized() == "0"
-    kafka.cluster.mend()
+    kafka.cluster.heal()
     assert finalized() == "0"
     assert f"{feature} was upgraded to 1." in kafka("features", "upgrade", "--feature", f"{feature}=1")
     assert finalized() == "1"
 
 
 def quorum(kafka: Tools) -> tuple[str, int]:
-    """Return the leader of the metadata quorum and its epoch, by Kafka's own account."""
+    """Return the quorum's leader and epoch, as reported by Kafka's tool."""
     status = kafka("metadata-quorum", "describe", "--status")
     leader, epoch = re.findall(r"Leader(?:Id|Epoch): +(\d+)\n", status)
     return f"b{leader}", int(epoch)

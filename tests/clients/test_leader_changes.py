@@ -1,7 +1,7 @@
-"""Clients go on through a change of leader: nothing acknowledged is lost, and with idempotence nothing is twice.
+"""Clients survive a leader change: no acknowledged record is lost, and idempotent producers write no duplicates.
 
-A leader is killed while records are in flight, another takes over, the killed one comes back and is in sync again;
-then what all three replicas hold is the same, and it is what the clients were told.
+A leader is killed with records in flight, another takes over, and the old one restarts and rejoins the ISR. All three
+replicas must then be identical and match the acknowledgements.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ from fencepost.lab.targets.local.node_status import Observation
 pytestmark = pytest.mark.live
 
 SOME = 100
-"""Records that must be committed before and after each change, so that it happens in the middle of the writing."""
+"""The number of records to commit before and after each change, so that it happens during writes."""
 
 
 def write_some(cluster: ThreeBrokers, partition: TopicPartition) -> None:
-    """Return when so many records have been committed that were not when this was called."""
+    """Wait until `SOME` more records are committed."""
     wanted = max(cluster.high_watermark(partition), 0) + SOME
     cluster.until(f"{partition} has {wanted} records", lambda now: leader_high_watermark(now, partition) >= wanted)
 
 
 def written(cluster: ThreeBrokers, partition: TopicPartition) -> list[bytes]:
-    """Everything in the partition, which all replicas hold alike."""
+    """Return all values in the partition, after checking that the replicas are identical."""
     batches = cluster.stored_batches(partition)
     return [value.encode() for batch in batches for value in batch.values]
 
@@ -55,7 +55,7 @@ def kill_the_leader_while_writing(cluster: ThreeBrokers, writer: SteadyWriter, p
         cluster.kill(victim)
         cluster.new_leader(partition, victim)
         write_some(cluster, partition)
-    cluster.mend()
+    cluster.heal()
 
 
 @pytest.mark.parametrize("make_writer", AT_LEAST_ONCE_WRITERS)
@@ -74,7 +74,7 @@ def test_nothing_acknowledged_is_lost_when_the_leader_is_killed(
 
 
 @pytest.mark.parametrize("make_writer", EXACTLY_ONCE_WRITERS)
-def test_an_idempotent_producer_is_not_confused_when_the_leader_is_killed(
+def test_idempotent_producer_writes_exactly_once_when_the_leader_is_killed(
     cluster: ThreeBrokers, make_writer: Callable[[str, TopicPartition], SteadyWriter]
 ) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
@@ -98,7 +98,7 @@ def partition_led_by(cluster: ThreeBrokers, active_controller: bool) -> tuple[To
     ("how", "active_controller"),
     [("kill", True), ("stop", False), ("stop", True), ("pause", True)],
 )
-def test_nothing_is_lost_or_twice_however_a_leader_goes(
+def test_no_loss_or_duplicates_when_leader_is_killed_stopped_or_paused(
     cluster: ThreeBrokers, how: str, active_controller: bool
 ) -> None:
     partition, victim = partition_led_by(cluster, active_controller)
@@ -108,7 +108,7 @@ def test_nothing_is_lost_or_twice_however_a_leader_goes(
         go(victim)
         cluster.new_leader(partition, victim)
         write_some(cluster, partition)
-        cluster.mend()
+        cluster.heal()
         write_some(cluster, partition)
     assert writer.failures == []
     assert writer.acknowledged == writer.sent
@@ -116,22 +116,22 @@ def test_nothing_is_lost_or_twice_however_a_leader_goes(
 
 
 @pytest.mark.parametrize("active_controller", [False, True])
-def test_a_leader_that_is_cut_off_acknowledges_nothing_and_gives_up_what_it_took(
+def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_records(
     cluster: ThreeBrokers, active_controller: bool
 ) -> None:
-    """A client that only talks to the old leader gets on when that is healed, as with Kafka: nobody tells it before."""
+    """As with Kafka, a client that talks only to the old leader learns of the change only after the heal."""
     partition, victim = partition_led_by(cluster, active_controller)
     others = [Given(b"other %d" % number) for number in range(50)]
     with IdempotentConfluentWriter(cluster.bootstrap, partition) as writer:
         write_some(cluster, partition)
         cluster.isolate(victim)
         cluster.new_leader(partition, victim)
-        # The old leader has taken in records of the next epoch's offsets, and no more is acknowledged.
+        # The old leader appends at offsets that the new epoch will use, and acknowledges none of them.
         cluster.until("the old leader runs ahead alone", lambda now: runs_ahead(now, victim, partition))
         acknowledged = len(writer.acknowledged)
         Confluent().produce(cluster.bootstrap_without(victim), partition, others)
         assert len(writer.acknowledged) == acknowledged
-        cluster.mend()
+        cluster.heal()
         write_some(cluster, partition)
     assert writer.failures == []
     assert writer.acknowledged == writer.sent
@@ -149,7 +149,7 @@ def test_two_leaders_in_a_row_are_killed_under_one_idempotent_producer(cluster: 
             cluster.kill(victim)
             cluster.new_leader(partition, victim)
             write_some(cluster, partition)
-            cluster.mend()
+            cluster.heal()
     assert writer.failures == []
     assert writer.acknowledged == writer.sent
     assert written(cluster, partition) == writer.sent
@@ -169,7 +169,7 @@ def reading(client: Client, cluster: ThreeBrokers, partition: TopicPartition, co
     return outcome
 
 
-def test_every_consumer_reads_on_when_the_leader_is_killed(cluster: ThreeBrokers) -> None:
+def test_every_consumer_continues_when_the_leader_is_killed(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     count = 1500  # more than are written before the leader dies
     readers = {

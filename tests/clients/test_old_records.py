@@ -1,4 +1,4 @@
-"""What becomes of old records on a real cluster: compaction, DeleteRecords; and a consumer that reads in its rack."""
+"""Compaction, DeleteRecords and fetching from a follower in the consumer's rack, on a real cluster."""
 
 from __future__ import annotations
 
@@ -77,11 +77,11 @@ def consume_with_kafka_python(cluster: ThreeBrokers, topic: str) -> list[tuple[i
 
 
 def stored(cluster: ThreeBrokers, name: str, partition: TopicPartition) -> int:
-    """How many records lie on a broker's disk."""
+    """Count the records on a broker's disk."""
     return sum(len(batch.values) for batch in read_stored_batches(cluster.target.directory(name), partition))
 
 
-def test_old_values_go_from_every_replica_and_the_last_ones_stay(cluster: ThreeBrokers) -> None:
+def test_compaction_keeps_the_latest_values_on_every_replica(cluster: ThreeBrokers) -> None:
     partition = TopicPartition(cluster.new_topic(**COMPACTED), 0)
     topic = partition.topic
     last = {f"k{number % 7}": f"{number}-{'x' * 40}" for number in range(700)}
@@ -91,7 +91,7 @@ def test_old_values_go_from_every_replica_and_the_last_ones_stay(cluster: ThreeB
     cluster.kill(victim)
     cluster.new_leader(partition, victim)
     assert produce(cluster, topic, records[400:]) == []
-    cluster.mend()
+    cluster.heal()
     cluster.until(
         "every replica has got rid of old values",
         lambda now: all(stored(cluster, name, partition) < 250 for name in cluster.target.node_names),
@@ -103,7 +103,7 @@ def test_old_values_go_from_every_replica_and_the_last_ones_stay(cluster: ThreeB
         assert offsets == sorted(offsets) and len(offsets) < 250 and offsets[-1] == 699
 
 
-def test_a_compacted_topic_takes_no_record_without_a_key(cluster: ThreeBrokers) -> None:
+def test_compacted_topic_rejects_record_without_key(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic(**COMPACTED)
     assert produce(cluster, topic, [(None, "value")]) == ["INVALID_RECORD"]
     assert produce(cluster, topic, [("key", "value")]) == []
@@ -115,14 +115,14 @@ def test_deleted_records_are_gone_from_every_replica(cluster: ThreeBrokers, clie
     topic = partition.topic
     assert produce(cluster, topic, [("k", f"{number}") for number in range(50)]) == []
     if client == "confluent":
-        place = confluent_kafka.TopicPartition(topic, 0, 30)
-        asking = AdminClient({"bootstrap.servers": cluster.bootstrap})  # it must live until it is answered
-        (answer,) = asking.delete_records([place]).values()
-        assert answer.result(TIMEOUT_S).low_watermark == 30
+        before = confluent_kafka.TopicPartition(topic, 0, 30)
+        confluent_admin = AdminClient({"bootstrap.servers": cluster.bootstrap})  # must outlive the request
+        (future,) = confluent_admin.delete_records([before]).values()
+        assert future.result(TIMEOUT_S).low_watermark == 30
     else:
         admin = kafka.KafkaAdminClient(bootstrap_servers=cluster.bootstrap)
-        answered = admin.delete_records({kafka.TopicPartition(topic, 0): 30})
-        assert [result["low_watermark"] for result in answered.values()] == [30]
+        results = admin.delete_records({kafka.TopicPartition(topic, 0): 30})
+        assert [result["low_watermark"] for result in results.values()] == [30]
         admin.close()
     starts = cluster.until("all three replicas answer", lambda now: _starts(now, partition))
     assert starts == [30, 30, 30], "the answer waited for the followers"

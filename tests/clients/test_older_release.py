@@ -1,4 +1,4 @@
-"""A cluster that passes for Kafka 2.0: clients negotiate as they would with it, and work."""
+"""Clients negotiate Kafka 2.0's API versions with a cluster that emulates that release."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def fill(cluster: ThreeBrokers, topic: str) -> None:
     assert producer.flush(TIMEOUT_S) == 0
 
 
-def test_kafka_python_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> None:
+def test_kafka_python_detects_version_2_0_and_consumes(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic()
     fill(cluster, topic)
     consumer = kafka.KafkaConsumer(
@@ -49,7 +49,7 @@ def test_kafka_python_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> Non
 
 
 @pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")
-def test_kcat_takes_it_for_a_2_0_and_reads(cluster: ThreeBrokers) -> None:
+def test_kcat_detects_version_2_0_and_consumes(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic()
     fill(cluster, topic)
     command = ["kcat", "-b", cluster.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-X", "debug=feature"]

@@ -24,10 +24,10 @@ CLIENT = "greedy"
 RECORDS = 3
 RECORD = bytes(30_000)
 RATE = 6_000.0
-"""Bytes a second. Over the eleven windows of a second that are counted, two records are within it and three are not."""
+"""Bytes per second. Over the eleven one-second quota windows, two records fit and three do not."""
 
-Told = Callable[[str, TopicPartition], bool]
-"""Writes or reads the records, no two in one request, and returns whether a broker said to wait."""
+ThrottleProbe = Callable[[str, TopicPartition], bool]
+"""Produces or consumes the records, one per request, and returns whether the client was throttled."""
 
 
 def write_with_confluent(bootstrap: str, partition: TopicPartition) -> bool:
@@ -74,7 +74,7 @@ def write_with_kafka_python(bootstrap: str, partition: TopicPartition) -> bool:
     with closing(kafka.KafkaProducer(bootstrap_servers=bootstrap, client_id=CLIENT)) as producer:
         for _ in range(RECORDS):
             producer.send(partition.topic, RECORD, partition=partition.partition).get(MAX_WAIT_S)
-        return was_told_to_wait(producer)
+        return was_throttled(producer)
 
 
 def read_with_kafka_python(bootstrap: str, partition: TopicPartition) -> bool:
@@ -87,24 +87,24 @@ def read_with_kafka_python(bootstrap: str, partition: TopicPartition) -> bool:
     left, deadline_s = RECORDS, time.monotonic() + MAX_WAIT_S
     with closing(consumer):
         consumer.assign([kafka.TopicPartition(*partition)])
-        while left and not was_told_to_wait(consumer):
+        while left and not was_throttled(consumer):
             assert time.monotonic() < deadline_s, "neither records nor a word"
             left -= sum(len(records) for records in consumer.poll(100).values())
-        return was_told_to_wait(consumer)
+        return was_throttled(consumer)
 
 
-def was_told_to_wait(client: kafka.KafkaProducer | kafka.KafkaConsumer) -> bool:
-    """Ask kafka-python's metrics; what was never measured is no number there."""
+def was_throttled(client: kafka.KafkaProducer | kafka.KafkaConsumer) -> bool:
+    """Check kafka-python's metrics. A metric without samples is not a number."""
     return any(group.get("throttle-time-max", 0.0) > 0 for group in client.metrics().values())
 
 
 def set_quota(bootstrap: str, key: str, value: float | None) -> None:
-    """Give the client a quota, or take it away. Neither library can."""
+    """Set or remove the client's quota. Neither library has an API for that."""
     entity = [{"entity_type": "client-id", "entity_name": CLIENT}]
     change = {"key": key, "value": value or 0.0, "remove": value is None}
     with ProtocolClient(bootstrap, TIMEOUT_MS) as client:
-        answer = client.ask(49, {"entries": [{"entity": entity, "ops": [change]}], "validate_only": False})
-    assert [entry.error_code for entry in answer.entries] == [0]
+        response = client.ask(49, {"entries": [{"entity": entity, "ops": [change]}], "validate_only": False})
+    assert [entry.error_code for entry in response.entries] == [0]
 
 
 @pytest.mark.parametrize(
@@ -116,29 +116,29 @@ def set_quota(bootstrap: str, key: str, value: float | None) -> None:
         pytest.param(read_with_kafka_python, "consumer_byte_rate", id="kafka-python reads"),
     ],
 )
-def test_a_quota_that_is_set_while_a_leader_is_dead_holds_with_its_successor_and_when_it_leads_again(
-    cluster: ThreeBrokers, is_told: Told, key: str
+def test_quota_set_during_an_outage_is_enforced_by_new_and_restarted_leader(
+    cluster: ThreeBrokers, is_told: ThrottleProbe, key: str
 ) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     first = cluster.leader(partition)
     assert not write_with_confluent(cluster.bootstrap, partition), "there is something to read, and no quota"
     assert not is_told(cluster.bootstrap, partition)
 
-    def until_told(server: str, told: bool) -> None:
-        what = f"{server} {'asks for' if told else 'goes without'} patience"  # it may learn of the change a little late
-        cluster.until(what, lambda _: is_told(cluster.bootstrap_of(server), partition) == told, 2 * MAX_WAIT_S)
+    def until_throttled(server: str, expected: bool) -> None:
+        what = f"{server} {'asks for' if expected else 'goes without'} patience"  # the change may arrive late
+        cluster.until(what, lambda _: is_told(cluster.bootstrap_of(server), partition) == expected, 2 * MAX_WAIT_S)
 
     cluster.kill(first)
     second = cluster.new_leader(partition, first)
     set_quota(cluster.bootstrap_of(second), key, RATE)
     try:
-        until_told(second, True)
-        cluster.mend()
+        until_throttled(second, True)
+        cluster.heal()
         preferred = confluent_kafka.TopicPartition(*partition)
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
         admin.elect_leaders(ElectionType.PREFERRED, [preferred]).result(MAX_WAIT_S)
         assert cluster.new_leader(partition, second) == first
-        until_told(first, True)
+        until_throttled(first, True)
     finally:
         set_quota(cluster.bootstrap_of(second), key, None)
-    until_told(first, False)
+    until_throttled(first, False)

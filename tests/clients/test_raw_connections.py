@@ -1,4 +1,4 @@
-"""Bytes on a real socket: requests that are pipelined, and whatever a stranger may send. No broker dies of it."""
+"""Brokers handle pipelined requests and malformed input on a raw socket without crashing."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def produce_body(partition: TopicPartition, batch: bytes, acks: int = -1) -> byt
 
 
 def fetch_body(partition: TopicPartition, offset: int, wait_ms: int) -> bytes:
-    """Fetch version 4 of one partition: wait for more than there will be."""
+    """Fetch version 4 for one partition, with a `min_bytes` that is never reached."""
     head = struct.pack(">iiiib", -1, wait_ms, 1 << 20, 1 << 20, 0)
     part = struct.pack(">iiqi", 1, partition.partition, offset, 1 << 20)
     return head + struct.pack(">i", 1) + text(partition.topic) + part
@@ -49,7 +49,7 @@ def batch_of(*values: bytes) -> bytes:
 
 
 class RawConnection:
-    """A socket that speaks in frames."""
+    """A socket that sends and receives size-prefixed frames."""
 
     def __init__(self, address: str) -> None:
         host, _, port = address.rpartition(":")
@@ -65,7 +65,7 @@ class RawConnection:
         self.socket.sendall(data)
 
     def reply(self) -> tuple[int, bytes]:
-        """Return the next reply: its correlation id and its body."""
+        """Return the correlation ID and body of the next response."""
         (size,) = struct.unpack(">i", self._exactly(4))
         content = self._exactly(size)
         return struct.unpack_from(">i", content)[0], content[4:]
@@ -88,7 +88,7 @@ class RawConnection:
 
 @pytest.fixture
 def leader(cluster: ThreeBrokers) -> Iterator[tuple[str, TopicPartition]]:
-    """A partition and its leader's address. Afterwards the same processes must run as before, and serve."""
+    """Yield a leader's address and its partition. Afterwards, check that no broker restarted or stopped serving."""
     partition = TopicPartition(cluster.new_topic(), 0)
     processes = cluster.process_ids()
     address = cluster.bootstrap_of(cluster.leader(partition))
@@ -99,11 +99,11 @@ def leader(cluster: ThreeBrokers) -> Iterator[tuple[str, TopicPartition]]:
         assert connection.reply()[0] == 7
 
 
-def test_pipelined_requests_are_answered_in_their_order(leader: tuple[str, TopicPartition]) -> None:
+def test_pipelined_responses_keep_request_order(leader: tuple[str, TopicPartition]) -> None:
     address, partition = leader
     requests = []
     for number in range(100):
-        # acks=all waits for followers and the long poll for its time; the questions between them need not wait.
+        # acks=all and the long poll are delayed; the requests between them could complete at once.
         requests.append((PRODUCE, 3, produce_body(partition, batch_of(b"%d" % number))))
         requests.append((API_VERSIONS, 0, b""))
         requests.append((METADATA, 1, struct.pack(">i", 1) + text(partition.topic)))
@@ -124,7 +124,7 @@ def produce_outcome(partition: TopicPartition, body: bytes) -> tuple[int, int]:
     return error, offset
 
 
-def test_a_request_without_a_reply_does_not_shift_the_others(
+def test_acks_0_request_does_not_shift_later_responses(
     cluster: ThreeBrokers, leader: tuple[str, TopicPartition]
 ) -> None:
     address, partition = leader
@@ -147,7 +147,7 @@ def test_requests_in_single_bytes_are_served(leader: tuple[str, TopicPartition])
     assert (correlation_id, produce_outcome(partition, body)) == (5, (0, 0))
 
 
-STRANGE = {
+MALFORMED = {
     "an unknown API": frame(999, 0, 1, b""),
     "a negative API": frame(-5, 0, 1, b""),
     "a version of the future": frame(METADATA, 99, 1, b""),
@@ -164,14 +164,14 @@ STRANGE = {
 }
 
 
-@pytest.mark.parametrize("data", STRANGE.values(), ids=[name.replace(" ", "-") for name in STRANGE])
-def test_a_stranger_is_shown_out_and_the_broker_lives(leader: tuple[str, TopicPartition], data: bytes) -> None:
+@pytest.mark.parametrize("data", MALFORMED.values(), ids=[name.replace(" ", "-") for name in MALFORMED])
+def test_malformed_request_closes_the_connection(leader: tuple[str, TopicPartition], data: bytes) -> None:
     with RawConnection(leader[0]) as connection:
         connection.send(data)
         assert connection.is_closed_by_the_broker()
 
 
-def test_a_client_of_the_future_is_told_which_versions_there_are(leader: tuple[str, TopicPartition]) -> None:
+def test_unsupported_api_versions_request_gets_the_supported_range(leader: tuple[str, TopicPartition]) -> None:
     with RawConnection(leader[0]) as connection:
         connection.send(frame(API_VERSIONS, 99, 1, b"\x00" * 10))
         correlation_id, body = connection.reply()
@@ -180,9 +180,7 @@ def test_a_client_of_the_future_is_told_which_versions_there_are(leader: tuple[s
         assert connection.reply()[0] == 2
 
 
-def test_a_damaged_batch_is_refused_and_leaves_nothing_behind(
-    cluster: ThreeBrokers, leader: tuple[str, TopicPartition]
-) -> None:
+def test_corrupt_batch_is_rejected_and_not_stored(cluster: ThreeBrokers, leader: tuple[str, TopicPartition]) -> None:
     address, partition = leader
     damaged = bytearray(batch_of(b"the value"))
     damaged[-3] ^= 1
@@ -201,7 +199,7 @@ def test_random_bytes_and_broken_connections_do_no_harm(leader: tuple[str, Topic
     for number in range(60):
         with RawConnection(address) as connection:
             if number % 3 == 0:
-                connection.send(whole[: rng.randrange(1, len(whole))])  # and goes away in the middle
+                connection.send(whole[: rng.randrange(1, len(whole))])  # then disconnects mid-request
             elif number % 3 == 1:
                 connection.send(struct.pack(">i", 200) + rng.randbytes(200))
             else:

@@ -1,4 +1,4 @@
-"""A login is good for `connections.max.reauth.ms`: clients renew it while they work (KIP-368), or connect anew."""
+"""Sessions expire after `connections.max.reauth.ms`. Clients re-authenticate (KIP-368) or reconnect."""
 
 from __future__ import annotations
 
@@ -32,23 +32,23 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureCluster]:
 
 
 @pytest.fixture(autouse=True)
-def _nobody_was_disconnected(secure: SecureCluster) -> Iterator[None]:
+def _no_session_expired(secure: SecureCluster) -> Iterator[None]:
     yield
     assert NOT_RENEWED not in (secure.data / "b1" / "node.log").read_text()
 
 
-def test_librdkafka_works_on_beyond_its_login(secure: SecureCluster) -> None:
-    complaints: list[str] = []
-    told = {"bootstrap.servers": secure.bootstrap, "error_cb": lambda error: complaints.append(str(error))}
-    producer = Producer({**told, **secure.properties("librdkafka")})
+def test_librdkafka_reauthenticates(secure: SecureCluster) -> None:
+    errors: list[str] = []
+    config = {"bootstrap.servers": secure.bootstrap, "error_cb": lambda error: errors.append(str(error))}
+    producer = Producer({**config, **secure.properties("librdkafka")})
     end_s = time.monotonic() + WORK_S
     while time.monotonic() < end_s:
-        producer.produce(TOPIC, b"a", on_delivery=lambda error, _: complaints.append(str(error)) if error else None)
+        producer.produce(TOPIC, b"a", on_delivery=lambda error, _: errors.append(str(error)) if error else None)
         assert producer.flush(30) == 0
-    assert complaints == []
+    assert errors == []
 
 
-def test_kafka_python_works_on_beyond_its_login(secure: SecureCluster) -> None:
+def test_kafka_python_reauthenticates(secure: SecureCluster) -> None:
     producer = KafkaProducer(bootstrap_servers=secure.bootstrap, **secure.properties("python"))
     end_s = time.monotonic() + WORK_S
     while time.monotonic() < end_s:
@@ -58,7 +58,7 @@ def test_kafka_python_works_on_beyond_its_login(secure: SecureCluster) -> None:
 
 @pytest.fixture(scope="module")
 def trust(secure: SecureCluster, tmp_path_factory: pytest.TempPathFactory) -> str:
-    """What most Java applications have in production: a truststore with a password, and names of hosts checked."""
+    """A typical Java production setup: a password-protected truststore and hostname verification."""
     store = tmp_path_factory.mktemp("java") / "truststore.jks"
     authority = secure.data / "security" / "ca.pem"
     command = ["keytool", "-importcert", "-noprompt", "-alias", "ca", "-storetype", "JKS", "-storepass", "changeit"]
@@ -75,7 +75,7 @@ def _module(name: str, *options: str) -> str:
 
 @pytest.mark.java
 @pytest.mark.parametrize("mechanism", ["SCRAM-SHA-512", "PLAIN", "OAUTHBEARER"])
-def test_java_works_on_beyond_its_login(secure: SecureCluster, trust: str, mechanism: str, tmp_path: Path) -> None:
+def test_java_client_reauthenticates(secure: SecureCluster, trust: str, mechanism: str, tmp_path: Path) -> None:
     java = JavaTools("4.2.0")
     known = secure.properties("librdkafka")
     password = (f'username="{known["sasl.username"]}"', f'password="{known["sasl.password"]}"')
@@ -87,15 +87,15 @@ def test_java_works_on_beyond_its_login(secure: SecureCluster, trust: str, mecha
     file = tmp_path / "client.properties"
     file.write_text(f"{trust}sasl.mechanism={mechanism}\n{modules[mechanism]}")
     count, per_s = 140, 40
-    said = java.run(
+    output = java.run(
         "producer-perf-test", "--bootstrap-server", secure.bootstrap, "--command-config", str(file), "--topic", TOPIC,
         "--num-records", str(count), "--throughput", str(per_s), "--record-size", "10",
     )  # fmt: skip
-    assert f"{count} records sent" in said and "Exception" not in said
+    assert f"{count} records sent" in output and "Exception" not in output
 
 
 @pytest.mark.java
-def test_a_user_that_kafka_configs_makes_logs_in_until_its_password_is_another(secure: SecureCluster) -> None:
+def test_scram_user_from_kafka_configs_logs_in_only_with_the_current_password(secure: SecureCluster) -> None:
     java = JavaTools("4.2.0")
     admin = str(secure.data / "security" / "admin.properties")
     for password, other in (("first", "second"), ("second", "first")):

@@ -1,7 +1,7 @@
-"""A broker is killed in the middle of a request of each kind: what it wrote is not committed yet.
+"""Kills a broker in the middle of each kind of request, before its write is committed.
 
-A client hears no answer then, or one that holds; it asks the successor again, and every error on the way is one that
-clients try again after. In the end what was asked is done, once.
+The client gets no response or a valid one, and retries on the successor. Every error on the way must be retriable, and
+the request must take effect exactly once.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from fencepost.protocol.records import build_batch
 pytestmark = pytest.mark.live
 
 GROUP, TRANSACTION = 0, 1
-PASSING = {
+RETRIABLE = {
     ErrorCode.CONCURRENT_TRANSACTIONS,
     ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -37,15 +37,15 @@ PASSING = {
     ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.UNSTABLE_OFFSET_COMMIT,
 }
-"""Errors that Kafka's clients try again after."""
+"""Errors that Kafka's clients retry."""
 
 WRITING = ("Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn")
-_LOOK_AGAIN_S = 0.05
+_RETRY_BACKOFF_S = 0.05
 
 
 @dataclass
-class Asker:
-    """A client that asks who is responsible: the leader of its partition, or a coordinator by key and kind."""
+class RetryingClient:
+    """A client that sends each request to its partition's leader, or to a coordinator by key type."""
 
     cluster: ThreeBrokers
     partition: TopicPartition
@@ -56,8 +56,8 @@ class Asker:
             return self.cluster.leader(self.partition)
         living = next(name for name in self.cluster.target.node_names if self.cluster.target.is_running(name))
         with closing(BrokerConnection(self.cluster.bootstrap_of(living))) as connection:
-            asked = {"key_type": coordinator, "coordinator_keys": [self.name]}
-            [found] = connection.ask("FindCoordinator", 4, asked).coordinators
+            request = {"key_type": coordinator, "coordinator_keys": [self.name]}
+            [found] = connection.ask("FindCoordinator", 4, request).coordinators
         return f"b{found.node_id}" if found.error_code is ErrorCode.NONE else living
 
     @property
@@ -66,23 +66,23 @@ class Asker:
         return f"of-{self.partition.topic}"
 
     def ask(self, api: str, version: int, values: Mapping[str, Any], coordinator: int | None = None) -> Any:
-        """Ask again after what passes, as clients do; return the answer without an error."""
+        """Send a request, retry on retriable errors as clients do, and return the successful response."""
         deadline_s = time.monotonic() + SOON_S
         while True:
             try:
                 with closing(BrokerConnection(self.cluster.bootstrap_of(self.responsible(coordinator)))) as connection:
-                    reply = connection.ask(api, version, values)
-                errors = set(errors_in(reply))
+                    response = connection.ask(api, version, values)
+                errors = set(errors_in(response))
             except (NoReply, ConnectionError):
-                reply, errors = None, {ErrorCode.COORDINATOR_NOT_AVAILABLE}
+                response, errors = None, {ErrorCode.COORDINATOR_NOT_AVAILABLE}
             if errors <= {ErrorCode.NONE}:
-                return reply
-            assert errors - {ErrorCode.NONE} <= PASSING, f"{api} is refused for good: {errors}"
+                return response
+            assert errors - {ErrorCode.NONE} <= RETRIABLE, f"{api} is refused for good: {errors}"
             assert time.monotonic() < deadline_s, f"{api} goes on being refused: {errors}"
-            time.sleep(_LOOK_AGAIN_S)
+            time.sleep(_RETRY_BACKOFF_S)
 
     def cut_short(self, api: str, version: int, values: Mapping[str, Any], coordinator: int | None = None) -> Any:
-        """Kill the one that is asked while it is busy with the request; ask its successor until that is done."""
+        """Kill the broker while it handles the request, then retry on its successor."""
         victim = self.responsible(coordinator)
         self.cluster.slow_down_fetches_from(victim, latency_ms=1_000)
         with closing(BrokerConnection(self.cluster.bootstrap_of(victim))) as connection:
@@ -90,15 +90,15 @@ class Asker:
             if api in WRITING:
                 self.cluster.until(f"{victim} waits for the others", lambda now: has_uncommitted(now, victim))
             self.cluster.kill(victim)
-            with suppress(NoReply):  # only what need not wait for the others is answered
+            with suppress(NoReply):  # only a request that does not wait for replication gets a response
                 assert set(errors_in(connection.listen(api, version))) <= {ErrorCode.NONE}
         return self.ask(api, version, values, coordinator)
 
     # --- requests ----------------------------------------------------------------------------------
 
     def become_producer(self, *, transactional: bool = False) -> None:
-        asked = {"transactional_id": self.name if transactional else None, "transaction_timeout": 60_000}
-        made = self.ask("InitProducerId", 4, asked, TRANSACTION if transactional else None)
+        request = {"transactional_id": self.name if transactional else None, "transaction_timeout": 60_000}
+        made = self.ask("InitProducerId", 4, request, TRANSACTION if transactional else None)
         self.producer_id = made.producer_id
 
     @property
@@ -117,13 +117,14 @@ class Asker:
 
     def values(self) -> list[str]:
         """What all replicas hold."""
-        self.cluster.mend()
+        self.cluster.heal()
         return [value for batch in self.cluster.stored_batches(self.partition) for value in batch.values]
 
     def committed(self) -> int:
-        topics = [{"name": self.partition.topic, "partition_indexes": [0]}]  # those not named would not be waited for
-        asked = {"groups": [{"group_id": self.name, "topics": topics}], "require_stable": True}
-        [group] = self.ask("OffsetFetch", 8, asked, GROUP).groups
+        # Require_stable waits only for named partitions.
+        topics = [{"name": self.partition.topic, "partition_indexes": [0]}]
+        request = {"groups": [{"group_id": self.name, "topics": topics}], "require_stable": True}
+        [group] = self.ask("OffsetFetch", 8, request, GROUP).groups
         return group.topics[0].partitions[0].committed_offset
 
 
@@ -133,36 +134,36 @@ def has_uncommitted(now: Observation, name: str) -> bool:
     return any(state.role == "leader" and state.log_end_offset > state.high_watermark for state in states)
 
 
-def errors_in(reply: Any) -> Iterator[ErrorCode]:
-    """Yield every error code of a reply."""
-    if isinstance(reply, ErrorCode):
-        yield reply
-    for each in reply if isinstance(reply, tuple) else getattr(reply, "__dataclass_fields__", ()):
-        yield from errors_in(each if isinstance(reply, tuple) else getattr(reply, each))
+def errors_in(response: Any) -> Iterator[ErrorCode]:
+    """Yield every error code in a response."""
+    if isinstance(response, ErrorCode):
+        yield response
+    for each in response if isinstance(response, tuple) else getattr(response, "__dataclass_fields__", ()):
+        yield from errors_in(each if isinstance(response, tuple) else getattr(response, each))
 
 
 @pytest.fixture
-def asker(cluster: ThreeBrokers) -> Asker:
-    return Asker(cluster, TopicPartition(cluster.new_topic(), 0))
+def asker(cluster: ThreeBrokers) -> RetryingClient:
+    return RetryingClient(cluster, TopicPartition(cluster.new_topic(), 0))
 
 
 @pytest.mark.parametrize("acks", [-1, 1])
-def test_a_record_is_written_once(asker: Asker, acks: int) -> None:
+def test_interrupted_produce_is_written_once(asker: RetryingClient, acks: int) -> None:
     asker.become_producer()
     asker.cut_short("Produce", 9, asker.record(acks=acks))
     assert asker.values() == ["x"]
 
 
-def _fetched(reply: Any) -> int:
-    return reply.responses[0].partitions[0].high_watermark
+def _fetched(response: Any) -> int:
+    return response.responses[0].partitions[0].high_watermark
 
 
-def _listed(reply: Any) -> int:
-    return reply.topics[0].partitions[0].offset
+def _listed(response: Any) -> int:
+    return response.topics[0].partitions[0].offset
 
 
-def _deleted(reply: Any) -> int:
-    return reply.topics[0].partitions[0].low_watermark
+def _deleted(response: Any) -> int:
+    return response.topics[0].partitions[0].low_watermark
 
 
 @pytest.mark.parametrize(
@@ -174,8 +175,8 @@ def _deleted(reply: Any) -> int:
     ],
     ids=["fetch", "list-offsets", "delete-records"],
 )
-def test_what_was_acknowledged_is_told_by_the_next_leader(
-    asker: Asker, api: str, version: int, values: Mapping[str, Any], told: Callable[[Any], int]
+def test_next_leader_serves_acknowledged_records(
+    asker: RetryingClient, api: str, version: int, values: Mapping[str, Any], told: Callable[[Any], int]
 ) -> None:
     asker.become_producer()
     asker.ask("Produce", 9, asker.record())
@@ -187,15 +188,15 @@ def test_what_was_acknowledged_is_told_by_the_next_leader(
     assert told(asker.cut_short(api, version, {**values, "topics": topics})) == 1
 
 
-def test_an_offset_is_committed(asker: Asker) -> None:
+def test_interrupted_offset_commit_succeeds_on_retry(asker: RetryingClient) -> None:
     topics = asker.of_topic(committed_offset=7, committed_metadata="")
-    asked = {"group_id": asker.name, "generation_id_or_member_epoch": -1, "member_id": "", "topics": topics}
-    asker.cut_short("OffsetCommit", 8, asked, GROUP)
+    request = {"group_id": asker.name, "generation_id_or_member_epoch": -1, "member_id": "", "topics": topics}
+    asker.cut_short("OffsetCommit", 8, request, GROUP)
     assert asker.committed() == 7
 
 
 @pytest.mark.parametrize("cut", ["TxnOffsetCommit", "EndTxn"])
-def test_a_transaction_ends_with_its_record_and_its_offset(asker: Asker, cut: str) -> None:
+def test_interrupted_transaction_commits_its_record_and_offset(asker: RetryingClient, cut: str) -> None:
     asker.become_producer(transactional=True)
     owner = asker.owner
     old = {f"v3_and_below_{name}": value for name, value in owner.items()}

@@ -1,4 +1,4 @@
-"""Clients log in with what `fencepost up --security sasl` tells them, and do not with another password."""
+"""Clients log in with the properties from `fencepost up --security sasl`, but not with a wrong password."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureCluster]:
     cluster.close()
 
 
-def test_every_client_logs_in_with_what_it_is_told(secure: SecureCluster) -> None:
+def test_every_client_logs_in_with_the_generated_properties(secure: SecureCluster) -> None:
     assert produce_with_librdkafka(secure.bootstrap, secure.properties("librdkafka")) == ""
     assert (
         produce_with_librdkafka(secure.bootstrap, secure.properties("librdkafka", **{"sasl.mechanism": "PLAIN"})) == ""
@@ -38,13 +38,13 @@ def test_every_client_logs_in_with_what_it_is_told(secure: SecureCluster) -> Non
     assert produce_with_aiokafka(secure.bootstrap, strong) >= 0
 
 
-def test_a_wrong_password_is_named_as_the_cause(secure: SecureCluster) -> None:
+def test_wrong_password_reports_authentication_failure(secure: SecureCluster) -> None:
     wrong = secure.properties("librdkafka", **{"sasl.password": "wrong"})
     assert "Authentication failed" in produce_with_librdkafka(secure.bootstrap, wrong)
 
 
 @pytest.mark.parametrize("user", ["client", "admin"])
-def test_the_tools_log_in_with_the_files_that_are_written(secure: SecureCluster, user: str) -> None:
+def test_tools_log_in_with_the_generated_files(secure: SecureCluster, user: str) -> None:
     given = [
         "--bootstrap-server",
         secure.bootstrap,
@@ -54,9 +54,7 @@ def test_the_tools_log_in_with_the_files_that_are_written(secure: SecureCluster,
     assert command_line(["topics", "--list", *given]) == 0
 
 
-def test_a_tool_says_at_once_that_its_login_is_refused(
-    secure: SecureCluster, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_tool_reports_rejected_login_immediately(secure: SecureCluster, capsys: pytest.CaptureFixture[str]) -> None:
     file = secure.data / "security/client.properties"
     wrong = 'sasl.jaas.config=x.ScramLoginModule required username="client" password="wrong";'
     given = ["--bootstrap-server", secure.bootstrap, "--command-config", str(file), "--command-property", wrong]
@@ -64,7 +62,7 @@ def test_a_tool_says_at_once_that_its_login_is_refused(
     assert "The broker rejected the login" in capsys.readouterr().err
 
 
-def test_passwords_are_nobody_elses(secure: SecureCluster) -> None:
+def test_passwords_are_stored_only_in_private_files(secure: SecureCluster) -> None:
     password = secure.properties("librdkafka")["sasl.password"]
     folder = secure.data / "security"
     assert stat.S_IMODE(folder.stat().st_mode) == 0o700

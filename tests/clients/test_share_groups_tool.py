@@ -13,7 +13,7 @@ pytestmark = pytest.mark.live
 
 
 def run(cluster: ThreeBrokers, tool: str, *arguments: str) -> tuple[int, str, str]:
-    """Run a command; return its exit code, what it printed, and what it said."""
+    """Run a command and return its exit code, standard output and standard error."""
     code = "import sys; from fencepost.cli import main; sys.argv[0] = 'fencepost'; main()"
     command = [sys.executable, "-c", code, tool, "--bootstrap-server", cluster.bootstrap, *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
@@ -23,15 +23,15 @@ def run(cluster: ThreeBrokers, tool: str, *arguments: str) -> tuple[int, str, st
 
 def groups(cluster: ThreeBrokers, *arguments: str) -> list[list[str]]:
     """Return the words of each line that `share-groups` prints."""
-    code, printed, said = run(cluster, "share-groups", *arguments)
-    assert code == 0, said
+    code, printed, stderr = run(cluster, "share-groups", *arguments)
+    assert code == 0, stderr
     return [line.split() for line in printed.splitlines() if line]
 
 
 def read(cluster: ThreeBrokers, topic: str, group: str, *arguments: str) -> list[str]:
     """Return the lines that `console-share-consumer` prints."""
-    code, printed, said = run(cluster, "console-share-consumer", "--topic", topic, "--group", group, *arguments)
-    assert code == 0, said
+    code, printed, stderr = run(cluster, "console-share-consumer", "--topic", topic, "--group", group, *arguments)
+    assert code == 0, stderr
     return printed.splitlines()
 
 
@@ -62,7 +62,7 @@ def test_records_are_released_accepted_and_never_read_again(cluster: ThreeBroker
     assert read(cluster, topic, group, "--timeout-ms", "3000") == ["d"]
 
 
-def test_a_group_is_described_moved_and_deleted(cluster: ThreeBrokers) -> None:
+def test_share_group_is_described_reset_and_deleted(cluster: ThreeBrokers) -> None:
     topic, group = cluster.new_topic(), new_group(cluster)
     write(cluster, topic, "a", "b", "c")
     read(cluster, topic, group, "--max-messages", "3")
@@ -86,7 +86,7 @@ def test_a_group_is_described_moved_and_deleted(cluster: ThreeBrokers) -> None:
     assert [group] not in groups(cluster, "--list")
 
 
-def test_members_are_shown_and_hold_the_group_where_it_is(cluster: ThreeBrokers) -> None:
+def test_active_members_are_shown_and_block_reset_and_delete(cluster: ThreeBrokers) -> None:
     topic, group = cluster.new_topic(2), new_group(cluster)
     with ShareConsumer({"bootstrap.servers": cluster.bootstrap, "group.id": group, "client.id": "m1"}) as consumer:
         consumer.subscribe([topic])
@@ -98,8 +98,8 @@ def test_members_are_shown_and_hold_the_group_where_it_is(cluster: ThreeBrokers)
         assert (row[0], row[2:5], row[6]) == (group, ["/127.0.0.1", "m1", "2"], f"{topic}:0,1")
         row = groups(cluster, "--describe", "--group", group, "--state")[1]
         assert (row[0], row[-2], row[-1]) == (group, "Stable", "1")
-        refused = run(cluster, "share-groups", "--delete", "--group", group)
-        assert refused[0] == 1 and "NON_EMPTY_GROUP" in refused[2]
+        rejected = run(cluster, "share-groups", "--delete", "--group", group)
+        assert rejected[0] == 1 and "NON_EMPTY_GROUP" in rejected[2]
         move = ("--reset-offsets", "--group", group, "--topic", topic, "--to-latest", "--execute")
         assert run(cluster, "share-groups", *move)[0] == 1
 
@@ -120,8 +120,8 @@ def test_members_are_shown_and_hold_the_group_where_it_is(cluster: ThreeBrokers)
         ("console-share-consumer", ["--topic", "t", "--consumer-property", "no.such=1"], 2, "no.such"),
     ],
 )
-def test_what_cannot_be_done_is_told_by_these(
+def test_invalid_command_reports_an_error(
     cluster: ThreeBrokers, tool: str, arguments: list[str], code: int, complaint: str
 ) -> None:
-    found, printed, said = run(cluster, tool, *arguments)
-    assert (found, printed) == (code, "") and complaint in said
+    found, printed, stderr = run(cluster, tool, *arguments)
+    assert (found, printed) == (code, "") and complaint in stderr

@@ -1,4 +1,4 @@
-"""Clients speak TLS with the certificates that `fencepost up --security` makes; the log says so when one does not."""
+"""Clients use TLS with the certificates from `fencepost up --security`, and brokers log protocol mismatches."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ pytestmark = pytest.mark.live
 
 @pytest.fixture(scope="module")
 def certified(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureCluster]:
-    """Clients are known by their certificates."""
+    """Clients authenticate with certificates."""
     cluster = SecureCluster(tmp_path_factory.mktemp("tls"), "--security", "tls")
     yield cluster
     cluster.close()
@@ -53,26 +53,26 @@ def for_aiokafka(properties: dict[str, str]) -> dict[str, object]:
     return {**properties, "ssl_context": create_ssl_context(**files)}
 
 
-def test_every_client_speaks_tls(certified: SecureCluster, both: SecureCluster) -> None:
+def test_every_client_connects_with_tls(certified: SecureCluster, both: SecureCluster) -> None:
     for cluster in (certified, both):
         assert produce_with_librdkafka(cluster.bootstrap, cluster.properties("librdkafka")) == ""
         assert produce_with_kafka_python(cluster.bootstrap, cluster.properties("python")) >= 0
         assert produce_with_aiokafka(cluster.bootstrap, for_aiokafka(cluster.properties("python"))) >= 0
 
 
-def test_a_client_without_a_certificate_is_refused(certified: SecureCluster) -> None:
+def test_client_without_certificate_is_rejected(certified: SecureCluster) -> None:
     given = certified.properties("librdkafka")
     del given["ssl.certificate.location"], given["ssl.key.location"]
     assert produce_with_librdkafka(certified.bootstrap, given)
     assert "it has no certificate, and this listener requires one (ssl.client.auth)" in node_log(certified)
 
 
-def test_a_client_that_speaks_plain_text_is_told_in_the_log(both: SecureCluster) -> None:
+def test_plaintext_client_on_tls_listener_is_logged(both: SecureCluster) -> None:
     assert produce_with_librdkafka(both.bootstrap, {})
     assert "it does not use TLS, but this listener does" in node_log(both)
 
 
-def test_a_client_that_speaks_tls_to_plain_text_is_told_in_the_log(tmp_path: Path, both: SecureCluster) -> None:
+def test_tls_client_on_plaintext_listener_is_logged(tmp_path: Path, both: SecureCluster) -> None:
     plain = SecureCluster(tmp_path)
     try:
         assert produce_with_librdkafka(plain.bootstrap, both.properties("librdkafka"))
@@ -81,21 +81,21 @@ def test_a_client_that_speaks_tls_to_plain_text_is_told_in_the_log(tmp_path: Pat
         plain.close()
 
 
-def test_nodes_answer_nobody_but_each_other(both: SecureCluster) -> None:
+def test_node_rpc_requires_the_node_certificate(both: SecureCluster) -> None:
     nodes = {node["name"]: node["rpc"].rpartition(":") for node in both.told["nodes"]}
     addresses = {name: NodeAddress(host, int(port)) for name, (host, _, port) in nodes.items()}
     folder = both.data / "security"
 
-    async def who_answers(identity: str) -> list[str]:
+    async def responding_nodes(identity: str) -> list[str]:
         calls = NodeCalls(addresses, {}, identity)
         try:
             return list(await calls.describe_all([*addresses]))
         finally:
             await calls.close()
 
-    assert asyncio.run(who_answers(str(folder / "nodes.pem"))) == [*addresses]
-    assert asyncio.run(who_answers(str(folder / "client.pem"))) == []
-    assert asyncio.run(who_answers("")) == []
+    assert asyncio.run(responding_nodes(str(folder / "nodes.pem"))) == [*addresses]
+    assert asyncio.run(responding_nodes(str(folder / "client.pem"))) == []
+    assert asyncio.run(responding_nodes("")) == []
 
 
 @pytest.mark.java
@@ -128,7 +128,7 @@ def test_kcat_lists_the_topics(both: SecureCluster) -> None:
         "transactions list",
     ],
 )
-def test_every_tool_gets_in_with_the_properties_of_a_client(
+def test_every_tool_authenticates_with_command_config(
     certified: SecureCluster, both: SecureCluster, words: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def run(cluster: SecureCluster, *options: str) -> int:

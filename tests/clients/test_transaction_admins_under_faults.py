@@ -24,13 +24,13 @@ TIMEOUT_MS = 15_000
 
 
 class Admin(Protocol):
-    """What both can ask of transactions, and do to them."""
+    """The transaction admin operations that both clients support."""
 
     def listed(self, bootstrap: str) -> dict[str, str]:
         """The state of each transactional id."""
 
     def described(self, bootstrap: str, name: str) -> tuple[str, bool]:
-        """The state of one, and whether it has partitions."""
+        """A transaction's state, and whether it has partitions."""
 
     def open_since(self, bootstrap: str, partition: TopicPartition) -> int | None:
         """The first offset of the open transaction there."""
@@ -42,11 +42,11 @@ class KafkaPythonAdmin:
     """kafka-python's KafkaAdminClient."""
 
     def listed(self, bootstrap: str) -> dict[str, str]:
-        found = self._ask(bootstrap, lambda client: client.list_transactions())
+        found = self._call(bootstrap, lambda client: client.list_transactions())
         return {each.transactional_id: each.state.value for rows in found.values() for each in rows}
 
     def described(self, bootstrap: str, name: str) -> tuple[str, bool]:
-        found = self._ask(bootstrap, lambda client: client.describe_transactions([name]))[name]
+        found = self._call(bootstrap, lambda client: client.describe_transactions([name]))[name]
         return found.state.value, bool(found.topic_partitions)
 
     def open_since(self, bootstrap: str, partition: TopicPartition) -> int | None:
@@ -58,17 +58,17 @@ class KafkaPythonAdmin:
         key, epoch = (
             kafka.TopicPartition(*partition),
             found.coordinator_epoch,
-        )  # an older one, as its default, is fenced
+        )  # the default, an older epoch, would be fenced
         wanted = AbortTransactionSpec(key, found.producer_id, found.producer_epoch, epoch)
         assert found.current_transaction_start_offset == start
-        self._ask(bootstrap, lambda client: client.abort_transaction(wanted))
+        self._call(bootstrap, lambda client: client.abort_transaction(wanted))
 
     def _producer(self, bootstrap: str, partition: TopicPartition) -> Any:
         key = kafka.TopicPartition(*partition)
-        (found,) = self._ask(bootstrap, lambda client: client.describe_producers([key]))[key].active_producers
+        (found,) = self._call(bootstrap, lambda client: client.describe_producers([key]))[key].active_producers
         return found
 
-    def _ask(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
+    def _call(self, bootstrap: str, call: Callable[[Any], Any]) -> Any:
         with closing(KafkaAdminClient(bootstrap_servers=bootstrap, request_timeout_ms=TIMEOUT_MS)) as client:
             return call(client)
 
@@ -103,7 +103,7 @@ class JavaAdmin:
 
 
 def kill_leader(cluster: ThreeBrokers, partition: TopicPartition) -> str:
-    """Kill it, wait for another and until nobody is sent to the old one; return where to ask."""
+    """Kill a partition's leader, wait for failover and fencing, and return the remaining bootstrap servers."""
     witness, old = TopicPartition(cluster.new_topic(), 0), cluster.leader(partition)
     cluster.kill(old)
     cluster.new_leader(partition, old)
@@ -118,9 +118,7 @@ def kill_leader(cluster: ThreeBrokers, partition: TopicPartition) -> str:
         pytest.param(JavaAdmin(), id="java", marks=pytest.mark.java),
     ],
 )
-def test_an_open_transaction_is_told_by_the_next_coordinator_and_aborted_by_the_next_leader(
-    cluster: ThreeBrokers, admin: Admin
-) -> None:
+def test_open_transaction_is_described_and_aborted_after_failover(cluster: ThreeBrokers, admin: Admin) -> None:
     partition, name = TopicPartition(cluster.new_topic(), 0), cluster.new_name()
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": name})
     producer.init_transactions(MAX_WAIT_S)
@@ -133,10 +131,10 @@ def test_an_open_transaction_is_told_by_the_next_coordinator_and_aborted_by_the_
     others = kill_leader(cluster, TopicPartition("__transaction_state", key_hash(name) % 50))
     assert admin.listed(others)[name] == "Ongoing"
     assert admin.described(others, name) == ("Ongoing", True)
-    cluster.mend()
+    cluster.heal()
     others = kill_leader(cluster, partition)
     assert admin.open_since(others, partition) == 2, "after one record and its marker"
     admin.abort(others, partition, 2)
     assert admin.open_since(others, partition) is None
-    cluster.mend()
+    cluster.heal()
     assert admin.open_since(cluster.bootstrap, partition) is None

@@ -1,7 +1,7 @@
-"""Transactions of real clients: exactly once through the death of brokers, and readers who never see what was aborted.
+"""Transactions of real clients: exactly-once delivery across broker crashes, and read_committed isolation.
 
-librdkafka copies a topic in transactions (read, write, commit the position) while the coordinator of its transactions,
-the coordinator of its group and the leader of the copy are killed and come back, one after the other.
+librdkafka copies a topic in transactions (consume, produce, commit offsets) while its transaction coordinator, its
+group coordinator and the target's leader are killed and restarted in turn.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import aiokafka
 import kafka
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer
-from confluent_kafka import TopicPartition as Place
+from confluent_kafka import TopicPartition as ConfluentTopicPartition
 from three_brokers import ThreeBrokers
 
 from fencepost.base.ids import TopicPartition
@@ -29,11 +29,11 @@ TIMEOUT_S = 120.0
 ABORTS_EVERY = 5
 
 CALL_S = 30.0
-"""How long a call of a transaction may take."""
+"""The timeout of each transactional call."""
 
 
 class Copier(threading.Thread):
-    """Copies one partition to another topic in transactions until `RECORDS` are copied; begins anew after an error."""
+    """Copies `RECORDS` records from one partition to another topic in transactions. Restarts after an error."""
 
     def __init__(self, cluster: ThreeBrokers, source: str, target: str) -> None:
         super().__init__(daemon=True)
@@ -75,9 +75,9 @@ class Copier(threading.Thread):
             }
         )
         try:
-            (place,) = consumer.committed([Place(self._source, 0)], timeout=CALL_S)
+            (place,) = consumer.committed([ConfluentTopicPartition(self._source, 0)], timeout=CALL_S)
             self.committed = position = max(place.offset, 0)
-            consumer.assign([Place(self._source, 0, position)])
+            consumer.assign([ConfluentTopicPartition(self._source, 0, position)])
             attempt = 0
             while self._should_copy():
                 messages = [each for each in consumer.consume(5, 1.0) if each.error() is None]
@@ -89,12 +89,12 @@ class Copier(threading.Thread):
                 producer.begin_transaction()
                 for message in messages:
                     producer.produce(self._copies, message.value() + b"/%d" % attempt, partition=0)
-                ends = [Place(self._source, 0, messages[-1].offset() + 1)]
+                ends = [ConfluentTopicPartition(self._source, 0, messages[-1].offset() + 1)]
                 producer.send_offsets_to_transaction(ends, consumer.consumer_group_metadata(), CALL_S)
                 if attempt % ABORTS_EVERY == 0:
                     producer.abort_transaction(CALL_S)
                     self.aborted += 1
-                    consumer.seek(Place(self._source, 0, self.committed))
+                    consumer.seek(ConfluentTopicPartition(self._source, 0, self.committed))
                 else:
                     producer.commit_transaction(CALL_S)
                     self.committed = messages[-1].offset() + 1
@@ -104,11 +104,11 @@ class Copier(threading.Thread):
 
 
 def finish(copier: Copier, again: Callable[[], Copier]) -> Copier:
-    """Wait until everything is copied, by another copier with the same transactional id if this one is stuck.
+    """Wait for the copy to finish. If the copier is stuck, replace it with one that has the same transactional ID.
 
-    While a killed group coordinator is not listed, librdkafka 2.16 gives up its connection, and then waits for that
-    connection to send a transaction's offsets, whatever the timeout (its issues 5456 and 5511). An application can only
-    start again, and its copies must be right all the same.
+    While a killed group coordinator is missing from the metadata, librdkafka 2.16 drops its connection and then waits
+    for it to send a transaction's offsets, ignoring the timeout (its issues 5456 and 5511). An application can only
+    restart, and the copy must still be correct.
     """
     copier.may_finish.set()
     before = -1
@@ -136,7 +136,7 @@ def read(cluster: ThreeBrokers, topic: str, isolation: str) -> Iterator[bytes]:
         {"bootstrap.servers": cluster.bootstrap, "group.id": "readers", "isolation.level": isolation}
         | {"enable.partition.eof": True, "enable.auto.commit": False}
     )
-    consumer.assign([Place(topic, 0, 0)])
+    consumer.assign([ConfluentTopicPartition(topic, 0, 0)])
     deadline = time.monotonic() + TIMEOUT_S
     while time.monotonic() < deadline:
         message = consumer.poll(1.0)
@@ -161,7 +161,7 @@ def test_a_topic_is_copied_exactly_once_while_brokers_die(cluster: ThreeBrokers)
     for partition in (*coordinators, TopicPartition(target, 0)):
         assert copier.committed < RECORDS, "it has to be broken while it copies"
         cluster.kill(cluster.leader(partition))
-        cluster.mend()
+        cluster.heal()
     copier = finish(copier, lambda: Copier(cluster, source, target))
     assert copier.committed == RECORDS, copier.errors
     copies = Counter(value.split(b"/")[0] for value in read(cluster, target, "read_committed"))
@@ -170,11 +170,11 @@ def test_a_topic_is_copied_exactly_once_while_brokers_die(cluster: ThreeBrokers)
 
 
 def coordinator(cluster: ThreeBrokers, topic: str, key: str) -> TopicPartition:
-    """Return the partition in which the state of a key lies."""
+    """Return the internal topic's partition for a coordinator key."""
     return TopicPartition(topic, key_hash(key) % 50)
 
 
-def test_readers_of_committed_records_are_given_no_aborted_ones(cluster: ThreeBrokers) -> None:
+def test_read_committed_consumers_skip_aborted_records(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic()
     producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "writer"})
     producer.init_transactions(CALL_S)
@@ -220,7 +220,7 @@ def read_with_kafka_python(cluster: ThreeBrokers, topic: str, count: int) -> lis
         consumer.close()
 
 
-def test_a_transaction_that_nobody_ends_does_not_stop_readers_for_good(cluster: ThreeBrokers) -> None:
+def test_abandoned_transaction_times_out_and_unblocks_consumers(cluster: ThreeBrokers) -> None:
     topic = cluster.new_topic()
     producer = Producer(
         {"bootstrap.servers": cluster.bootstrap, "transactional.id": "sleeper", "transaction.timeout.ms": 3_000}

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.live
 
 
 def tool(cluster: ThreeBrokers, *arguments: str) -> tuple[int, list[list[str]], str]:
-    """Run the command; return its exit code, the cells of its table, and what it said."""
+    """Run the command and return its exit code, table cells and standard error."""
     code = "import sys; from fencepost.cli import main; sys.argv[0] = 'fencepost'; main()"
     command = [sys.executable, "-c", code, "transactions", "--bootstrap-server", cluster.bootstrap, *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
@@ -38,16 +38,16 @@ def test_an_open_transaction_is_found_and_aborted(cluster: ThreeBrokers) -> None
     assert [row[3] for row in rows if row[0] == "opened"] == ["Ongoing"]
     code, rows, _ = tool(cluster, "describe", "--transactional-id", "opened")
     assert code == 0 and dict(zip(*rows, strict=True))["TopicPartitions"] == f"{topic}-0"
-    place = ("--topic", topic, "--partition", "0")
-    code, rows, _ = tool(cluster, "describe-producers", *place)
+    partition_options = ("--topic", topic, "--partition", "0")
+    code, rows, _ = tool(cluster, "describe-producers", *partition_options)
     assert code == 0 and rows[1][-1] == "0", "it begins at offset 0"
-    assert tool(cluster, "abort", *place, "--start-offset", "0")[0] == 0
-    assert tool(cluster, "describe-producers", *place)[1][1][-1] == "None"
-    assert tool(cluster, "abort", *place, "--start-offset", "0")[0] == 1, "there is nothing open any more"
+    assert tool(cluster, "abort", *partition_options, "--start-offset", "0")[0] == 0
+    assert tool(cluster, "describe-producers", *partition_options)[1][1][-1] == "None"
+    assert tool(cluster, "abort", *partition_options, "--start-offset", "0")[0] == 1, "there is nothing open any more"
     producer.abort_transaction(30)
 
 
-def test_a_producer_is_shut_out(cluster: ThreeBrokers) -> None:
+def test_force_terminate_fences_the_producer(cluster: ThreeBrokers) -> None:
     producer = open_transaction(cluster, cluster.new_topic(), "shut-out")
     assert tool(cluster, "force-terminate", "--transactional-id", "shut-out")[0] == 0
     with pytest.raises(KafkaException):
@@ -65,6 +65,8 @@ def test_a_producer_is_shut_out(cluster: ThreeBrokers) -> None:
         (["lst"], 2, "find-hanging"),
     ],
 )
-def test_what_cannot_be_done_is_told(cluster: ThreeBrokers, arguments: list[str], code: int, complaint: str) -> None:
-    found, rows, said = tool(cluster, *arguments)
-    assert (found, rows) == (code, []) and complaint in said and "Traceback" not in said
+def test_invalid_command_reports_an_error(
+    cluster: ThreeBrokers, arguments: list[str], code: int, complaint: str
+) -> None:
+    found, rows, stderr = tool(cluster, *arguments)
+    assert (found, rows) == (code, []) and complaint in stderr and "Traceback" not in stderr

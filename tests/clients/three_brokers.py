@@ -25,12 +25,12 @@ from fencepost.runtime.links import LinkRule
 T = TypeVar("T")
 
 SOON_S = 20.0
-"""How long anything may take that must happen: many times what it takes, because the machine may be busy."""
+"""The timeout for expected events. It is generous, because the machine may be busy."""
 
 PROPERTIES = {"min.insync.replicas": "2", "default.replication.factor": "3", "num.partitions": "2"}
-_LOOK_AGAIN_S = 0.02
+_POLL_INTERVAL_S = 0.02
 _LINES_SHOWN = 25
-_LINKS = "links"  # what is broken about them, which is one thing at a time
+_LINKS = "links"  # the rule ID: one link fault is active at a time
 _WATCHED = ("one-leader-per-epoch", "one-active-controller-per-epoch", "high-watermark-monotonic-per-epoch")
 
 
@@ -47,7 +47,7 @@ class ThreeBrokers:
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
         self._thread.start()
-        # On the loop's own thread: gRPC binds channels to it, and the processes end with the thread that began them.
+        # Create it on the loop's thread: gRPC binds channels to it, and the processes exit with their parent thread.
         self.target = self._do(self._make_target(directory))
         self.bootstrap = self.target.bootstrap
         try:
@@ -57,15 +57,15 @@ class ThreeBrokers:
             raise
 
     def close(self) -> None:
-        """Stop everything. Raises AssertionError when the trace or the logs show what must never be."""
+        """Stop the cluster. Raises AssertionError for an invariant violation or an error in the logs."""
         try:
             self._do(self.target.settle())
             violations = [violation for invariant in self._invariants for violation in invariant.violations]
-            complaints = [line for name in self.target.node_names for line in self._complaints(name)]
+            errors = [line for name in self.target.node_names for line in self._logged_errors(name)]
         finally:
             self._end()
         assert not violations, "\n".join(str(violation) for violation in violations)
-        assert not complaints, "\n".join(complaints)
+        assert not errors, "\n".join(errors)
 
     # --- topics ------------------------------------------------------------------------------------
 
@@ -81,20 +81,20 @@ class ThreeBrokers:
         return f"topic-{next(self._numbers)}"
 
     def high_watermark(self, partition: TopicPartition) -> int:
-        """The leader's, -1 while there is none."""
+        """Return the leader's high watermark, or -1 if there is no leader."""
         return leader_high_watermark(self._do(self.target.observe()), partition)
 
     def stored_batches(self, partition: TopicPartition) -> list[StoredBatch]:
-        """Wait until all three replicas end alike, and return what is on their disks, which must be the same."""
+        """Wait for equal log end offsets, check that the three replicas are identical, and return their batches."""
         self.until(f"the replicas of {partition} end alike", lambda now: len(log_ends(now, partition)) == 1)
         held = [self._do(self.target.read_replica(name, partition)) for name in self.target.node_names]
         assert held[0] == held[1] == held[2], f"the replicas of {partition} differ"
         return list(held[0])
 
-    # --- looking and waiting -----------------------------------------------------------------------
+    # --- observing and waiting ---------------------------------------------------------------------
 
     def until(self, what: str, claim: Callable[[Observation], T], timeout_s: float = SOON_S) -> T:
-        """Look until the claim is truthy and return what it returned. Raises AssertionError when time is up."""
+        """Poll until `claim` returns a truthy value, and return it. Raises AssertionError on timeout."""
         return self._do(self._until(what, claim, timeout_s), timeout_s + 10)
 
     def leader(self, partition: TopicPartition) -> str:
@@ -102,7 +102,7 @@ class ThreeBrokers:
         return self.until(f"{partition} has a leader", lambda now: now.leader(partition)) or ""
 
     def new_leader(self, partition: TopicPartition, old: str) -> str:
-        """Wait until another broker than the old one leads, by that broker's own account."""
+        """Wait until a broker other than `old` reports that it is the leader."""
 
         def other(now: Observation) -> str | None:
             name = now.leader(partition)
@@ -111,19 +111,19 @@ class ThreeBrokers:
         return self.until(f"{partition} has another leader than {old}", other) or ""
 
     def bootstrap_of(self, name: str) -> str:
-        """Bootstrap servers for a client that begins with one broker."""
+        """Return one broker's address as the bootstrap servers."""
         address = self.target.addresses[name]
         return f"{address.host}:{address.kafka_port}"
 
     def bootstrap_without(self, name: str) -> str:
-        """Bootstrap servers for a client that does not begin with a certain broker."""
+        """Return the bootstrap servers without one broker."""
         return ",".join(self.bootstrap_of(other) for other in self.target.node_names if other != name)
 
     def process_ids(self) -> list[int | None]:
         """The process of each broker."""
         return [self.target.pid(name) for name in self.target.node_names]
 
-    # --- injecting and healing----------------------------------------------------------------------
+    # --- injecting and healing ---------------------------------------------------------------------
 
     def kill(self, name: str) -> None:
         """SIGKILL."""
@@ -138,31 +138,31 @@ class ThreeBrokers:
         self._do(self.target.pause(name))
 
     def isolate(self, name: str) -> None:
-        """Cut it off from the other brokers, but not from clients."""
+        """Isolate a broker from the other brokers, but not from clients."""
         others = [other for other in self.target.node_names if other != name]
         rules = [LinkRule(name, other, cut=True) for other in others]
         rules += [LinkRule(other, name, cut=True) for other in others]
         self._do(self.target.set_link_rule(_LINKS, rules))
 
     def slow_down_fetches_from(self, name: str, latency_ms: int = 100) -> None:
-        """Let what this broker takes in reach the others late, so that it has something that nobody else has."""
+        """Delay the followers' fetches from a broker, so that it holds unreplicated records."""
         others = [other for other in self.target.node_names if other != name]
         rules = [LinkRule(other, name, latency_ms=latency_ms, apis=("Fetch",)) for other in others]
         self._do(self.target.set_link_rule(_LINKS, rules))
 
     def let_fetch_nothing(self, name: str) -> None:
-        """Keep other brokers' records from a broker that the controller goes on to hear from."""
+        """Block a broker's replica fetches, but not its heartbeats to the controller."""
         rules = [LinkRule(name, other, cut=True, apis=("Fetch",)) for other in self.target.node_names if other != name]
         self._do(self.target.set_link_rule(_LINKS, rules))
 
-    def mend(self) -> None:
-        """Undo all that was done to brokers; return when all are in service and every ISR is full."""
+    def heal(self) -> None:
+        """Heal all faults, and wait until every broker is ready and every ISR is full."""
         assert self.target.crashes == {}, "a broker died of itself"
-        self._do(self._mend())
+        self._do(self._heal())
         self.until("every broker is in service", lambda now: not unready_brokers(now))
         self.until("every ISR is full", lambda now: not unready_partitions(now, list(now.topics())))
 
-    # --- inside ------------------------------------------------------------------------------------
+    # --- helpers -----------------------------------------------------------------------------------
 
     async def _make_target(self, directory: Path) -> LocalTarget:
         numbered = numbered_cluster(3, 3, combined=True)
@@ -178,7 +178,7 @@ class ThreeBrokers:
         self._thread.join()
         self._loop.close()
 
-    async def _mend(self) -> None:
+    async def _heal(self) -> None:
         await self.target.clear_link_rule(_LINKS)
         for name in list(self.target.paused):
             await self.target.resume(name)
@@ -194,7 +194,7 @@ class ThreeBrokers:
                 return outcome
             if self._loop.time() > deadline_s:
                 raise AssertionError(f"after {timeout_s:g} s it is not so that {what}: {summary(now)}")
-            await asyncio.sleep(_LOOK_AGAIN_S)
+            await asyncio.sleep(_POLL_INTERVAL_S)
 
     def _do(self, work: Coroutine[Any, Any, T], timeout_s: float = SOON_S) -> T:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(timeout_s)
@@ -204,14 +204,14 @@ class ThreeBrokers:
             if traced.event.kind in invariant.kinds:
                 invariant.on_event(traced)
 
-    def _complaints(self, name: str) -> list[str]:
+    def _logged_errors(self, name: str) -> list[str]:
         lines = (self.target.directory(name) / "node.log").read_text(errors="replace").splitlines()
         found = [number for number, line in enumerate(lines) if re.search(r"Traceback| (ERROR|CRITICAL) ", line)]
         return ["\n".join([f"{name}:", *lines[number : number + _LINES_SHOWN]]) for number in found]
 
 
 def replica_states(now: Observation, partition: TopicPartition) -> dict[str, inspect_pb2.ReplicaState]:
-    """What each broker that answers says of its own replica."""
+    """Return the replica state that each responding broker reports."""
     return {
         name: state
         for name, reply in now.replies.items()
@@ -221,26 +221,26 @@ def replica_states(now: Observation, partition: TopicPartition) -> dict[str, ins
 
 
 def is_acting_leader(now: Observation, name: str | None, partition: TopicPartition) -> bool:
-    """Whether a broker says of itself that it leads."""
+    """Whether a broker reports that it is the leader."""
     state = replica_states(now, partition).get(name or "")
     return state is not None and state.role == "leader"
 
 
 def leader_high_watermark(now: Observation, partition: TopicPartition) -> int:
-    """What the leader says, -1 while nobody leads."""
+    """Return the leader's high watermark, or -1 if there is no leader."""
     name = now.leader(partition)
     return replica_states(now, partition)[name].high_watermark if is_acting_leader(now, name, partition) else -1
 
 
 def log_ends(now: Observation, partition: TopicPartition) -> Sequence[tuple[int, int]]:
-    """The different ends (and high watermarks) that the replicas have; several while they are not alike."""
+    """Return the distinct (log end offset, high watermark) pairs; empty unless all three replicas respond."""
     states = replica_states(now, partition)
     ends = {(state.log_end_offset, state.high_watermark) for state in states.values()}
     return sorted(ends) if len(states) == 3 else []
 
 
 def summary(now: Observation) -> str:
-    """Say in one line how the cluster is."""
+    """Summarize the cluster's state in one line."""
     broken = unready_partitions(now, list(now.topics()))
     states = [
         f"{state.topic}-{state.partition}: leader {state.leader}, ISR {list(state.isr)}"

@@ -1,4 +1,4 @@
-"""What the tools for moves and for the quorum read and print, without brokers."""
+"""Input parsing, output and usage errors of the admin tools, without brokers."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from fencepost.tools.errors import kafka_errors
 A, B, C, D = (TopicPartition("t", number) for number in range(4))
 
 
-def test_a_plan_that_is_written_is_read_again(tmp_path: Path) -> None:
+def test_reassignment_plan_round_trips(tmp_path: Path) -> None:
     path = tmp_path / "plan.json"
     path.write_text(plan_json({B: (2, 1), A: (1,)}))
     assert path.read_text().startswith('{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1],')
@@ -79,16 +79,16 @@ def test_a_plan_that_is_written_is_read_again(tmp_path: Path) -> None:
         ),
     ],
 )
-def test_a_file_that_is_no_plan_is_refused_with_its_line_and_a_remedy(tmp_path: Path, text: str, reason: str) -> None:
+def test_invalid_plan_is_rejected_with_line_and_remedy(tmp_path: Path, text: str, reason: str) -> None:
     path = tmp_path / "plan.json"
     path.write_text(text)
-    with pytest.raises(LabError) as refusal:
+    with pytest.raises(LabError) as raised:
         read_plan(path)
-    assert refusal.value.cause.startswith(f"{path}{reason}")
-    assert "--generate" in refusal.value.remedy
+    assert raised.value.cause.startswith(f"{path}{reason}")
+    assert "--generate" in raised.value.remedy
 
 
-def test_the_topics_to_move_are_not_the_plan(tmp_path: Path) -> None:
+def test_topics_file_is_parsed_and_a_plan_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "topics.json"
     path.write_text('{"version": 1, "topics": [{"topic": "a"}, {"topic": "b"}]}')
     assert read_topics(path) == ["a", "b"]
@@ -97,7 +97,7 @@ def test_the_topics_to_move_are_not_the_plan(tmp_path: Path) -> None:
         read_topics(path)
 
 
-def test_every_partition_of_a_plan_is_accounted_for() -> None:
+def test_verify_reports_status_of_every_planned_partition() -> None:
     plan = {A: (1,), B: (2,), C: (3,), D: (1,)}
     lines = list(verification(plan, {A: (1,), B: (1, 2), C: (1,)}, {B: Move((1, 2), (2,), (1,))}))
     assert lines == [
@@ -109,7 +109,7 @@ def test_every_partition_of_a_plan_is_accounted_for() -> None:
     ]
 
 
-def test_moves_are_listed_with_who_comes_and_who_goes() -> None:
+def test_list_shows_adding_and_removing_replicas() -> None:
     assert list(listing({})) == ["No partition reassignments found."]
     moves = {B: Move((3, 1), (3,), (1,)), A: Move((1, 2), (), (2,))}
     assert list(listing(moves)) == [
@@ -126,14 +126,14 @@ QUORUM = Quorum(
 )  # fmt: skip
 
 
-def test_the_quorum_is_summed_up_by_its_slowest_follower() -> None:
+def test_quorum_status_reports_max_follower_lag() -> None:
     lines = dict(line.split(":", 1) for line in status_lines(QUORUM))
     assert (lines["MaxFollowerLag"].strip(), lines["MaxFollowerLagTimeMs"].strip()) == ("3", "200")
     members = '{"id": 100, "directoryId": null}, {"id": 101, "directoryId": "AAAAAAAAAAAAAAAAAAAABQ"'
     assert members in lines["CurrentVoters"]
 
 
-def test_the_leader_comes_first_and_observers_last() -> None:
+def test_replication_table_lists_leader_first_and_observers_last() -> None:
     rows = [[cell.strip() for cell in line.split("\t")] for line in replication_lines(QUORUM, None)]
     assert [(row[0], row[3], row[6]) for row in rows[1:]] == [
         ("101", "0", "Leader"),
@@ -174,16 +174,18 @@ def test_the_leader_comes_first_and_observers_last() -> None:
         ["console-producer", "--topic", "t", "--producer-property", "transactional.id=t1"],
     ],
 )
-def test_a_command_that_makes_no_sense_is_a_usage_error(words: list[str]) -> None:
+def test_invalid_option_combination_is_a_usage_error(words: list[str]) -> None:
     assert command_line([*words, "--bootstrap-server", NOBODY]) == 2
 
 
 @pytest.mark.parametrize("wrong", ["--user-defaults", "--client orders", "--user alice --client orders"])
-def test_only_a_user_has_passwords_and_no_error_shows_one(wrong: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_scram_credentials_require_a_user_and_errors_hide_the_password(
+    wrong: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     words = ["configs", "--alter", *wrong.split(), "--add-config", "SCRAM-SHA-256=[password=secret]"]
     assert command_line([*words, "--bootstrap-server", NOBODY]) == 2
-    told = capsys.readouterr().err
-    assert "can only be set for a user" in told and "secret" not in told
+    stderr = capsys.readouterr().err
+    assert "can only be set for a user" in stderr and "secret" not in stderr
 
 
 NODE = ["node", "--node-id", "1", "--cluster-id", "x", "--host", "h", "--voters", "1@h:1"]
@@ -205,17 +207,17 @@ NODE = ["node", "--node-id", "1", "--cluster-id", "x", "--host", "h", "--voters"
         ["producer-perf-test", "--num-records", "1", "--throughput", "1", "--record-size", "9999999999"],
     ],
 )
-def test_a_number_that_cannot_be_is_a_usage_error_with_its_range(
+def test_out_of_range_number_is_a_usage_error_that_shows_the_range(
     words: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert command_line(words) == 2
     assert re.search(r"Invalid value for '--[a-z-]+'.*: .*(greater|less) than or equal to \d+", capsys.readouterr().err)
 
 
-def test_a_number_that_the_client_library_has_no_room_for_is_a_usage_error() -> None:
-    with pytest.raises(LabError, match="a number is too large") as refusal, kafka_errors("Cannot consume"):
+def test_integer_overflow_in_librdkafka_is_a_usage_error() -> None:
+    with pytest.raises(LabError, match="a number is too large") as raised, kafka_errors("Cannot consume"):
         KafkaPartition("t", 2**31)
-    assert refusal.value.exit_code == USAGE
+    assert raised.value.exit_code == USAGE
 
 
 @pytest.mark.parametrize(
@@ -226,31 +228,31 @@ def test_a_number_that_the_client_library_has_no_room_for_is_a_usage_error() -> 
         ["reassign-partitions", "--execute", "--reassignment-json-file"],
     ],
 )
-def test_a_file_that_is_no_text_is_a_usage_error(tmp_path: Path, words: list[str]) -> None:
+def test_binary_input_file_is_a_usage_error(tmp_path: Path, words: list[str]) -> None:
     path = tmp_path / "bytes"
     path.write_bytes(b"\xff\xfe\xff")
     assert command_line([*words, str(path), "--bootstrap-server", NOBODY]) == 2
 
 
-def test_who_lists_groups_without_the_login_that_brokers_want_is_told_so() -> None:
+def test_group_listing_timeout_suggests_tls_or_login() -> None:
     listed: Future[SimpleNamespace] = Future()
     listed.set_result(SimpleNamespace(errors=[KafkaError(KafkaError._TIMED_OUT)], valid=[]))
     calls = GroupCalls(SimpleNamespace(list_consumer_groups=lambda **_: listed), 1000)
-    with pytest.raises(LabError, match="Timed out") as refusal:
+    with pytest.raises(LabError, match="Timed out") as raised:
         calls.listings()
-    assert "requires TLS or a login" in refusal.value.remedy
+    assert "requires TLS or a login" in raised.value.remedy
 
 
 @contextmanager
-def greeting(answer: bytes) -> Iterator[str]:
+def one_response_broker(response: bytes) -> Iterator[str]:
     """A broker that sends one fixed response, and closes the connection at the next request."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
         def serve() -> None:
             with listener.accept()[0] as line:
                 line.recv(65536)
-                line.sendall(answer)
-                if answer:
+                line.sendall(response)
+                if response:
                     line.recv(65536)
 
         server = threading.Thread(target=serve)
@@ -266,28 +268,28 @@ def greeting(answer: bytes) -> Iterator[str]:
         ["leader-election", "--election-type", "preferred", "--topic", "t", "--partition", str(2**31)],
     ],
 )
-def test_a_number_that_no_request_can_hold_is_a_usage_error(
+def test_number_too_large_for_the_request_is_a_usage_error(
     words: list[str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     served = [{"api_key": key, "min_version": 0, "max_version": 2} for key in (43, 57)]
     body = encode_response(18, 0, {"api_keys": served})
-    with greeting(struct.pack(">ii", 4 + len(body), 1) + body) as address:
+    with one_response_broker(struct.pack(">ii", 4 + len(body), 1) + body) as address:
         assert command_line([*words, "--bootstrap-server", address]) == 2
     assert "too large for the request" in capsys.readouterr().err
 
 
-def test_a_server_that_hangs_up_is_told_of_and_its_connection_is_closed(capsys: pytest.CaptureFixture[str]) -> None:
-    with greeting(b"") as address:
+def test_connection_closed_by_server_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
+    with one_response_broker(b"") as address:
         assert command_line(["log-dirs", "--describe", "--bootstrap-server", address]) == 1
     assert "closed the connection" in capsys.readouterr().err
 
 
-def test_a_server_that_is_not_there_is_said_to_be_so(capsys: pytest.CaptureFixture[str]) -> None:
+def test_unreachable_server_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
     assert command_line(["metadata-quorum", "describe", "--status", "--bootstrap-server", NOBODY]) == 1
     assert f"No response from a broker at {NOBODY}" in capsys.readouterr().err
 
 
-def test_a_server_may_be_named_with_its_listener_as_kafkas_clients_take_it(capsys: pytest.CaptureFixture[str]) -> None:
+def test_bootstrap_server_accepts_listener_prefix(capsys: pytest.CaptureFixture[str]) -> None:
     servers = f"PLAINTEXT://{NOBODY},SSL://{NOBODY}"
     assert command_line(["metadata-quorum", "describe", "--status", "--bootstrap-server", servers]) == 1
     assert f"No response from a broker at {NOBODY} (Connection refused)" in capsys.readouterr().err

@@ -1,4 +1,4 @@
-"""Whatever the console producer accepts as Avro, the console consumer prints, for any schema."""
+"""Avro values round-trip through the console tools' encoder and decoder, for any schema."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def typed_values(draw: st.DrawFn, depth: int = 3, names: list[int] | None = None
 
 @settings(max_examples=150, derandomize=True, deadline=None)
 @given(typed_values())
-def test_a_value_comes_back_as_it_was_sent(typed: tuple[Any, Any]) -> None:
+def test_generated_values_round_trip(typed: tuple[Any, Any]) -> None:
     schema, value = typed
     format_ = AvroSchema(json.dumps(schema), {})
     assert json.loads(format_.decode(format_.encode(json.dumps(value), framed=False), framed=False)) == value
@@ -79,6 +79,6 @@ DATED = '{"type": "record", "name": "R", "fields": [{"name": "day", "type": {"ty
         ('["null", "long"]', '{"long":5}'),
     ],
 )
-def test_types_that_contain_themselves_and_dates_come_back(schema: str, line: str) -> None:
+def test_recursive_and_logical_types_round_trip(schema: str, line: str) -> None:
     format_ = AvroSchema(schema, {})
     assert format_.decode(format_.encode(line, framed=False), framed=False) == line

@@ -1,4 +1,4 @@
-"""Properties of Kafka's Java clients reach librdkafka under its names, and what cannot is told with a remedy."""
+"""Java client properties are translated for librdkafka, and unsupported ones are rejected with a remedy."""
 
 from __future__ import annotations
 
@@ -60,13 +60,13 @@ def test_names_and_units_are_translated(role: Role, given: dict[str, str], expec
         ({"max.in.flight.requests.per.connection": "6"}, False),
     ],
 )
-def test_a_producer_is_idempotent_when_javas_would_be(given: dict[str, str], is_idempotent: bool) -> None:
+def test_producer_idempotence_default_matches_java(given: dict[str, str], is_idempotent: bool) -> None:
     translated = translate(given, Role.PRODUCER).properties
     assert translated.get("enable.idempotence") == ("true" if is_idempotent else None)
     assert translated["partitioner"] == "murmur2_random"
 
 
-def test_what_means_nothing_here_is_left_out_with_a_reason() -> None:
+def test_properties_without_effect_are_dropped_with_a_note() -> None:
     translated = translate({"max.block.ms": "1", "key.serializer": "x.StringSerializer"}, Role.ADMIN)
     assert translated.properties == {}
     assert [note.partition(" ")[0] for note in translated.notes] == ["max.block.ms", "key.serializer"]
@@ -89,7 +89,7 @@ def test_what_means_nothing_here_is_left_out_with_a_reason() -> None:
         ({"partitioner.class": "com.acme.Mine"}, "Unknown partitioner com.acme.Mine", "murmur2_random"),
     ],
 )
-def test_what_the_client_refuses_has_a_cause_and_a_remedy(given: dict[str, str], cause: str, remedy: str) -> None:
+def test_rejected_property_has_cause_and_remedy(given: dict[str, str], cause: str, remedy: str) -> None:
     with pytest.raises(LabError) as error:
         make_producer({**SERVER, **given}, lambda _: None)
     assert cause in error.value.cause
@@ -112,15 +112,13 @@ def test_what_the_client_refuses_has_a_cause_and_a_remedy(given: dict[str, str],
         ),
     ],
 )
-def test_what_java_takes_and_the_library_does_not_is_the_nearest_that_it_takes(
-    given: dict[str, str], said: list[str]
-) -> None:
+def test_value_outside_librdkafka_range_is_clamped(given: dict[str, str], said: list[str]) -> None:
     notes: list[str] = []
     make_consumer({**SERVER, "group.id": "g", **given}, notes.append).close()
     assert sorted(note.partition(":")[0] for note in notes if " is clamped to " in note) == sorted(said)
 
 
-def test_every_translated_name_is_one_that_librdkafka_knows() -> None:
+def test_librdkafka_accepts_translated_names() -> None:
     producer = {
         "buffer.memory": "1048576",
         "max.request.size": "1000000",
@@ -142,7 +140,7 @@ def test_every_translated_name_is_one_that_librdkafka_knows() -> None:
     make_consumer({**SERVER, **consumer}, lambda _: None).close()
 
 
-def test_a_properties_file_is_read_as_java_reads_it(tmp_path: Path) -> None:
+def test_properties_file_follows_java_syntax(tmp_path: Path) -> None:
     text = "# comment\n! too\n\na=1\n b : 2\nc 3\nd=x\\\n    y\ne=\\u0041\\t\\\\\nf\n g\\=h = i=j \n"
     assert parse_properties(text) == {
         "a": "1", "b": "2", "c": "3", "d": "xy", "e": "A\t\\", "f": "", "g=h": "i=j ",
@@ -154,19 +152,19 @@ def test_a_properties_file_is_read_as_java_reads_it(tmp_path: Path) -> None:
         load_properties(tmp_path / "none")
 
 
-def test_a_value_that_kafka_refuses_is_told_with_its_place(tmp_path: Path) -> None:
+def test_invalid_value_is_reported_with_its_origin(tmp_path: Path) -> None:
     path = tmp_path / "client.properties"
     path.write_bytes("# Größe … und so\nacks=all\nlinger.ms=30s\n".encode("cp1252"))  # 0x85 ends a line in Unicode
-    with pytest.raises(LabError) as refusal:
+    with pytest.raises(LabError) as raised:
         client_properties([path], {})
-    assert refusal.value.cause.startswith(f"{path}, line 3: Invalid value 30s for configuration linger.ms")
-    assert "milliseconds" in refusal.value.remedy
+    assert raised.value.cause.startswith(f"{path}, line 3: Invalid value 30s for configuration linger.ms")
+    assert "milliseconds" in raised.value.remedy
     assert client_properties([path], {"--producer-property": ["linger.ms=30"]}) == {"acks": "all", "linger.ms": "30"}
     with pytest.raises(LabError, match="--producer-property: Invalid value soon"):
         client_properties([path], {"--producer-property": ["linger.ms=soon"]})
 
 
-def test_what_is_written_for_java_is_read_again() -> None:
+def test_java_properties_text_round_trips() -> None:
     properties = {"sasl.jaas.config": 'x password="a\\\\b Größe 😀";', "client.id": "x"}
     written = java_properties_text(properties)
     assert written.isascii()
@@ -195,11 +193,11 @@ def test_a_property_may_be_empty_and_may_hold_an_equals_sign() -> None:
         (["--shift-by", "-3"], ["--shift-by", "-3"]),
     ],
 )
-def test_kafkas_two_habits_of_parsing_are_spelled_out(typed: list[str], spelled: list[str]) -> None:
+def test_optional_and_multiple_option_values_are_expanded(typed: list[str], spelled: list[str]) -> None:
     assert spelled_out(typed, {"--codec": "gzip"}, ["--props"]) == spelled
 
 
-def test_servers_and_actions_are_asked_for_in_kafkas_words() -> None:
+def test_bootstrap_and_action_errors_use_kafkas_messages() -> None:
     assert bootstrap("a:1,b:2") == "a:1,b:2"
     assert bootstrap("environment:1", "typed:2") == "typed:2"
     with pytest.raises(LabError, match=r'Missing required argument "\[bootstrap-server\]"'):

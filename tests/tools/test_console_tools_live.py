@@ -1,4 +1,4 @@
-"""The commands of Kafka's guides, typed against three real brokers with the program's name replaced."""
+"""Runs the commands from Kafka's guides against three real brokers, with only the program name changed."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def tools(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Tools]:
     tools.run("down", "--purge")
 
 
-def test_what_is_produced_is_consumed_with_keys_headers_and_columns(tools: Tools) -> None:
+def test_console_consumer_prints_keys_headers_and_offsets(tools: Tools) -> None:
     columns = [f"print.{name}=true" for name in ("key", "offset", "partition", "headers")]
     consumed = tools.tool(
         "console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "2", "--group", "readers",
@@ -90,19 +90,19 @@ def test_what_is_produced_is_consumed_with_keys_headers_and_columns(tools: Tools
     assert second.stderr == "Processed a total of 1 messages\n"
 
 
-def test_what_a_deserializer_cannot_read_has_a_remedy(tools: Tools) -> None:
+def test_deserializer_error_has_a_remedy(tools: Tools) -> None:
     read = ("console-consumer", "--topic", "orders", "--from-beginning", "--max-messages", "1")
     failed = tools.tool(*read, "--value-deserializer", "LongDeserializer", exit_code=1)
     assert "Size of data received by the deserializer is not 8" in failed.stderr
     assert "--skip-message-on-error" in failed.stderr
 
 
-def test_a_partition_that_is_not_there_is_told_of(tools: Tools) -> None:
+def test_missing_partition_is_reported(tools: Tools) -> None:
     waiting = tools.tool("console-consumer", "--topic", "orders", "--partition", "7", "--timeout-ms", "100")
     assert waiting.stderr.startswith("Topic orders has no partition 7, only [0]; waiting.\n")
 
 
-def test_ctrl_c_ends_a_consumer_with_its_count(tools: Tools) -> None:
+def test_ctrl_c_stops_consumer_and_prints_count(tools: Tools) -> None:
     words = ["console-consumer", "--bootstrap-server", tools.servers, "--topic", "orders", "--from-beginning"]
     with subprocess.Popen(
         [*COMMAND, *words], env=tools.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
@@ -116,7 +116,7 @@ def test_ctrl_c_ends_a_consumer_with_its_count(tools: Tools) -> None:
         assert consumer.stderr.read() == "Processed a total of 2 messages\n"
 
 
-def test_ctrl_c_ends_what_librdkafka_calls_back(tools: Tools) -> None:
+def test_ctrl_c_during_delivery_callbacks_exits_cleanly(tools: Tools) -> None:
     words = ["--topic", "interrupted", "--num-records", "1000", "--record-size", "1", "--throughput", "100"]
     with subprocess.Popen(
         [*COMMAND, "producer-perf-test", "--bootstrap-server", tools.servers, *words, "--reporting-interval", "1"],
@@ -124,13 +124,13 @@ def test_ctrl_c_ends_what_librdkafka_calls_back(tools: Tools) -> None:
     ) as producer:  # fmt: skip
         assert producer.stdout is not None
         assert producer.stderr is not None
-        assert " records sent, " in producer.stdout.readline()  # reports come in, one call back for each
+        assert " records sent, " in producer.stdout.readline()  # delivery callbacks are running
         producer.send_signal(signal.SIGINT)
         assert producer.wait(20) == 130
         assert producer.stderr.read() == ""
 
 
-def test_a_record_that_is_too_large_does_not_keep_the_next_one_back(tools: Tools) -> None:
+def test_oversized_record_does_not_block_the_next(tools: Tools) -> None:
     sent = tools.tool("console-producer", "--topic", "sizes", lines=f"{'x' * 2_000_000}\nnext\n", exit_code=1)
     assert "key: null, value: 2000000 bytes with error: RECORD_TOO_LARGE" in sent.stderr
     read = tools.tool(
@@ -139,7 +139,7 @@ def test_a_record_that_is_too_large_does_not_keep_the_next_one_back(tools: Tools
     assert read.stdout == "next\n"
 
 
-def test_topics_and_configs_are_made_changed_and_described(tools: Tools) -> None:
+def test_topics_and_configs_are_created_altered_and_described(tools: Tools) -> None:
     name = ("--topic", "made")
     created = tools.tool("topics", "--create", *name, "--partitions", "2", "--replication-factor", "3", "--config",
                          "min.insync.replicas=2")  # fmt: skip
@@ -162,15 +162,15 @@ def test_topics_and_configs_are_made_changed_and_described(tools: Tools) -> None
     assert altered.stdout == "Completed updating config for topic made.\n"
     shown = tools.tool("configs", "--describe", *name).stdout
     assert "  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=" in shown
-    refused = tools.tool("configs", "--alter", *name, "--delete-config", "segment.bytes", exit_code=1)
-    assert "Invalid config(s): segment.bytes" in refused.stderr
+    rejected = tools.tool("configs", "--alter", *name, "--delete-config", "segment.bytes", exit_code=1)
+    assert "Invalid config(s): segment.bytes" in rejected.stderr
     unknown = tools.tool("configs", "--alter", *name, "--add-config", "retention=1", exit_code=1).stderr
     assert "unknown config 'retention'" in unknown and "--describe --all --topic made" in unknown
     tools.tool("topics", "--delete", *name)
     assert "does not exist as expected" in tools.tool("topics", "--delete", *name, exit_code=1).stderr
 
 
-def test_what_holds_for_all_brokers_is_set_shown_and_removed(tools: Tools) -> None:
+def test_broker_defaults_are_set_described_and_deleted(tools: Tools) -> None:
     defaults = ("configs", "--alter", "--broker-defaults")
     altered = tools.tool(*defaults, "--add-config", "log.retention.ms=123456789")
     assert altered.stdout == "Completed updating default config for brokers in the cluster.\n"
@@ -182,8 +182,8 @@ def test_what_holds_for_all_brokers_is_set_shown_and_removed(tools: Tools) -> No
     )
     assert tools.tool("configs", "--describe", "--entity-type", "brokers").stdout.endswith(shown)
     assert "log.retention.ms=123456789" in tools.tool("configs", "--describe", "--all", "--broker", "2").stdout
-    refused = tools.tool(*defaults, "--add-config", "node.id=7", exit_code=1).stderr
-    assert "node.id" in refused and "--describe --all --entity-type brokers" in refused
+    rejected = tools.tool(*defaults, "--add-config", "node.id=7", exit_code=1).stderr
+    assert "node.id" in rejected and "--describe --all --entity-type brokers" in rejected
     assert tools.tool(*defaults, "--delete-config", "log.retention.ms").stdout == altered.stdout
     again = tools.tool(*defaults, "--delete-config", "log.retention.ms", exit_code=1)
     assert "Invalid config(s): log.retention.ms\nSet on all brokers: min.insync.replicas." in again.stderr
@@ -202,8 +202,8 @@ def test_quotas_of_users_and_clients_are_set_shown_and_removed(tools: Tools) -> 
     )
     clients = ("configs", "--describe", "--entity-type", "clients")
     assert tools.tool(*clients).stdout == "Quota configs for client-id 'app' are producer_byte_rate=3000.0\n"
-    refused = tools.tool("configs", "--alter", "--client", "app", "--add-config", "request_percentage=5", exit_code=1)
-    assert "request_percentage is not supported" in refused.stderr
+    rejected = tools.tool("configs", "--alter", "--client", "app", "--add-config", "request_percentage=5", exit_code=1)
+    assert "request_percentage is not supported" in rejected.stderr
     missing = tools.tool("configs", "--alter", "--client", "app", "--delete-config", "consumer_byte_rate", exit_code=1)
     assert "Invalid config(s): consumer_byte_rate\nSet: producer_byte_rate." in missing.stderr
     tools.tool("configs", "--alter", "--client", "app", "--delete-config", "producer_byte_rate")
@@ -211,7 +211,7 @@ def test_quotas_of_users_and_clients_are_set_shown_and_removed(tools: Tools) -> 
     assert tools.tool(*clients, "--entity-type", "users").stdout == ""
 
 
-def test_a_group_is_described_moved_and_deleted(tools: Tools) -> None:
+def test_group_is_described_reset_and_deleted(tools: Tools) -> None:
     tools.tool("console-producer", "--topic", "moved", lines="1\n2\n3\n4\n")
     consume = ("console-consumer", "--topic", "moved", "--group", "movers", "--from-beginning", "--max-messages")
     assert tools.tool(*consume, "4").stdout == "1\n2\n3\n4\n"
@@ -223,21 +223,21 @@ def test_a_group_is_described_moved_and_deleted(tools: Tools) -> None:
     assert tools.tool(*reset, "--execute").stdout.split()[4:] == ["movers", "moved", "0", "1"]
     assert tools.tool(*consume, "3").stdout == "2\n3\n4\n"
     assert "movers" in tools.tool("consumer-groups", "--list").stdout.splitlines()
-    forget = ("consumer-groups", "--delete-offsets", "--group", "movers", "--topic")
-    forgotten = tools.tool(*forget, "moved").stdout.splitlines()
-    assert forgotten[0] == "Request succeed for deleting offsets with topic moved group movers"
-    assert [line.split() for line in forgotten[3:]] == [["moved", "0", "Successful"]]
+    delete_offsets = ("consumer-groups", "--delete-offsets", "--group", "movers", "--topic")
+    deleted = tools.tool(*delete_offsets, "moved").stdout.splitlines()
+    assert deleted[0] == "Request succeed for deleting offsets with topic moved group movers"
+    assert [line.split() for line in deleted[3:]] == [["moved", "0", "Successful"]]
     assert tools.tool("consumer-groups", "--describe", "--group", "movers").stdout == ""
-    refused = tools.tool(*forget, "moved:9", exit_code=1)
-    assert "Error: UNKNOWN_TOPIC_OR_PARTITION" in refused.stdout and "topics --describe" in refused.stderr
-    nobody = ("consumer-groups", "--delete-offsets", "--group", "nobody", "--topic", "moved")
-    assert "'nobody' does not exist." in tools.tool(*nobody, exit_code=1).stderr
+    rejected = tools.tool(*delete_offsets, "moved:9", exit_code=1)
+    assert "Error: UNKNOWN_TOPIC_OR_PARTITION" in rejected.stdout and "topics --describe" in rejected.stderr
+    unknown_group = ("consumer-groups", "--delete-offsets", "--group", "nobody", "--topic", "moved")
+    assert "'nobody' does not exist." in tools.tool(*unknown_group, exit_code=1).stderr
     tools.tool("consumer-groups", "--delete", "--group", "movers")
     gone = tools.tool("consumer-groups", "--describe", "--group", "movers", exit_code=1)
     assert "Consumer group 'movers' does not exist." in gone.stderr
 
 
-def test_avro_goes_through_the_brokers(tools: Tools, tmp_path: Path) -> None:
+def test_avro_round_trips_through_brokers(tools: Tools, tmp_path: Path) -> None:
     schema = tmp_path / "order.avsc"
     schema.write_text(AVRO)
     avro = ("--value-format", "avro", "--value-schema", str(schema))
@@ -247,7 +247,7 @@ def test_avro_goes_through_the_brokers(tools: Tools, tmp_path: Path) -> None:
     assert tools.tool("console-consumer", *read, *avro).stdout == '{"id":7}\n'
 
 
-def test_performance_and_dump_have_their_lines(tools: Tools) -> None:
+def test_performance_and_dump_log_output_matches_kafka(tools: Tools) -> None:
     produced = tools.run(
         "producer-perf-test", "--topic", "speed", "--num-records", "500", "--record-size", "100", "--throughput", "-1",
         "--producer-props", "acks=all", f"bootstrap.servers={tools.servers}",
@@ -283,7 +283,7 @@ def test_an_error_has_a_remedy_and_an_exit_code(tmp_path: Path, words: list[str]
     assert done.stdout == ""
 
 
-def test_ctrl_c_waits_for_no_acknowledgement_where_no_broker_answers(tmp_path: Path) -> None:
+def test_ctrl_c_discards_buffered_records_if_no_broker_is_reachable(tmp_path: Path) -> None:
     words = ["console-producer", "--bootstrap-server", NOBODY, "--topic", "t", "--sync"]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     with subprocess.Popen([*COMMAND, *words], env=Tools(tmp_path).environment, text=True, **pipes) as producer:
@@ -296,7 +296,7 @@ def test_ctrl_c_waits_for_no_acknowledgement_where_no_broker_answers(tmp_path: P
         assert "PURGE_QUEUE" in producer.stderr.read()
 
 
-def test_replicas_are_moved_and_leaders_elected(tools: Tools, tmp_path: Path) -> None:
+def test_replicas_are_reassigned_and_leaders_elected(tools: Tools, tmp_path: Path) -> None:
     tools.tool("topics", "--create", "--topic", "moving", "--replica-assignment", "1:2")
     topics, plan = tmp_path / "topics.json", tmp_path / "plan.json"
     topics.write_text('{"version": 1, "topics": [{"topic": "moving"}]}')
@@ -328,9 +328,9 @@ def test_replicas_are_moved_and_leaders_elected(tools: Tools, tmp_path: Path) ->
     assert "moving-0" in tools.tool(*move, "--execute", exit_code=1).stderr
     elected = tools.tool("leader-election", "--election-type", "preferred", "--topic", "moving", "--partition", "0")
     assert "moving-0" in elected.stdout
-    refused = tools.tool("leader-election", "--election-type", "preferred", "--topic", "no", "--partition", "0",
+    rejected = tools.tool("leader-election", "--election-type", "preferred", "--topic", "no", "--partition", "0",
                          exit_code=1)  # fmt: skip
-    assert "Error completing leader election (PREFERRED) for partition: no-0" in refused.stdout
+    assert "Error completing leader election (PREFERRED) for partition: no-0" in rejected.stdout
 
 
 def test_offsets_are_printed_as_kafka_does(tools: Tools) -> None:
@@ -366,8 +366,8 @@ def test_quorum_features_and_log_directories_are_described(tools: Tools) -> None
         "metadata.version\tSupportedMinVersion: 3.3-IV3\tSupportedMaxVersion: 4.2-IV1\t"
         in tools.tool("features", "describe").stdout
     )
-    refused = tools.tool("features", "upgrade", "--feature", f"{name}=7", exit_code=1)
-    assert "Supported levels are 0 to 1." in refused.stderr
+    rejected = tools.tool("features", "upgrade", "--feature", f"{name}=7", exit_code=1)
+    assert "Supported levels are 0 to 1." in rejected.stderr
     tools.tool("features", "upgrade", "--feature", f"{name}=1")
     described = tools.tool("log-dirs", "--describe", "--broker-list", "1,3").stdout.splitlines()
     assert described[1] == "Received log directory information from brokers 1,3"

@@ -20,7 +20,7 @@ def test_an_interrupt_during_a_call_is_raised_before_the_next_one() -> None:
         assert interrupts.call(poll) == "record"
         with pytest.raises(KeyboardInterrupt):
             interrupts.call(poll)
-        assert interrupts.call(int, "7") == 7  # what cleans up may call again
+        assert interrupts.call(int, "7") == 7  # cleanup code can still make calls
         with pytest.raises(KeyboardInterrupt):
             signal.raise_signal(signal.SIGTERM)
     assert signal.getsignal(signal.SIGINT) is before

@@ -1,4 +1,4 @@
-"""JSON that people write is read whole or refused in plain words, and printed as it was written."""
+"""JSON input is parsed strictly, with readable errors, and printed without changing its values."""
 
 from __future__ import annotations
 
@@ -34,20 +34,20 @@ VALUES = st.recursive(
         ("1" * 5000, "Exceeds the limit (4300 digits)"),
     ],
 )
-def test_what_is_no_json_is_refused_in_plain_words(text: str, cause: str) -> None:
-    with pytest.raises(JsonError) as refusal:
+def test_invalid_json_is_rejected_with_a_readable_error(text: str, cause: str) -> None:
+    with pytest.raises(JsonError) as raised:
         read_json(text)
-    assert str(refusal.value).startswith(cause)
+    assert str(raised.value).startswith(cause)
 
 
 @settings(max_examples=200, deadline=None)
 @given(VALUES, st.booleans(), st.sampled_from([None, 1, "\t"]))
-def test_a_value_on_one_line_is_the_same_value(value: object, ascii_only: bool, indent: int | str | None) -> None:
+def test_single_line_form_preserves_the_value(value: object, ascii_only: bool, indent: int | str | None) -> None:
     text = json.dumps(value, ensure_ascii=ascii_only, indent=indent)
     assert read_json(text) == value
     assert on_one_line(text) == json.dumps(value, ensure_ascii=False, separators=(",", ":"))
 
 
-def test_each_item_of_a_list_has_its_line() -> None:
+def test_list_items_have_line_numbers() -> None:
     text = '{"a": [0, 1], "b": {"rows": [9]},\n "rows": [1,\n\n {"x": [2,\n 3]}, "],",\n 4], "c": 5}'
     assert list(item_lines(text, "rows")) == [2, 4, 5, 6]

@@ -1,4 +1,4 @@
-"""Lines become the records that Kafka's LineMessageReader makes of them."""
+"""Input lines are parsed as by Kafka's LineMessageReader."""
 
 from __future__ import annotations
 
@@ -62,9 +62,7 @@ def test_a_line_is_split_by_its_separators(properties: dict[str, str], line: str
         ),
     ],
 )
-def test_a_missing_separator_is_told_with_its_line_in_kafkas_words(
-    properties: dict[str, str], line: str, said: str
-) -> None:
+def test_missing_separator_is_reported_with_line_number(properties: dict[str, str], line: str, said: str) -> None:
     with pytest.raises(LabError) as error:
         LineReader(properties).parse(line, 7)
     assert error.value.cause.startswith(said)
@@ -82,7 +80,7 @@ def test_a_missing_separator_is_told_with_its_line_in_kafkas_words(
         ({"headers.separator": "("}, "headers.separator '(' is not a regular expression"),
     ],
 )
-def test_separators_that_cannot_be_told_apart_are_refused(properties: dict[str, str], said: str) -> None:
+def test_equal_or_invalid_separators_are_rejected(properties: dict[str, str], said: str) -> None:
     with pytest.raises(LabError) as error:
         LineReader(properties)
     assert error.value.cause.startswith(said)

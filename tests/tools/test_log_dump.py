@@ -1,4 +1,4 @@
-"""A partition's files are dumped in the lines of kafka-dump-log (class DumpLogSegments)."""
+"""`dump-log` output matches kafka-dump-log (`DumpLogSegments`)."""
 
 from __future__ import annotations
 
@@ -32,14 +32,14 @@ def segment(directory: Path, content: bytes, suffix: str = ".log") -> Path:
 
 
 def lines(path: Path, options: DumpOptions) -> list[str]:
-    return [line for is_wrong, line in dump_file(path, options) if not is_wrong]
+    return [line for is_error, line in dump_file(path, options) if not is_error]
 
 
-def complaints(path: Path, options: DumpOptions) -> list[str]:
-    return [line for is_wrong, line in dump_file(path, options) if is_wrong]
+def error_lines(path: Path, options: DumpOptions) -> list[str]:
+    return [line for is_error, line in dump_file(path, options) if is_error]
 
 
-def test_batches_and_records_have_kafkas_lines(tmp_path: Path) -> None:
+def test_batch_and_record_lines_match_kafka(tmp_path: Path) -> None:
     path = segment(tmp_path, bytes(FIRST))
     crc = read_header(FIRST).crc
     assert lines(path, ALL) == [
@@ -63,35 +63,35 @@ def test_records_may_be_shown_without_their_metadata_or_without_their_data(tmp_p
     assert "compresscodec: gzip" in lines(path, DumpOptions())[-1]
 
 
-def test_a_transaction_marker_says_how_it_ended(tmp_path: Path) -> None:
+def test_transaction_marker_shows_its_type(tmp_path: Path) -> None:
     shown = lines(segment(tmp_path, bytes(MARKER)), ALL)
     assert "isTransactional: true isControl: true" in shown[-2]
     assert shown[-1].endswith("headerKeys: [] endTxnMarker: COMMIT coordinatorEpoch: 9")
 
 
-def test_gaps_torn_tails_and_damage_are_told(tmp_path: Path) -> None:
+def test_offset_gaps_torn_tails_and_corruption_are_reported(tmp_path: Path) -> None:
     damaged = bytearray(SECOND)
     damaged[-1] ^= 1
     path = segment(tmp_path, bytes(FIRST + SECOND) + b"torn")
-    assert complaints(path, ALL) == [f"Non-consecutive offsets in {path}", "  1 is followed by 4"]
+    assert error_lines(path, ALL) == [f"Non-consecutive offsets in {path}", "  1 is followed by 4"]
     assert lines(path, ALL)[-1] == f"Found 4 invalid bytes at the end of {path.name}"
     assert len(lines(path, DumpOptions(bytes_max=len(FIRST)))) == 3
     assert lines(segment(tmp_path, bytes(damaged)), ALL)[-1].endswith("isvalid: false")
 
 
-def test_indexes_are_held_against_the_log(tmp_path: Path) -> None:
+def test_indexes_are_verified_against_the_log(tmp_path: Path) -> None:
     segment(tmp_path, bytes(FIRST + SECOND))
-    entries = [(1, 0), (4, len(FIRST)), (0, 0)]  # Kafka allocates ahead: zeros are no entry
+    entries = [(1, 0), (4, len(FIRST)), (0, 0)]  # Kafka preallocates indexes: zeros are padding
     path = segment(tmp_path, b"".join(struct.pack(">ii", *entry) for entry in entries), ".index")
     assert lines(path, ALL)[1:] == ["offset: 1 position: 0", f"offset: 4 position: {len(FIRST)}"]
-    assert complaints(path, ALL) == []
+    assert error_lines(path, ALL) == []
     wrong = segment(tmp_path, struct.pack(">ii", 2, 0), ".index")
-    assert complaints(wrong, ALL) == [f"Mismatches in :{wrong}", "  Index offset: 2, log offset: 1"]
+    assert error_lines(wrong, ALL) == [f"Mismatches in :{wrong}", "  Index offset: 2, log offset: 1"]
     assert lines(wrong, DumpOptions(verify_only=True)) == [f"Dumping {wrong}"]
     assert lines(segment(tmp_path, b"", ".index"), ALL)[-1].endswith("is empty.")
     times = segment(tmp_path, struct.pack(">qi", 1_700_000_000_000, 1) + struct.pack(">qi", 5, 4), ".timeindex")
     assert lines(times, ALL)[1:] == ["timestamp: 1700000000000 offset: 1", "timestamp: 5 offset: 4"]
-    assert complaints(times, ALL)[1:] == [
+    assert error_lines(times, ALL)[1:] == [
         "  Index timestamp: 5, log timestamp: 1700000000001",
         "  Index timestamp: 5, Previously indexed timestamp: 1700000000000",
     ]
@@ -106,10 +106,10 @@ def test_a_producer_snapshot_shows_each_producers_last_batch(tmp_path: Path) -> 
     ]
 
 
-def test_other_files_are_passed_over_or_refused(tmp_path: Path) -> None:
+def test_unknown_files_are_ignored_and_invalid_logs_rejected(tmp_path: Path) -> None:
     other = tmp_path / "leader-epoch-checkpoint"
     other.write_text("0\n")
-    assert complaints(other, ALL) == [f"Ignoring unknown file {other}"]
+    assert error_lines(other, ALL) == [f"Ignoring unknown file {other}"]
     for name, said in (("none.log", "cannot be read"), ("orders.log", "not named after an offset")):
         path = tmp_path / name
         if name == "orders.log":

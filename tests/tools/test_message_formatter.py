@@ -42,11 +42,11 @@ ALL = {f"print.{name}": "true" for name in ("timestamp", "partition", "offset", 
         ({"print.value": "false"}, b""),
     ],
 )
-def test_columns_stand_in_kafkas_order_with_its_separators(properties: dict[str, str], printed: bytes) -> None:
+def test_column_order_and_separators_match_kafka(properties: dict[str, str], printed: bytes) -> None:
     assert MessageFormatter(properties).format(RECORD) == printed
 
 
-def test_what_a_record_lacks_has_kafkas_names() -> None:
+def test_missing_fields_use_kafkas_placeholders() -> None:
     bare = ConsumedRecord(partition=1, offset=0, key=None, value=None)
     printed = MessageFormatter(ALL).format(bare)
     assert printed == b"NO_TIMESTAMP\tPartition:1\tOffset:0\tEpoch:NOT_PRESENT\tNO_HEADERS\tnull\tnull\n"
@@ -68,12 +68,12 @@ def test_what_a_record_lacks_has_kafkas_names() -> None:
         ("UUIDDeserializer", b"0f0c1b9e-0000-0000-0000-000000000001", b"0f0c1b9e-0000-0000-0000-000000000001"),
     ],
 )
-def test_kafkas_own_deserializers_are_known_by_their_classes(name: str, content: bytes, printed: bytes) -> None:
+def test_standard_deserializers_are_found_by_class_name(name: str, content: bytes, printed: bytes) -> None:
     formatter = MessageFormatter({"value.deserializer": name})
     assert formatter.format(replace(RECORD, value=content)) == printed + b"\n"
 
 
-def test_bytes_that_a_deserializer_cannot_read_and_unknown_classes_are_errors() -> None:
+def test_invalid_bytes_and_unknown_deserializers_are_errors() -> None:
     with pytest.raises(ValueError, match="not 4"):
         MessageFormatter({"key.deserializer": "IntegerDeserializer", "print.key": "true"}).format(RECORD)
     with pytest.raises(LabError, match=r"Unknown deserializer com\.acme\.Mine"):

@@ -1,4 +1,4 @@
-"""`producer-perf-test --throughput` holds its pace however often the client reports."""
+"""`producer-perf-test --throughput` keeps its rate even when delivery reports end a poll early."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fencepost.tools.records.performance import ProducerStatistics
 
 
 class Brokers:
-    """A producer whose every record is acknowledged after a millisecond, on a clock of its own."""
+    """A fake producer with a virtual clock, which acknowledges each record after 1 ms."""
 
     def __init__(self) -> None:
         self.now_s = 0.0
@@ -31,7 +31,7 @@ class Brokers:
         self._reports.append(on_delivery)
 
     def poll(self, timeout_s: float) -> None:
-        """Return after the timeout, or as soon as something was reported."""
+        """Return after the timeout or the first delivery report."""
         if timeout_s and self._reports:
             self.now_s += 0.001
             self._reports.pop()(None, None)
@@ -42,7 +42,7 @@ class Brokers:
         return 0
 
 
-def test_records_are_sent_at_the_pace_that_was_asked_for(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_records_are_sent_at_the_requested_throughput(monkeypatch: pytest.MonkeyPatch) -> None:
     brokers = Brokers()
     monkeypatch.setattr(producer_perf_test, "time", brokers)
     statistics = ProducerStatistics(5, 0, lambda _: None)

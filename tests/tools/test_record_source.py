@@ -1,4 +1,4 @@
-"""A group goes on behind the last record that was printed, wherever Ctrl-C came."""
+"""The console consumer stores only the offsets of printed records, whenever it is interrupted."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fencepost.tools.records.record_source import consume
 
 
 class Log:
-    """A consumer of one endless partition, which remembers what counts as consumed."""
+    """A fake consumer of one endless partition, which records the stored offsets."""
 
     def __init__(self) -> None:
         self.polled = 0
@@ -26,7 +26,7 @@ class Log:
         self.stored.append(message.offset())
 
 
-def test_a_record_is_consumed_when_the_next_one_is_asked_for() -> None:
+def test_offset_is_stored_when_the_next_record_is_requested() -> None:
     log = Log()
     with Interrupts() as interrupts:
         records = consume(log, 2, -1, print, interrupts)
@@ -39,7 +39,7 @@ def test_a_record_is_consumed_when_the_next_one_is_asked_for() -> None:
 
 
 class LateGroup:
-    """A consumer whose group has not given it a partition yet."""
+    """A fake consumer without an assignment."""
 
     def poll(self, _: float) -> None: ...
 
@@ -47,8 +47,8 @@ class LateGroup:
         return []
 
 
-def test_who_gives_up_before_its_group_has_begun_is_told_so() -> None:
-    said: list[str] = []
+def test_timeout_before_first_assignment_is_reported() -> None:
+    messages: list[str] = []
     with Interrupts() as interrupts:
-        assert list(consume(LateGroup(), -1, 0, said.append, interrupts)) == []
-    assert len(said) == 1 and "--timeout-ms" in said[0]
+        assert list(consume(LateGroup(), -1, 0, messages.append, interrupts)) == []
+    assert len(messages) == 1 and "--timeout-ms" in messages[0]

@@ -93,7 +93,7 @@ def test_a_change_without_a_rule_is_an_error(keyword):
         ("enum E { A = 0; } optional E a = 1; optional M m = 2;", "optional int32 a = 1; optional M m = 2;", OK),
     ],
 )
-def test_protobuf_changes(before, after, expected):
+def test_protobuf_compatibility_follows_confluents_rules(before, after, expected):
     assert outcome("PROTOBUF", *(f'syntax = "proto2"; message M {{ {each} }}' for each in (before, after))) == expected
 
 
@@ -109,7 +109,7 @@ def test_protobuf_changes(before, after, expected):
         ),
     ],
 )
-def test_a_change_behind_a_reference_counts(kind, inner, types, outer):
+def test_incompatible_change_in_a_referenced_schema_is_rejected(kind, inner, types, outer):
     store = SchemaStore()
     for name in types:
         store.register(name, Schema(kind, inner % name))

@@ -32,7 +32,7 @@ pytestmark = pytest.mark.live
 
 
 class Registry(BaseHTTPRequestHandler):
-    """Answers from a table and remembers what it was asked."""
+    """Serves canned responses and records the requests."""
 
     asked: ClassVar[list[tuple[str, str, object, str | None]]] = []
     answers: ClassVar[dict[str, tuple[int, object]]] = {
@@ -67,7 +67,7 @@ class Registry(BaseHTTPRequestHandler):
         self.answer()
 
     def log_message(self, *_: object) -> None:
-        """Say nothing on standard error."""
+        """Suppress the request log."""
 
 
 @pytest.fixture(scope="module")
@@ -92,7 +92,7 @@ def test_a_schema_is_registered_and_found(address: str) -> None:
     ]
 
 
-def test_what_goes_wrong_is_told_in_the_registrys_words(address: str) -> None:
+def test_errors_include_the_registrys_message(address: str) -> None:
     with pytest.raises(LabError, match="Schema 9 not found"):
         SchemaRegistry(f"http://{address}").find(9, "AVRO")
     with pytest.raises(LabError, match="The schema 8 is JSON, not AVRO"):

@@ -56,7 +56,7 @@ NOTE_WITH_DEFAULT = '{"name": "note", "type": "string", "default": ""}'
         (record('{"name": "next", "type": ["null", "R"]}'), record('{"name": "next", "type": ["null", "R"]}'), True),
     ],
 )  # fmt: skip
-def test_avro_is_resolved_as_its_specification_says(reader: str, writer: str, is_readable: bool) -> None:
+def test_avro_schema_resolution_follows_the_specification(reader: str, writer: str, is_readable: bool) -> None:
     assert (reading_problems("AVRO", Source(reader), Source(writer)) == []) is is_readable
 
 
@@ -98,7 +98,7 @@ def test_protobuf_fields_keep_number_and_encoding(reader: str, writer: str, is_r
         ('{"properties": {"a": {"type": "string"}}}', '{"properties": {"a": {"type": "null"}}}', False),
     ],
 )
-def test_json_objects_are_held_to_types_and_properties(reader: str, writer: str, is_readable: bool) -> None:
+def test_json_object_compatibility_checks_types_and_properties(reader: str, writer: str, is_readable: bool) -> None:
     assert (reading_problems("JSON", Source(reader), Source(writer)) == []) is is_readable
 
 
@@ -137,7 +137,7 @@ def test_a_schema_has_one_id_and_each_subject_its_own_versions() -> None:
     assert client.ask("GET", "/schemas/types") == ["AVRO", "JSON", "PROTOBUF"]
 
 
-def test_avro_that_says_the_same_is_the_same_schema() -> None:
+def test_equivalent_avro_schemas_are_the_same_version() -> None:
     client = Client()
     client.register("s", '{"type": "record", "name": "R", "namespace": "x", "fields": [{"name": "id", "type": "int"}]}')
     same = '{"fields": [{"type": {"type": "int"}, "name": "id"}], "name": "x.R", "type": "record"}'
@@ -145,7 +145,7 @@ def test_avro_that_says_the_same_is_the_same_schema() -> None:
     assert client.register("s", same)["version"] == 1
 
 
-def test_a_schema_can_be_had_alone() -> None:
+def test_schema_endpoints_return_the_raw_text() -> None:
     client = Client()
     text = 'syntax = "proto3"; message M { }'
     client.ask("POST", "/subjects/s/versions", {"schema": text, "schemaType": "PROTOBUF"})
@@ -164,20 +164,20 @@ def test_a_schema_can_be_had_alone() -> None:
         ("FULL_TRANSITIVE", 409, 409),
     ],
 )
-def test_a_level_says_which_schema_may_follow(level: str, adding: int, removing: int) -> None:
+def test_compatibility_level_decides_which_changes_are_accepted(level: str, adding: int, removing: int) -> None:
     client = Client()
     assert client.ask("PUT", "/config", {"compatibility": level}) == {"compatibility": level}
     client.register("adding", record(ID))
     client.register("removing", record(ID, NOTE))
     body = {"schema": record(ID, NOTE)}
-    asked = client.ask("POST", "/compatibility/subjects/adding/versions/latest?verbose=true", body)
-    assert asked["is_compatible"] is (adding == 200)
+    result = client.ask("POST", "/compatibility/subjects/adding/versions/latest?verbose=true", body)
+    assert result["is_compatible"] is (adding == 200)
     assert client.ask("POST", "/compatibility/subjects/new/versions/latest", body) == {"is_compatible": True}
     client.register("adding", record(ID, NOTE), adding)
     client.register("removing", record(ID), removing)
 
 
-def test_a_transitive_level_looks_at_every_version() -> None:
+def test_transitive_level_checks_every_version() -> None:
     client = Client()
     client.register("s", record(ID))
     client.register("s", record(ID, NOTE_WITH_DEFAULT))
@@ -191,7 +191,7 @@ def test_a_transitive_level_looks_at_every_version() -> None:
     assert client.ask("GET", "/config/s?defaultToGlobal=true") == {"compatibilityLevel": "BACKWARD"}
 
 
-def test_what_is_deleted_is_hidden_first() -> None:
+def test_permanent_delete_requires_soft_delete() -> None:
     client = Client()
     for schema in (record(ID), record(ID, NOTE_WITH_DEFAULT)):
         client.register("s", schema)
@@ -228,8 +228,8 @@ def test_what_is_deleted_is_hidden_first() -> None:
 def test_errors_have_confluents_codes(method: str, path: str, body: object, code: int) -> None:
     client = Client()
     client.register("s", record(ID))
-    answer = client.ask(method, path, body, status=code if code < 1000 else code // 100)
-    assert answer["error_code"] == code
+    response = client.ask(method, path, body, status=code if code < 1000 else code // 100)
+    assert response["error_code"] == code
     assert len(client.changes) == 1
 
 
@@ -240,8 +240,8 @@ PERSON = '{"type": "record", "name": "Person", "namespace": "x", "fields": [{"na
 def test_a_schema_may_refer_to_others() -> None:
     client = Client()
     client.register("address", ADDRESS)
-    refused = client.register("person", PERSON, 422)
-    assert (refused["error_code"], "x.Address" in refused["message"]) == (42201, True)
+    rejected = client.register("person", PERSON, 422)
+    assert (rejected["error_code"], "x.Address" in rejected["message"]) == (42201, True)
     references = [{"name": "x.Address", "subject": "address", "version": 1}]
     body = {"schema": PERSON, "references": references}
     assert client.ask("POST", "/subjects/person/versions", body)["id"] == 2
@@ -259,7 +259,7 @@ def test_a_schema_may_refer_to_others() -> None:
     assert 'No schema reference found for subject "address" and version 9' in missing["message"]
 
 
-def test_compatibility_looks_into_what_is_referred_to() -> None:
+def test_compatibility_check_follows_references() -> None:
     client = Client()
     client.register("address", ADDRESS)
     client.ask("PUT", "/config/address", {"compatibility": "NONE"})
@@ -267,22 +267,22 @@ def test_compatibility_looks_into_what_is_referred_to() -> None:
     body = {"schema": PERSON, "references": [{"name": "x.Address", "subject": "address", "version": 1}]}
     client.ask("POST", "/subjects/person/versions", body)
     body["references"] = [{"name": "x.Address", "subject": "address", "version": 2}]
-    refused = client.ask("POST", "/subjects/person/versions", body, status=409)
-    assert "/home/city: the reader's type int cannot read the writer's string" in refused["message"]
+    rejected = client.ask("POST", "/subjects/person/versions", body, status=409)
+    assert "/home/city: the reader's type int cannot read the writer's string" in rejected["message"]
 
 
-def test_a_store_that_cannot_be_kept_is_told_of() -> None:
-    def refuse(_: SchemaStore) -> None:
+def test_failed_save_returns_an_error_and_rolls_back() -> None:
+    def fail_to_save(_: SchemaStore) -> None:
         raise OSError(28, "No space left on device")
 
-    client = Client(refuse)
+    client = Client(fail_to_save)
     content = client.register("s", record(ID), 500)
     assert content["error_code"] == 50001
     assert client.ask("GET", "/subjects") == []
     assert "No space left" in content["message"]
 
 
-def test_what_is_kept_is_everything() -> None:
+def test_store_round_trips_through_json() -> None:
     client = Client()
     client.register("s", record(ID))
     client.ask("PUT", "/config/s", {"compatibility": "none"})

@@ -1,4 +1,4 @@
-"""Lines become Avro, JSON and Protobuf and come back, alone and in Confluent's wire format."""
+"""Lines round-trip through Avro, JSON and Protobuf, with and without Confluent's wire format."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def schema_file(directory: Path, text: str) -> Path:
         ),
     ],
 )
-def test_a_line_comes_back_as_it_was_meant(
+def test_line_round_trips_in_each_format(
     tmp_path: Path, registry: type[FakeRegistry], *, name: str, schema: str | None, line: str, printed: str
 ) -> None:
     chosen = Serialization(name, None if schema is None else schema_file(tmp_path, schema))
@@ -97,12 +97,12 @@ def test_a_line_comes_back_as_it_was_meant(
     assert decode_framed(content) == printed.encode()
 
 
-def test_avro_is_what_the_specification_says(tmp_path: Path) -> None:
+def test_avro_encoding_matches_the_specification(tmp_path: Path) -> None:
     encode = make_encoder(Serialization("avro", schema_file(tmp_path, AVRO)), "s")
     assert encode('{"id": 1, "note": {"string": "a"}}') == bytes([2, 2, 2, ord("a")])  # zigzag 1, branch 1, length 1
 
 
-def test_protobuf_names_its_message_by_indexes(tmp_path: Path, registry: type[FakeRegistry]) -> None:
+def test_protobuf_message_type_is_encoded_as_indexes(tmp_path: Path, registry: type[FakeRegistry]) -> None:
     path = schema_file(tmp_path, PROTO)
     first = make_encoder(Serialization("protobuf", path, None, "http://registry"), "s")('{"id": "x"}')
     assert first[5:] == b"\0" + b"\x0a\x01x"
@@ -142,7 +142,7 @@ def test_protobuf_names_its_message_by_indexes(tmp_path: Path, registry: type[Fa
         ),
     ],
 )
-def test_a_schema_may_need_others(name: str, schema: str, imports: dict[str, str], line: str) -> None:
+def test_schema_with_imports_encodes_and_validates(name: str, schema: str, imports: dict[str, str], line: str) -> None:
     whole = load_schema(name, schema, None, imports)
     assert whole.decode(whole.encode(line, framed=True), framed=True) == line
     with pytest.raises(ValueError):
@@ -150,7 +150,7 @@ def test_a_schema_may_need_others(name: str, schema: str, imports: dict[str, str
 
 
 @pytest.mark.parametrize("indexes", [[0], [1], [0, 0], [3, 200, 1]])
-def test_message_indexes_come_back(indexes: list[int]) -> None:
+def test_message_indexes_round_trip(indexes: list[int]) -> None:
     written = write_indexes(indexes)
     assert read_indexes(written + b"rest") == (indexes, len(written))
     with pytest.raises(ValueError, match="truncated"):
@@ -178,7 +178,7 @@ def test_message_indexes_come_back(indexes: list[int]) -> None:
         ("protobuf", 'syntax = "proto2"; message M { required int32 a = 1; }', "{}", "missing required fields: a"),
     ],
 )
-def test_a_line_that_does_not_fit_fails_with_its_reason(
+def test_invalid_line_fails_with_its_reason(
     tmp_path: Path, name: str, schema: str | None, line: str, said: str
 ) -> None:
     chosen = Serialization(name, None if schema is None else schema_file(tmp_path, schema))
@@ -188,7 +188,7 @@ def test_a_line_that_does_not_fit_fails_with_its_reason(
     assert error.value.exit_code == 1
 
 
-def test_who_meant_another_message_of_a_schema_is_told_how_to_name_it(tmp_path: Path) -> None:
+def test_wrong_protobuf_message_type_suggests_value_message(tmp_path: Path) -> None:
     path = schema_file(
         tmp_path, 'syntax = "proto3"; message Address { string street = 1; } message Order { int32 id = 1; }'
     )
@@ -203,7 +203,7 @@ def test_who_meant_another_message_of_a_schema_is_told_how_to_name_it(tmp_path: 
     [("json", JSON_SCHEMA, b"{}"), ("json", None, b"\xff"), ("avro", AVRO, b"\x02"), ("avro", AVRO, b"\2\0more"),
      ("protobuf", PROTO, b"\x0a\x7f")],
 )  # fmt: skip
-def test_bytes_that_do_not_fit_are_not_printed(tmp_path: Path, name: str, schema: str | None, content: bytes) -> None:
+def test_invalid_bytes_fail_to_decode(tmp_path: Path, name: str, schema: str | None, content: bytes) -> None:
     decode = make_decoder(Serialization(name, None if schema is None else schema_file(tmp_path, schema)))
     assert decode is not None
     with pytest.raises(LabError, match=f"is not valid {name}"):
@@ -223,7 +223,7 @@ def test_bytes_that_do_not_fit_are_not_printed(tmp_path: Path, name: str, schema
         (Serialization("protobuf", None, "Missing"), PROTO, "no message Missing"),
     ],
 )
-def test_a_wrong_choice_is_an_error_of_usage(
+def test_invalid_format_or_schema_is_a_usage_error(
     tmp_path: Path, chosen: Serialization, text: str | None, said: str
 ) -> None:
     path = chosen.schema_file if text is None else schema_file(tmp_path, text)
@@ -233,14 +233,14 @@ def test_a_wrong_choice_is_an_error_of_usage(
     assert error.value.exit_code == 2
 
 
-def test_records_without_a_schema_id_are_told(registry: type[FakeRegistry]) -> None:
+def test_record_without_schema_id_is_rejected(registry: type[FakeRegistry]) -> None:
     decode = make_decoder(Serialization("avro", registry="http://registry"))
     assert decode is not None
     with pytest.raises(LabError, match="carries no schema id"):
         decode(b"text")
 
 
-def test_a_registry_has_a_url() -> None:
+def test_registry_url_is_validated_and_strings_need_no_schema() -> None:
     with pytest.raises(LabError, match="is not a schema registry URL"):
         SchemaRegistry("localhost:8081")
     assert make_decoder(Serialization()) is None
@@ -296,13 +296,13 @@ def test_a_schema_may_import_the_files_beside_it(tmp_path: Path, name: str, file
         ),
     ],
 )
-def test_a_schema_that_is_none_is_refused_with_its_file_and_place(
+def test_invalid_schema_is_rejected_with_file_and_position(
     tmp_path: Path, capfd: pytest.CaptureFixture[str], name: str, schema: str, cause: str
 ) -> None:
     path = schema_file(tmp_path, schema)
-    with pytest.raises(LabError) as refusal:
+    with pytest.raises(LabError) as raised:
         make_encoder(Serialization(name, path), "s")
-    assert refusal.value.cause.startswith(f"{path}{cause}")
+    assert raised.value.cause.startswith(f"{path}{cause}")
     assert capfd.readouterr().err == ""
 
 
@@ -332,7 +332,7 @@ def test_a_schema_that_is_none_is_refused_with_its_file_and_place(
         ),
     ],
 )
-def test_the_files_that_a_schema_names_are_read(tmp_path: Path, name: str, files: dict[str, str], line: str) -> None:
+def test_imports_in_subfolders_are_resolved(tmp_path: Path, name: str, files: dict[str, str], line: str) -> None:
     (tmp_path / "common").mkdir()
     for file, text in files.items():
         (tmp_path / file).write_text(text)

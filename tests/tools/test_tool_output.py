@@ -53,7 +53,7 @@ def test_a_topic_is_described_in_kafkas_columns() -> None:
         (Report(at_min_isr=True), [2]),
     ],
 )
-def test_a_report_shows_only_the_partitions_it_is_about(report: Report, partitions: list[int]) -> None:
+def test_partition_filters_select_matching_partitions(report: Report, partitions: list[int]) -> None:
     lines = describe_topic(TOPIC, report, [1, 2, 3], with_partitions=True)
     assert [int(line.split("\t")[2].removeprefix("Partition: ")) for line in lines] == partitions
 
@@ -164,7 +164,7 @@ def test_members_and_state_have_their_columns() -> None:
         ("Dead", "Consumer group 'g' does not exist.", False),
     ],
 )
-def test_a_state_is_told_besides_the_table(state: str, said: str, has_table: bool) -> None:
+def test_group_state_selects_warning_and_table(state: str, said: str, has_table: bool) -> None:
     assert group_text.complaint(Group("g", state)) == (said, has_table)
 
 
@@ -212,13 +212,13 @@ def test_a_reset_plan_is_read_as_spreadsheets_save_it(text: str) -> None:
         ("g,\x1b[1ma,0,1", "plan.csv, line 1: Topic name is invalid: '\\x1b[1ma'"),
     ],
 )
-def test_a_row_of_a_reset_plan_is_refused_with_its_line(text: str, cause: str) -> None:
-    with pytest.raises(LabError) as refusal:
+def test_invalid_reset_plan_row_is_rejected_with_line_number(text: str, cause: str) -> None:
+    with pytest.raises(LabError) as raised:
         group_text.parse_plan(text, ["g", "h"], "plan.csv")
-    assert refusal.value.cause.startswith(cause)
+    assert raised.value.cause.startswith(cause)
 
 
-def test_forgotten_offsets_are_shown_with_what_went_wrong() -> None:
+def test_offset_deletion_shows_status_per_partition() -> None:
     outcomes = {("orders", 0): "", ("orders", 1): "GROUP_SUBSCRIBED_TO_TOPIC"}
     assert group_text.describe_deletion(outcomes) == [
         "",
@@ -243,7 +243,7 @@ def test_times_durations_and_topics_are_read() -> None:
             group_text.parse_topics([wrong])
 
 
-def test_a_producers_lines_have_kafkas_figures() -> None:
+def test_producer_statistics_match_kafkas_format() -> None:
     lines: list[str] = []
     statistics = ProducerStatistics(4, 1_000, lines.append)
     for latency_ms, now_ms in ((10, 1_500), (20, 2_000), (30, 6_000), (41, 7_000)):
@@ -256,7 +256,7 @@ def test_a_producers_lines_have_kafkas_figures() -> None:
     assert ProducerStatistics(5, 0, lines.append).total(0).startswith("0 records sent, 0.0 records/sec")
 
 
-def test_a_consumers_lines_have_kafkas_figures() -> None:
+def test_consumer_statistics_match_kafkas_format() -> None:
     statistics = ConsumerStatistics(0, date_formatter("yyyy-MM-dd HH:mm:ss:SSS", UTC))
     statistics.assigned(500)
     for _ in range(3):
@@ -272,5 +272,5 @@ def test_a_consumers_lines_have_kafkas_figures() -> None:
     )
 
 
-def test_a_date_pattern_is_javas() -> None:
+def test_date_pattern_follows_simple_date_format() -> None:
     assert date_formatter("dd.MM.yy 'at' H:mm", UTC)(1_700_000_000_000) == "14.11.2023 at 22:13"

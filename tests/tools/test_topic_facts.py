@@ -1,4 +1,4 @@
-"""What the admin client answers becomes the facts that are printed."""
+"""Conversion of the admin client's results to topic, config and group descriptions."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def future(value: object) -> SimpleNamespace:
 
 
 class FakeAdmin:
-    """Answers as confluent-kafka's AdminClient does, with one topic of one partition."""
+    """A fake confluent-kafka AdminClient with one topic of one partition."""
 
     def describe_topics(self, topics: object, **_: object) -> dict[str, object]:
         nobody = SimpleNamespace(id=-1)
@@ -45,7 +45,7 @@ class FakeAdmin:
         return {resource: future(entries) for resource in resources}
 
 
-def test_a_topic_has_kafkas_id_no_leader_and_only_the_configs_that_differ() -> None:
+def test_topic_description_has_url_safe_id_and_non_default_configs() -> None:
     (topic,) = TopicCalls(FakeAdmin(), 1_000).describe(["t"])
     assert topic.topic_id == "a-b_cw"
     assert topic.partitions[0].leader is None
@@ -54,7 +54,7 @@ def test_a_topic_has_kafkas_id_no_leader_and_only_the_configs_that_differ() -> N
     assert topic.min_isr == 2
 
 
-def test_the_value_in_force_is_among_the_synonyms_though_the_client_lost_it() -> None:
+def test_synonyms_include_the_effective_value_that_librdkafka_drops() -> None:
     admin = FakeAdmin()
     admin.asked = True
     nobody = ProtocolClient(NOBODY, 1_000)
@@ -79,7 +79,7 @@ class Logs(GroupCalls):
         return {("t", 0): 12, ("t", 1): -1}
 
 
-def test_a_group_that_rebalances_is_said_to() -> None:
+def test_rebalancing_states_produce_a_warning() -> None:
     states = {state_name(state): complaint(Group("g", state_name(state)))[0] for state in ConsumerGroupState}
     rebalancing = "Warning: Consumer group 'g' is rebalancing."
     assert [state for state, said in states.items() if said == rebalancing] == [
@@ -101,7 +101,7 @@ class HalfLed:
         return SimpleNamespace(topics={"t": SimpleNamespace(partitions={0: None, 1: None})})
 
 
-def test_a_partition_without_a_leader_hides_no_others() -> None:
+def test_leaderless_partition_does_not_hide_other_offsets() -> None:
     calls = GroupCalls(HalfLed(), 1_000)
     places = [("t", 0), ("t", 1)]
     assert calls.log_ends(places) == {("t", 1): 7}
@@ -111,7 +111,7 @@ def test_a_partition_without_a_leader_hides_no_others() -> None:
         calls.ends([*places, ("u", 0)], End.LATEST)
 
 
-def test_a_group_is_moved_within_its_logs() -> None:
+def test_reset_offsets_are_clamped_to_the_log() -> None:
     places = [("t", 0), ("t", 1)]
     warned: list[str] = []
 
