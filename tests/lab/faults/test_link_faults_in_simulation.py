@@ -14,7 +14,7 @@ from fault_stories import (
     events,
     tell,
 )
-from fencepost.base.trace.events import RecordAcknowledged, RecordFailed
+from fencepost.base.trace.events import BatchAppended, RecordAcknowledged, RecordFailed
 from fencepost.scenario import Lab
 
 
@@ -63,18 +63,14 @@ def test_raft_lives_with_messages_that_come_twice_or_overtake_one_another(verb: 
     assert_recovered(run)
 
 
-def test_one_way_only_what_one_side_sends_is_cut() -> None:
-    async def story(lab: Lab) -> None:
-        await lab.sleep("1s")
-        sides = {"deaf": ["controllers"], "heard": ["leader(orders-0)"]}
-        await lab.partition(sides, id="it", as_="side", direction="forward")
-        assert await lab.wait("leader(orders-0) != $side.heard", timeout="20s") is False
-        await lab.heal("it")
-        await lab.partition(sides, id="back", direction="backward")
-        assert await lab.wait("leader(orders-0) != $side.heard", timeout="20s")
-        await lab.heal("back")
-
-    run = tell(story)
+@pytest.mark.parametrize(("direction", "request_arrives"), [("forward", True), ("backward", False)])
+def test_one_way_partition_blocks_only_one_direction(direction: str, request_arrives: bool) -> None:
+    times = Times()
+    story = times.story("partition", {"servers": ["brokers"], "producer": ["p1"]}, "2s", direction=direction)
+    run = tell(story, clients="{p1: {produce: orders, rate: 2/s, starts: 250ms}}")  # idle when the fault begins
+    start_us, end_us = times.began_us, times.healed_us
+    assert bool(between(events(run, BatchAppended), start_us, end_us)) == request_arrives
+    assert between(events(run, RecordAcknowledged), start_us, end_us) == []
     assert_recovered(run)
 
 

@@ -74,11 +74,16 @@ class Refusing(ScriptedTarget):
         super().__init__(numbered_cluster(3, 3), lambda: 0)
         self.down: dict[str, None] = {}
         self.started = asyncio.Event()
+        self.unkillable = ""
+        self.kill_failed = asyncio.Event()
 
     def is_running(self, name: str) -> bool:
         return name not in self.down
 
     async def kill(self, name: str) -> None:
+        if name == self.unkillable:
+            self.kill_failed.set()
+            raise LabError(f"{name} cannot be killed.", "Try again.")
         if name in self.down:
             raise LabError(f"{name} is not running.", "Start it first.")
         self.down[name] = None
@@ -169,9 +174,9 @@ def test_failed_fault_is_undone_before_its_error_is_raised() -> None:
 
     async def fail_and_heal() -> None:
         await faults.break_("loop", ResolvedFault("crash-loop", ("b1", "b2"), settings=MOMENTS))
-        await target.kill("b2")
-        await asyncio.sleep(0.01)
-        with pytest.raises(LabError, match="b2 is not running"):
+        target.unkillable = "b2"
+        await target.kill_failed.wait()
+        with pytest.raises(LabError, match="b2 cannot be killed"):
             await faults.heal("loop")
 
     asyncio.run(fail_and_heal())
