@@ -284,9 +284,13 @@ class Supervisor:
     async def _down(self, _request: dict[str, Any]) -> dict[str, Any]:
         self._stop("`fencepost down` stopped it")
         # The client waits for the end of this process; this response says that it has begun.
-        is_kept = not self._lifetime.is_temporary
-        directory = str(self._data_path)
-        return {"name": self.name, "data_directory": directory, "is_kept": is_kept, "supervisor_pid": os.getpid()}
+        return {
+            "name": self.name,
+            "data_directory": str(self._data_path),
+            "is_kept": not self._lifetime.is_temporary,
+            "owns_data": self.target.is_ours,
+            "supervisor_pid": os.getpid(),
+        }
 
     async def _break(self, request: dict[str, Any]) -> dict[str, Any]:
         """Inject a fault. The request has the result of `fault_request` as `fault`, or its arguments as `written`."""

@@ -1,0 +1,92 @@
+"""The image's entry point: the command that it runs for an environment, and its health check."""
+
+from __future__ import annotations
+
+import os
+import socket
+
+import pytest
+import typer
+
+from fencepost.cli.services import container, container_health
+from fencepost.lab.errors import USAGE, LabError
+
+
+@pytest.fixture
+def ready_file(tmp_path, monkeypatch):
+    monkeypatch.setattr(container, "READY_FILE", tmp_path / "ready")
+    return tmp_path / "ready"
+
+
+@pytest.fixture
+def enter(ready_file, monkeypatch):
+    """Runs the entry point with the given FENCEPOST_* variables, and returns the arguments that it would execute."""
+    for name in [name for name in os.environ if name.startswith("FENCEPOST_")]:
+        monkeypatch.delenv(name)
+    executed = []
+    monkeypatch.setattr(os, "execv", lambda _, words: executed.extend(words[words.index("fencepost") + 1 :]))
+    monkeypatch.setattr(socket, "gethostbyname", lambda _: "127.0.0.1")
+
+    def run(*words, **variables):
+        for name, value in variables.items():
+            monkeypatch.setenv(f"FENCEPOST_{name}", value)
+        app = typer.Typer()
+        container.register(app)
+        typer.main.get_command(app).main(list(words), standalone_mode=False)
+        return executed
+
+    return run
+
+
+@pytest.mark.parametrize("command", [(), ("up",)])
+def test_variables_become_options_that_the_command_line_overrides(enter, command):
+    words = enter(*command, "--profile=kafka", SECURITY="sasl", PROFILE="fast", CONFIG="a=1 b=2", RACK="")
+    expected = ["--security=sasl", "--profile=fast", "--config=a=1", "--config=b=2", "--profile=kafka"]
+    assert words[0] == "up"
+    assert [word for word in words if word.startswith("--") and "=" in word] == expected
+
+
+@pytest.mark.parametrize(
+    ("words", "name"), [((), "VOTERS"), (("up",), "LISTENERS"), (("run", "demo"), "SECURITY"), (("test",), "CONFIG")]
+)
+def test_a_variable_that_does_not_apply_is_rejected(enter, words, name):
+    with pytest.raises(LabError, match=f"FENCEPOST_{name} does not apply") as raised:
+        enter(*words, **{name: "x"})
+    assert raised.value.exit_code == USAGE
+
+
+def test_other_commands_run_unchanged(enter):
+    assert enter("ps", "--json", SECURITY="sasl") == ["ps", "--json"]
+
+
+@pytest.mark.parametrize(("roles", "port"), [("broker", 9192), ("controller", 19192)])
+def test_a_single_node_records_the_port_for_its_health_check(enter, ready_file, roles, port):
+    node = {"NODE_ID": "1", "VOTERS": "1@c1:19192", "CLUSTER_ID": "ZmVuY2Vwb3N0LWNvbXBvcw", "BIND_HOST": "127.0.0.1"}
+    assert enter(**node, HOST="c1", ROLES=roles, LISTENERS="NETWORK://:9192", RPC_PORT="19192") == ["node"]
+    assert ready_file.read_text() == f"127.0.0.1:{port}"
+
+
+def test_a_starting_container_is_unhealthy(enter):
+    with pytest.raises(LabError, match="not ready") as raised:
+        enter("health")
+    assert raised.value.exit_code == 1
+
+
+def test_a_single_node_is_healthy_while_its_port_is_open(enter, ready_file):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        ready_file.write_text(f"127.0.0.1:{server.getsockname()[1]}")
+        assert enter("health") == []
+    with pytest.raises(LabError, match="is not open"):
+        enter("health")
+
+
+def test_a_cluster_is_healthy_while_a_broker_runs(enter, ready_file, monkeypatch):
+    nodes = [{"roles": [role], "state": "running"} for role in ("broker", "controller")]
+    monkeypatch.setattr(container_health, "cluster_names", lambda: ["default"])
+    monkeypatch.setattr(container_health, "is_running", lambda _: True)
+    monkeypatch.setattr(container_health, "ask", lambda *_: {"nodes": nodes})
+    ready_file.touch()
+    assert enter("health") == []
+    nodes[0]["state"] = "killed"
+    with pytest.raises(LabError, match="No broker is running"):
+        enter("health")
