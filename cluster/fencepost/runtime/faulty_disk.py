@@ -52,9 +52,9 @@ class FaultyDisk:
         self._rules: tuple[DiskRule, ...] = ()
         self._busy_until_s = 0.0
         self._used_bytes_max: int | None = None
-        self.obey((), HitCounter())
+        self.set_rules((), HitCounter())
 
-    def obey(self, rules: Iterable[DiskRule], hits: HitCounter) -> None:
+    def set_rules(self, rules: Iterable[DiskRule], hits: HitCounter) -> None:
         """Replace all rules."""
         self._rules, self._counter = tuple(rules), hits
         for rule in self._rules:

@@ -26,7 +26,7 @@ class NodeFaults:
         self._clock: SkewedClock | None = None
 
     @property
-    def ails_disk(self) -> bool:
+    def has_disk_fault(self) -> bool:
         """Whether a disk fault is active, in which case the process may legitimately exit."""
         return any(isinstance(rule, DiskRule) for rule in self._rules)
 
@@ -42,13 +42,13 @@ class NodeFaults:
     def attach_disk(self, bare: Disk) -> FaultyDisk:
         """Wrap a disk so that it follows the current and future rules."""
         self._disk = FaultyDisk(bare, self._rng)
-        self._disk.obey((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
+        self._disk.set_rules((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
         return self._disk
 
     def attach_clock(self, bare: Clock) -> SkewedClock:
         """Wrap a clock so that it follows the current and future rules."""
         self._clock = SkewedClock(bare)
-        self._clock.obey(rule for rule in self._rules if isinstance(rule, ClockRule))
+        self._clock.set_rules(rule for rule in self._rules if isinstance(rule, ClockRule))
         return self._clock
 
     def replace(self, rules: Iterable[NodeRule]) -> None:
@@ -57,6 +57,6 @@ class NodeFaults:
         self.requests.replace(rule for rule in self._rules if isinstance(rule, RequestRule))
         self.requests.keystore = next((rule.keystore for rule in self._rules if isinstance(rule, CertificateRule)), "")
         if self._disk is not None:
-            self._disk.obey((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
+            self._disk.set_rules((rule for rule in self._rules if isinstance(rule, DiskRule)), self.requests.hits)
         if self._clock is not None:
-            self._clock.obey(rule for rule in self._rules if isinstance(rule, ClockRule))
+            self._clock.set_rules(rule for rule in self._rules if isinstance(rule, ClockRule))

@@ -38,7 +38,7 @@ class SkewedClock:
         self._rate = 1.0
         self.__dict__.update(monotonic_ms=bare.monotonic_ms, wall_ms=bare.wall_ms)
 
-    def obey(self, rules: Iterable[ClockRule]) -> None:
+    def set_rules(self, rules: Iterable[ClockRule]) -> None:
         """Replace all rules."""
         wanted = tuple(rules)
         if wanted == self._rules:

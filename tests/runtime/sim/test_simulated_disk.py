@@ -194,7 +194,7 @@ def test_injected_write_error_may_leave_partial_write(rule: DiskRule) -> None:
 
         async def write(bare: Disk) -> None:
             disk = simulation.machine("b1").faults.attach_disk(bare)
-            disk.obey([rule], HitCounter())
+            disk.set_rules([rule], HitCounter())
             for number in range(50):
                 with pytest.raises(DiskError):
                     disk.append(f"{number}", [b"ab", b"c"])

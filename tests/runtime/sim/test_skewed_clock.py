@@ -27,7 +27,7 @@ def errors_ms(*steps: tuple[ClockRule, ...]) -> list[tuple[int, int]]:
     clock = SkewedClock(bare)
     errors = []
     for rules in steps:
-        clock.obey(rules)
+        clock.set_rules(rules)
         bare.now_ms += 10_000
         errors.append((clock.monotonic_ms() - bare.monotonic_ms(), clock.wall_ms() - bare.wall_ms()))
     return errors

@@ -39,9 +39,9 @@ def test_a_request_and_its_reply_cross_the_link(watched):
     produced = [
         traced for traced in messages if traced.event.api == "Produce" and traced.event.kind == "MessageArrived"
     ]
-    asked, answered = next(pair for pair in pairwise(produced) if not pair[0].event.is_reply)
-    assert (asked.event.source, answered.event.is_reply) == ("p1", True)
-    assert (answered.event.source, answered.node) == (asked.node, "p1")
+    request, response = next(pair for pair in pairwise(produced) if not pair[0].event.is_reply)
+    assert (request.event.source, response.event.is_reply) == ("p1", True)
+    assert (response.event.source, response.node) == (request.node, "p1")
     assert all(traced.event.sent_us < traced.time_us for traced in produced)
 
 

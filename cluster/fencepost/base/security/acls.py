@@ -159,8 +159,8 @@ class Authorizer:
         about = [acl for acl in self._acls if acl.is_about(resource, name)]
         if not about:
             return self._allows_by_default
-        said = {acl.permission for acl in about if acl.applies(principal, host, operation)}
-        return said == {Permission.ALLOW}
+        permissions = {acl.permission for acl in about if acl.applies(principal, host, operation)}
+        return permissions == {Permission.ALLOW}
 
 
 _DECISIONS_MAX = 10_000

@@ -240,7 +240,7 @@ class Outbox:
                 await deliver()
                 self._queue.popleft()
                 self._moved.set()
-        except Exception as error:  # noqa: BLE001 - the sender is told with its next message
+        except Exception as error:  # noqa: BLE001 - raised to the sender on its next message
             self._failure = error
             self._queue.clear()
         finally:

@@ -56,7 +56,7 @@ def run_node(order: LaunchSpec, factory: NodeFactory, report_cause: Callable[[st
             runner.run(_serve(order, factory))
     except KeyboardInterrupt:
         raise  # interrupted before the signal handlers were installed
-    except BaseException as error:  # noqa: BLE001 - the last frame of a process: nobody else would tell
+    except BaseException as error:  # noqa: BLE001 - the top frame of the process must report it
         first = _first(error)
         if not isinstance(first, KafkaError | OSError):
             traceback.print_exc()

@@ -57,7 +57,7 @@ class Zygote:
 
     def run(self) -> None:
         """Serve until the launcher closes its end."""
-        self._tell({"event": "ready"})
+        self._send_event({"event": "ready"})
         orders = self._orders.fileno()
         while True:
             readable, _, _ = select.select([orders, self._woken], [], [])
@@ -99,7 +99,7 @@ class Zygote:
                 os._exit(code)  # the child must not return into the zygote's code
         os.close(cause_in)
         self._children[pid] = _Child(name, cause_out)
-        self._tell({"event": "spawned", "name": name, "pid": pid})
+        self._send_event({"event": "spawned", "name": name, "pid": pid})
 
     def _become_node(self, parent: int, row: dict[str, Any], cause_in: int) -> int:
         die_with_parent(parent)
@@ -142,9 +142,9 @@ class Zygote:
             cause = os.read(child.cause, _CAUSE_BYTES_MAX).decode("utf-8", "replace")
             os.close(child.cause)
             status = os.waitstatus_to_exitcode(status)
-            self._tell({"event": "exited", "name": child.name, "pid": pid, "status": status, "cause": cause})
+            self._send_event({"event": "exited", "name": child.name, "pid": pid, "status": status, "cause": cause})
 
-    def _tell(self, row: dict[str, Any]) -> None:
+    def _send_event(self, row: dict[str, Any]) -> None:
         self._orders.sendall(json.dumps(row).encode() + b"\n")
 
 

@@ -205,7 +205,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
                 future.set_result(func(*args))
             except KeyboardInterrupt:
                 raise
-            except BaseException as error:  # noqa: BLE001  # whatever it is, it belongs to whoever awaits the future
+            except BaseException as error:  # noqa: BLE001  # the future raises it in the caller
                 future.set_exception(error)
 
         self.call_later(self._rng.random() * 1e-3, run)

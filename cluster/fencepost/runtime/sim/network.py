@@ -179,7 +179,7 @@ class Pipe:
         """Deliver a message. A closed socket responds with a reset."""
         if self.receiver.is_open:
             deliver(*arguments)
-        elif self.receiver.answers_with_reset:
+        elif self.receiver.responds_with_reset:
             self.receiver.reset_peer()
 
     def heal(self, was_cut: bool) -> None:
@@ -226,7 +226,7 @@ class End:
         self.context = network.kernel  # the context in which incoming messages are delivered
         self.number = network.loop.next_number()
         self.is_open = True
-        self.answers_with_reset = False
+        self.responds_with_reset = False
         self.has_reset_peer = False
         self.has_refused_certificate = False
         self.on_reset: Callable[[], None] | None = None
@@ -256,7 +256,7 @@ class End:
     def forget(self) -> None:
         """Close this side without notifying the peer. Further messages from the peer get a reset."""
         self.is_open = False
-        self.answers_with_reset = True
+        self.responds_with_reset = True
         self._leave_process()
 
     def reset(self) -> None:

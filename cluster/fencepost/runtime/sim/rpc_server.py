@@ -209,7 +209,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         except asyncio.CancelledError:
             if not self._is_abandoned and not self._connection.server.is_stopping:
                 raise
-        except Exception as error:  # noqa: BLE001  # as grpc.aio: the client is told UNKNOWN
+        except Exception as error:  # noqa: BLE001  # as grpc.aio: the client gets UNKNOWN
             outcome = Outcome(grpc.StatusCode.UNKNOWN, f"Unexpected {type(error)}: {error}")
             self._loop.call_exception_handler({"message": f"handler of {handler_name(handler)}", "exception": error})
         finally:

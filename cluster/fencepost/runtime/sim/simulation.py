@@ -162,7 +162,7 @@ def _is_caused_by_disk_fault(process: Process, error: BaseException) -> bool:
 
     Other exception types are bugs on any disk, as is a failure caused by a truncated or wiped log.
     """
-    if not (process.machine.faults.ails_disk or process.machine.disk.has_rotted):
+    if not (process.machine.faults.has_disk_fault or process.machine.disk.has_rotted):
         return False
     if isinstance(error, BaseExceptionGroup):
         return all(_is_caused_by_disk_fault(process, part) for part in error.exceptions)

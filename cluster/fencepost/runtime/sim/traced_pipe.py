@@ -29,9 +29,9 @@ _Named = tuple[str, bool, int]
 class Watch:
     """State shared by a network's traced pipes: the subscriber, and the Kafka requests that await a response."""
 
-    def __init__(self, tell: Callable[[Traced], None]) -> None:
-        self.tell = tell
-        self.asked: dict[tuple[int, bytes], str] = {}
+    def __init__(self, on_message: Callable[[Traced], None]) -> None:
+        self.on_message = on_message
+        self.pending_requests: dict[tuple[int, bytes], str] = {}
         """API names by the number of the requesting end and the correlation ID."""
 
     def lane(self, network: Network, sender: End, receiver: End, api: str | None) -> Pipe:
@@ -66,7 +66,7 @@ class TracedPipe(Pipe):
             self._lost(named)
         elif api:
             link = self.link
-            self._watch.tell(
+            self._watch.on_message(
                 Traced(self.loop.elapsed_us, link.target, MessageArrived(link.source, api, is_reply, sent_us))
             )
         Pipe.arrive(self, deliver, arguments)
@@ -81,7 +81,9 @@ class TracedPipe(Pipe):
 
     def _lost(self, named: _Named) -> None:
         if named[0]:
-            self._watch.tell(Traced(self.loop.elapsed_us, self.link.source, MessageLost(self.link.target, *named)))
+            self._watch.on_message(
+                Traced(self.loop.elapsed_us, self.link.source, MessageLost(self.link.target, *named))
+            )
 
     def _take_buffered(self) -> list[Message]:
         """Drop the messages that a power loss discarded, and reset the send time of the others."""
@@ -112,14 +114,14 @@ class TracedPipe(Pipe):
 
     def _kafka_api(self, data: bytes) -> tuple[str, bool]:
         """Return the API name of a Kafka message, and whether it is a response."""
-        asked = self._watch.asked
-        reply = asked.pop((self.receiver.number, data[4:8]), "")
+        pending_requests = self._watch.pending_requests
+        reply = pending_requests.pop((self.receiver.number, data[4:8]), "")
         if reply:
             return reply, True
         if len(data) < _KAFKA_HEADER_BYTES:
             return "", False
         api = _kafka_names().get(data[4:6], "")
-        asked[self.sender.number, data[8:12]] = api
+        pending_requests[self.sender.number, data[8:12]] = api
         return api, False
 
 

@@ -1,7 +1,7 @@
 """The poller turns admin responses into trace events: only changes, and never a stale epoch."""
 
 import asyncio
-from types import SimpleNamespace as Answer
+from types import SimpleNamespace as Response
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
@@ -37,44 +37,46 @@ class Cluster:
         if api == self.unanswered:
             raise NoResponse("timed out", "")
         if api == ApiKey.DESCRIBE_QUORUM:
-            part = Answer(error_code=ErrorCode.NONE, leader_id=101, leader_epoch=3, current_voters=[], observers=[])
-            return Answer(topics=[Answer(partitions=[part])])
+            part = Response(error_code=ErrorCode.NONE, leader_id=101, leader_epoch=3, current_voters=[], observers=[])
+            return Response(topics=[Response(partitions=[part])])
         if api == ApiKey.METADATA:
-            return Answer(brokers=[Answer(node_id=1), Answer(node_id=2)], topics=[])
+            return Response(brokers=[Response(node_id=1), Response(node_id=2)], topics=[])
         if api == ApiKey.DESCRIBE_TOPIC_PARTITIONS:
-            part = Answer(
+            part = Response(
                 partition_index=0, leader_id=self.leader, leader_epoch=self.epoch, replica_nodes=(1, 2),
                 isr_nodes=self.isr, eligible_leader_replicas=None, last_known_elr=None,
             )  # fmt: skip
-            topic = Answer(name="orders", topic_id=self.topic_id, error_code=ErrorCode.NONE, partitions=[part])
-            return Answer(next_cursor=None, topics=[topic] if self.topic_id else [])
+            topic = Response(name="orders", topic_id=self.topic_id, error_code=ErrorCode.NONE, partitions=[part])
+            return Response(next_cursor=None, topics=[topic] if self.topic_id else [])
         if api == ApiKey.LIST_OFFSETS:
             end = self.ends[address] if request["replica_id"] == -2 else self.committed
-            part = Answer(partition_index=0, error_code=ErrorCode.NONE, offset=end)
-            return Answer(topics=[Answer(name="orders", partitions=[part])])
+            part = Response(partition_index=0, error_code=ErrorCode.NONE, offset=end)
+            return Response(topics=[Response(name="orders", partitions=[part])])
         if api == ApiKey.LIST_GROUPS:
             mine = self.groups if address == "b2" else {}
-            return Answer(groups=[Answer(group_id=name, group_state=state) for name, state in mine.items()])
+            return Response(groups=[Response(group_id=name, group_state=state) for name, state in mine.items()])
         if api == ApiKey.DESCRIBE_GROUPS:
-            return Answer(
-                groups=[Answer(group_id=name, error_code=0, members=[Answer(member_id="m1")]) for name in self.groups]
+            return Response(
+                groups=[
+                    Response(group_id=name, error_code=0, members=[Response(member_id="m1")]) for name in self.groups
+                ]
             )
         assert api == ApiKey.OFFSET_FETCH
-        part = Answer(partition_index=0, committed_offset=7)
-        return Answer(groups=[Answer(group_id="g1", topics=[Answer(name="orders", partitions=[part])])])
+        part = Response(partition_index=0, committed_offset=7)
+        return Response(groups=[Response(group_id="g1", topics=[Response(name="orders", partitions=[part])])])
 
 
 def test_each_poll_emits_only_changes():
-    cluster, told = Cluster(), []
+    cluster, emitted = Cluster(), []
     watch = KafkaPoller(
         cluster, {"b1": "b1", "b2": "b2"}, {"c1": "c1"}, IDS,
-        trace_ids=IDS, emit=lambda node, event: told.append((node, event)), is_awake=lambda name: True,
+        trace_ids=IDS, emit=lambda node, event: emitted.append((node, event)), is_awake=lambda name: True,
     )  # fmt: skip
 
     def look():
-        told.clear()
+        emitted.clear()
         asyncio.run(watch.look())
-        return sorted(told, key=lambda each: (each[0], each[1].kind))
+        return sorted(emitted, key=lambda each: (each[0], each[1].kind))
 
     first = look()
     assert ("c1", ControllerActivated(3)) in first

@@ -167,7 +167,7 @@ class _Connection:
         self._proxy = proxy
         self._reader, self._writer = reader, writer
         self._inner_reader, self._inner_writer = inner_reader, inner_writer
-        self._asked: deque[_Request] = deque()
+        self._pending: deque[_Request] = deque()
 
     async def run(self) -> None:
         """Forward frames until either side closes the connection."""
@@ -182,7 +182,7 @@ class _Connection:
             for work in (
                 inward.deliver(),
                 outward.deliver(),
-                _read_all(self._ask(first, inward, None if is_node else name), inward),
+                _read_all(self._forward_request(first, inward, None if is_node else name), inward),
                 _read_all(self._forward_responses(outward), outward),
             )
         ]
@@ -191,7 +191,7 @@ class _Connection:
             if connection.silenced_by:  # the client must not see the broker close the connection
                 await tasks[0]
 
-    async def _ask(self, frame: bytes, lane: _Pipe, client: str | None) -> None:
+    async def _forward_request(self, frame: bytes, lane: _Pipe, client: str | None) -> None:
         is_controller = self._proxy.listener.is_controller
         while True:
             header = _header(frame)
@@ -199,7 +199,7 @@ class _Connection:
             if client is None:
                 api = "Deliver" if is_controller and api in _RAFT else RPC_OF_API.get(api, api)
             verdict = None if client is None else await self._request_verdict(client, api)
-            self._asked.append(_Request(header.correlation_id, api, verdict, _joining(header, frame)))
+            self._pending.append(_Request(header.correlation_id, api, verdict, _joining(header, frame)))
             await lane.send(api, frame)
             frame = await _read_frame(self._reader)
 
@@ -218,24 +218,24 @@ class _Connection:
         while True:
             frame = await _read_frame(self._inner_reader)
             (correlation_id,) = struct.unpack_from(">i", frame, 4)
-            asked = self._asked.popleft()
-            while asked.correlation_id != correlation_id:  # a produce with acks=0 has no response
-                asked = self._asked.popleft()
-            if asked.joining is not None:
-                self._report_generation(asked.joining, frame)
-            if asked.verdict is not None:
-                if asked.verdict.loses_reply:
+            pending = self._pending.popleft()
+            while pending.correlation_id != correlation_id:  # a produce with acks=0 has no response
+                pending = self._pending.popleft()
+            if pending.joining is not None:
+                self._report_generation(pending.joining, frame)
+            if pending.verdict is not None:
+                if pending.verdict.loses_reply:
                     return  # drop the connection too, because responses must stay in request order
-                if asked.verdict.holds_reply:
-                    await self._until_healed(asked.verdict.holds_reply)
-                await asyncio.sleep(asked.verdict.reply_delay_ms / 1000)
-            await lane.send(asked.api, frame)
+                if pending.verdict.holds_reply:
+                    await self._until_healed(pending.verdict.holds_reply)
+                await asyncio.sleep(pending.verdict.reply_delay_ms / 1000)
+            await lane.send(pending.api, frame)
 
     def _report_generation(self, joining: tuple[str, int], frame: bytes) -> None:
         group, version = joining
-        answer = decode_response(ApiKey.JOIN_GROUP, version, memoryview(frame)[4:])
-        if answer.error_code == ErrorCode.NONE:
-            self._proxy.on_joined(group, int(answer.generation_id))
+        response = decode_response(ApiKey.JOIN_GROUP, version, memoryview(frame)[4:])
+        if response.error_code == ErrorCode.NONE:
+            self._proxy.on_joined(group, int(response.generation_id))
 
     async def _until_healed(self, faults: tuple[str, ...]) -> None:
         changed = asyncio.Event()

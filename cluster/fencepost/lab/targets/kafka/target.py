@@ -125,8 +125,8 @@ class KafkaTarget(KafkaBackend):
         for mechanism in ScramMechanism if self.spec.users else ():
             given = [new_password(name, mechanism, password) for name, password in self.spec.users.items()]
             request = {"deletions": (), "upsertions": given}
-            answer = await self._admin.request(broker, ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request, timeout_s=15.0)
-            errors = [each.error_code for each in answer.results]
+            response = await self._admin.request(broker, ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request, timeout_s=15.0)
+            errors = [each.error_code for each in response.results]
             if any(errors):
                 raise LabError(
                     f"Apache Kafka rejected the SCRAM credentials: {errors[0]}.", "Its release must be 3.9 or later."

@@ -30,14 +30,14 @@ class StandaloneController:
 
     async def run(self) -> None:
         """Serve until a stop is requested, and stop gracefully."""
-        telling = asyncio.create_task(self._tell())
+        creating_users = asyncio.create_task(self._create_users())
         try:
             await self._node.run()
         finally:
-            telling.cancel()
-            await asyncio.wait([telling])
+            creating_users.cancel()
+            await asyncio.wait([creating_users])
 
-    async def _tell(self) -> None:
+    async def _create_users(self) -> None:
         """Send the users to the active controller as soon as there is one."""
         ids = {str(voter.node_id): voter.node_id for voter in self._voters}
         addresses = {str(voter.node_id): NodeAddress(voter.host, voter.rpc_port) for voter in self._voters}
