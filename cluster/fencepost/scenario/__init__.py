@@ -1,6 +1,6 @@
-"""The scenario language and its runner: one cluster, some clients, one fault schedule, and what must be seen.
+"""The scenario language and its runner. A scenario has one cluster, its clients, a fault schedule and checks.
 
-The face: read a document, make plans of it, run a plan in a backend. Importing it loads aiokafka.
+This is the package's public interface: read a document, build plans from it, and run a plan on a backend.
 """
 
 from fencepost.scenario.errors import ScenarioError

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 
 
 class ScenarioError(ValueError):
-    """A scenario cannot be run as it is written; `problems` has one line for each error."""
+    """A scenario is invalid. `problems` has one line for each error."""
 
     def __init__(self, problems: Sequence[str]) -> None:
-        super().__init__(tuple(problems))  # as it was given: an exception crosses between processes by its arguments
+        # keep the constructor's argument, because exceptions are pickled by their args
+        super().__init__(tuple(problems))
         self.problems = tuple(problems)
 
     def __str__(self) -> str:

@@ -27,7 +27,7 @@ _FILE = re.compile(r"(?:(?P<number>\d+)-)?(?P<stem>[a-z0-9-]+)\.yaml")
 
 @dataclass(frozen=True, slots=True)
 class KnownScenario:
-    """A scenario that comes with Fencepost. `number` is that of a lesson, 0 for all others."""
+    """A bundled scenario. `number` is the lesson number, or 0 if it is not a lesson."""
 
     name: str
     path: Path
@@ -35,12 +35,12 @@ class KnownScenario:
 
     @property
     def is_lesson(self) -> bool:
-        """Whether `fencepost learn` teaches it."""
+        """Whether it is a lesson of `fencepost learn`."""
         return self.path.parent.name == LESSONS
 
     @property
     def is_exercise(self) -> bool:
-        """Whether `fencepost learn` sets it as a task."""
+        """Whether it is an exercise of `fencepost learn`."""
         return self.path.parent.name == EXERCISES
 
     @property
@@ -66,10 +66,10 @@ def _known(path: Path, folder: Path) -> KnownScenario:
 
 
 def scenario_file(given: Path) -> Path:
-    """Return the file that is meant by what a user typed: a path, or the name of a scenario that comes with Fencepost.
+    """Resolve a user's argument, a path or the name of a bundled scenario, to a file.
 
-    A file that is there is meant before a name. A lesson is also found by a file name that it had before lessons were
-    numbered again. Raises ScenarioError for a name that nothing has.
+    An existing file takes precedence over a name. A lesson is also found by its file name from before lessons were
+    renumbered. Raises ScenarioError for an unknown name.
     """
     former = _FILE.fullmatch(given.name)
     if former is not None and former["number"] and not given.exists():

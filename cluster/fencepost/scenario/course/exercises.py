@@ -23,7 +23,7 @@ _GRADED = ("duration", "only", "cluster", "clients", "steps", "expect")
 def commands(exercise: str, *, is_own: bool) -> tuple[str, str]:
     """Return the commands that copy an exercise and submit the edited copy.
 
-    `exercise` is the name of one that comes with Fencepost, or the path of a file of one's own.
+    `exercise` is the name of a bundled exercise, or the path of a user's file.
     """
     named = shlex.quote(exercise)
     copy = f"cp {named} my-answer.yaml" if is_own else f"fencepost new my-answer.yaml --from {named}"
@@ -49,7 +49,7 @@ def task_text(document: Document) -> str:
 
 
 def handed_in(document: Document, exercise: Exercise, answer: Document) -> Document:
-    """Return the exercise with the learner's parts in it. Raises ScenarioError when other parts were changed, too."""
+    """Return the exercise with the learner's parts merged in. Raises ScenarioError if fixed parts were changed."""
     merged = deepcopy(document)
     for path in exercise.yours:
         _put(merged, path.split("/"), answer)
@@ -83,13 +83,13 @@ def _is_changed(key: str, original: Any, answer: Any) -> bool:
 
 
 def solved(document: Document, exercise: Exercise) -> Document:
-    """Return the exercise with its own solution."""
+    """Return the exercise with its reference solution applied."""
     result: Document = patched(document, exercise.solution)
     return result
 
 
 def graded(document: Document, exercise: Exercise, jobs: int) -> Iterator[SeedFigures]:
-    """Yield the runs that grade an answer, up to the first that decides. `is_decisive` says which that is."""
+    """Yield the results of the grading runs, up to the first for which `is_decisive` is true."""
     for figures in run_seeds(document, [None], (), range(1, exercise.runs + 1), jobs):
         yield figures
         if is_decisive(exercise, figures):
@@ -102,7 +102,7 @@ def is_decisive(exercise: Exercise, figures: SeedFigures) -> bool:
 
 
 def _put(document: Any, keys: list[str], answer: Any) -> None:
-    """Copy what `answer` has at a path into a document; without it there, the document has nothing there either."""
+    """Copy the value at a path from `answer` into the document, or remove it if `answer` does not have it."""
     for key in keys[:-1]:
         document = document.setdefault(key, {})
         answer = answer.get(key) if isinstance(answer, dict) else None

@@ -25,13 +25,13 @@ from fencepost.scenario.language.schema import check_schema
 from fencepost.scenario.run.guarantees import setting_of
 
 FAULTS_S = 40
-"""Virtual seconds under faults; the scenario's own duration when that is shorter."""
+"""The length of the fault phase in virtual seconds, unless the scenario's own duration is shorter."""
 
 FAULTS_S_MIN = 4
 """A duration that leaves room for faults between the first second and the last two."""
 
 NOT_EXPLORED = ("steps", "expect", "variants", "only", "lesson", "incident", "found")
-"""What a scenario says about its own schedule."""
+"""The scenario keys that describe its own schedule. Exploration drops them."""
 
 COORDINATED_COUNTS = ("offsets.topic.num.partitions", "transaction.state.log.num.partitions")
 SHARE_STATE_COUNT = "share.coordinator.state.topic.num.partitions"
@@ -56,7 +56,7 @@ _RUN_MS_MAX = 86_400_000
 
 @dataclass(frozen=True, slots=True)
 class Guarantees:
-    """What a configuration promises, and so what may be injected and must hold."""
+    """What a configuration guarantees, which determines the faults to inject and the checks that must hold."""
 
     no_lost_acks: bool
     exactly_once_in_order: bool
@@ -110,7 +110,7 @@ def explored(document: Document, seed: int) -> Document:
 
 
 def guarantees_of(plan: Plan) -> Guarantees:
-    """Return what a plan's configuration guarantees. Legacy switches weaken nothing: exploring is to expose them."""
+    """Return what a plan's configuration guarantees. Legacy switches are ignored, so that their bugs are exposed."""
     setting = replace(setting_of(plan), legacy=())
     clients = plan.clients.values()
     has_groups = any(client.group is not None for client in clients)
@@ -180,7 +180,7 @@ def _internal_topics(plan: Plan, default: TopicSetting) -> list[TopicSetting]:
 
 
 def expectations(promises: Guarantees) -> list[Document]:
-    """Return the checks of a run: what is promised, and that the healed cluster is consistent."""
+    """Return the checks for the given guarantees, plus those that the healed cluster is consistent."""
     checks: list[Document] = [{"id": name, "always": name} for name in ALWAYS_PROMISED]
     name = "replicas-identical-below-high-watermark"
     checks.append({"id": name, "finally": name})
@@ -196,7 +196,7 @@ def expectations(promises: Guarantees) -> list[Document]:
     finals += SHARES_KEPT if promises.keeps_shares else []
     finals += ["copied-exactly-once"] if promises.copies else []
     finals += ["compaction-keeps-the-latest"] if promises.keeps_latest_values else []
-    # A stalled client library is reported, but is not what exploring the brokers looks for.
+    # A stalled client library is reported but does not fail the run, because exploration tests the brokers.
     checks.append({"id": "clients-recover", "finally": "clients-recover", "verdict": "any"})
     checks += [{"id": final, "finally": final} for final in finals]
-    return [{**check, "optional": True} for check in checks]  # a schedule may leave one nothing to observe
+    return [{**check, "optional": True} for check in checks]  # a schedule may leave a check without evidence

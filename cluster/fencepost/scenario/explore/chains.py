@@ -1,7 +1,8 @@
-"""Generate chains of correlated faults: degrade a protocol, provoke a transition, and strike while it is under way.
+"""Generate chains of correlated faults: slow down a protocol, trigger a transition, and inject a fault during it.
 
-Independent faults rarely meet in the few milliseconds of an election, an ISR change, a rebalance or a commit. A chain
-waits for such an event with `when`, and scales its durations to the timeouts that cause it.
+Independent faults rarely coincide with the few milliseconds of an election, an ISR change, a rebalance or a commit. A
+chain waits for such an event with `when`, and scales its durations to the timeouts that cause it. A "strike" is any
+fault that takes a process out of service.
 """
 
 from __future__ import annotations
@@ -56,7 +57,7 @@ class ChainGenerator:
             add_chain(number * self._steps.duration_ms / self.count + self._rng.uniform(500, 1500))
 
     def blackout(self) -> None:
-        """Cut the power of all brokers at once. The last leader returns with what it has synced."""
+        """Power off all brokers at once. The last leader restarts with only the data that it had synced."""
         at_ms, down_ms = self._rng.uniform(0.2, 0.6) * self._steps.duration_ms, self._sessions(0.3, 2)
         partition, _ = self._partition()
         slow = self._rng.choice((f"leader({partition})", f"followers({partition})"))
@@ -64,7 +65,7 @@ class ChainGenerator:
         self._steps.at(at_ms, {"power-off": "brokers"}, down_ms)
 
     def _failover(self, at_ms: float) -> None:
-        """Strike a leader whose followers lag, and strike again when its successor is elected."""
+        """Fail a leader whose followers lag, and inject another fault when its successor is elected."""
         partition, _ = self._partition()
         leader = f"leader({partition})"
         self._delay_replication(at_ms, partition)
@@ -75,7 +76,7 @@ class ChainGenerator:
             self._steps.after(elected, self._sessions(0.001, 1), self._strike(target), self._sessions(0.2, 3))
 
     def _isr_change(self, at_ms: float) -> None:
-        """Push followers out of the ISR, strike the replicas that remain, and let the followers return."""
+        """Force followers out of the ISR, fail the remaining replicas, and then let the followers rejoin."""
         partition, replicas = self._partition()
         followers = f"followers({partition})"
         # A loss of data matters most on the last replica.
@@ -99,7 +100,7 @@ class ChainGenerator:
         self._steps.after(shrunk, delay_ms + self._sessions(0.2, 3), {"heal": away})
 
     def _elections(self, at_ms: float) -> None:
-        """Strike each new active controller, while the quorum is slow and has metadata to commit."""
+        """Fail each new active controller, while the quorum is slow and has metadata to commit."""
         lasts_ms, election_ms = CHAIN_SESSIONS * self._session_ms, self._election_ms
         if self._rng.random() < 0.6:
             latency = self._latency(election_ms / 2, election_ms * 4)
@@ -113,7 +114,7 @@ class ChainGenerator:
         period_ms = self._sessions(0.5, 2)
         every = {"period": f"{period_ms:.0f}ms", "count": round(lasts_ms / period_ms)}
         last = self._steps.at(at_ms, {"restart": "one(brokers)", "every": every})
-        # Raft syncs what it promises, so a dedicated controller may lose power outside the budget.
+        # Raft syncs before it acknowledges, so a dedicated controller's power loss does not count against the budget.
         verbs = self._losses.harmless_strikes if self._cluster.combined else (*STRIKES, "power-off")
         for _ in range(self._rng.randint(2, 5)):
             target = self._rng.choice(("active-controller", "active-controller", "controllers"))
@@ -122,7 +123,7 @@ class ChainGenerator:
             last = self._steps.after(elected, self._sessions(0.01, 1), {self._rng.choice(verbs): target}, down_ms)
 
     def _coordinator_failover(self, at_ms: float) -> None:
-        """Strike a coordinator whose followers lag, during a transaction or a rebalance; often with its client."""
+        """Fail a coordinator whose followers lag, during a transaction or a rebalance. Often kill its client too."""
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         is_transactions = client.is_transactional and (not client.commits_offsets or self._rng.random() < 0.7)
@@ -144,7 +145,7 @@ class ChainGenerator:
             self._steps.after(last, delay_ms, {"kill": name}, self._sessions(0.2, 3))
 
     def _zombie_client(self, at_ms: float) -> None:
-        """Suspend a client for about as long as its coordinator waits for it, and let it continue."""
+        """Suspend a client for about its session or transaction timeout, and then resume it."""
         name = self._rng.choice(list(self._clients))
         client = self._clients[name]
         config = "transaction.timeout.ms" if client.is_transactional else "session.timeout.ms"
@@ -179,7 +180,7 @@ class ChainGenerator:
         return self._steps.at(at_ms, {**fault, "apis": ["Fetch"], "direction": direction}, self._sessions(3, 6))
 
     def _delay_metadata(self, at_ms: float, lasts_ms: float) -> None:
-        """Delay one stage of an ISR change: its proposal, its commit or its announcement."""
+        """Delay one stage of an ISR change: the AlterPartition request, its commit, or its propagation to brokers."""
         stages: tuple[Document, ...] = (
             {"slow": "brokers -> controllers", "apis": ["AlterPartition"]},
             {"disk-slow": "controllers"},
@@ -189,7 +190,7 @@ class ChainGenerator:
         self._steps.at(at_ms, {**self._rng.choice(stages), "latency": latency}, lasts_ms)
 
     def _strike_leader(self, partition: str) -> Document:
-        """Take a leader out of service, with a loss of data while the budget lasts."""
+        """Return a fault that fails a leader. It also destroys data if the loss budget allows."""
         leader = f"leader({partition})"
         return {self._losses.verb: leader} if self._losses.spend() else self._strike(leader)
 

@@ -16,10 +16,10 @@ _CONNECT_S = 10
 
 
 class DaskPool:
-    """The workers of one scheduler. To be used in a `with` statement."""
+    """The workers of one Dask scheduler. Use it in a `with` statement."""
 
     def __init__(self, address: str) -> None:
-        """Raises LabError when no scheduler answers, it has no workers, or theirs is another Fencepost."""
+        """Connect. Raises LabError if the scheduler is unreachable, has no workers, or their version differs."""
         try:
             self._client = Client(address, timeout=_CONNECT_S, set_as_default=False)
         except (OSError, ValueError) as error:
@@ -33,7 +33,7 @@ class DaskPool:
 
     @property
     def jobs(self) -> int:
-        """How many tries run at the same time; workers come and go."""
+        """The current number of concurrent trials. It changes as workers join and leave."""
         threads: dict[str, int] = self._client.nthreads()
         return max(1, sum(threads.values()))
 
@@ -46,7 +46,7 @@ class DaskPool:
         self._client.close()
 
     def tries(self, wanted: Iterable[tuple[Document, int, str, bool]]) -> Iterator[Trial]:
-        """Yield what came out of tries, as it comes. An item of `wanted` is what `try_document` takes."""
+        """Yield trials as they complete. Each item of `wanted` holds the arguments of `try_document`."""
         waiting = iter(wanted)
         running = as_completed(loop=self._client.loop, with_results=True)
         while True:
@@ -58,7 +58,7 @@ class DaskPool:
             yield trial
 
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
-        """Return the number of the first document that fails in the same way, None when none does."""
+        """Return the index of the first document that fails in the same way, or None."""
         futures = [self._client.submit(fails_alike_apart, each, seed, failure, pure=False) for each in documents]
         try:
             return next((number for number, future in enumerate(futures) if future.result()), None)
@@ -66,7 +66,7 @@ class DaskPool:
             self._client.cancel(futures)
 
     def _check_workers(self, address: str) -> None:
-        """Refuse workers that would make other runs of the same seeds."""
+        """Reject workers with different source code, which could produce different runs for the same seed."""
         found = self._client.run(source_digest, on_error="return")
         if not found:
             raise LabError(f"The scheduler at {address} has no workers.", f"Start some: dask worker {address}")

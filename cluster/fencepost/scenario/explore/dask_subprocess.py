@@ -25,18 +25,18 @@ _thread_state = local()
 
 
 def try_apart(document: Document, seed: int, replay: str, is_hashing: bool) -> Trial:
-    """Do what `try_document` does, in another process."""
+    """Call `try_document` in a subprocess."""
     return _call(try_document, document, seed, replay, is_hashing)
 
 
 def fails_alike_apart(document: Document, seed: int, failure: Failure) -> bool:
-    """Do what `fails_alike` does, in another process."""
+    """Call `fails_alike` in a subprocess."""
     return _call(fails_alike, document, seed, failure)
 
 
 @cache
 def source_digest() -> str:
-    """Name the code that is installed here: another one may make another run of a seed."""
+    """Return a hash of the installed source code. Different code may produce a different run for a seed."""
     digest = blake2b(digest_size=8)
     root = Path(str(files("fencepost")))
     for path in sorted(root.rglob("*.py")):

@@ -1,8 +1,8 @@
 """Generate a fault schedule from a seed: first the kinds of faults that the run uses, then each fault.
 
-This is swarm testing. A run with every kind of fault sees little of any, and one with a few sees how they interact.
-Most runs are built around `chains` of correlated faults. The others have only independent ones, which assume nothing
-about where bugs are.
+This is swarm testing. A run with every kind of fault exercises each only a little, while a run with a few kinds tests
+how they interact. Most runs are built around `chains` of correlated faults. The others have only independent faults,
+which assume nothing about where bugs are.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fencepost.scenario.language.schema import Scenario
 FAULTS_MIN, FAULTS_MAX = 2, 8
 LASTS_MS_MIN, LASTS_MS_MAX = 200, 20_000
 WITHOUT_CHAINS, WITH_LOSSES, WITH_BLACKOUT = 0.3, 0.3, 0.2
-"""The shares of runs, where the configuration allows them."""
+"""The fraction of runs with each feature, where the configuration allows it."""
 
 KIND_IN_PLAY = 0.35
 """The probability that a run uses a kind of fault."""
@@ -39,10 +39,10 @@ LATENCIES = ("100us", "500us", "2ms", "10ms", "40ms")
 """The base latencies, one of which applies to every link of a run."""
 
 PACES = (0.2, 1.0, 1.0, 3.0)
-"""Factors for the clients' rates."""
+"""Multipliers for the clients' rates."""
 
 RETRIABLE = ("NOT_LEADER_OR_FOLLOWER", "REQUEST_TIMED_OUT", "NOT_ENOUGH_REPLICAS")
-"""Errors of a produce request after which every client tries again."""
+"""Produce errors that every client retries."""
 
 WRONG_CLOCKS: tuple[Document, ...] = (
     {"bump": "-3s"},
@@ -133,14 +133,14 @@ class ScheduleGenerator:
         return steps.documents()
 
     def network(self) -> Document:
-        """Return the links of this run."""
+        """Return random network latency settings for this run."""
         return {"latency": self.rng.choice(LATENCIES), "jitter": self.rng.choice(LATENCIES)}
 
     def pace(self, rate_per_second: float) -> str:
-        """Return another rate for a client: bursts and trickles meet other batches and other timers."""
+        """Return a random multiple of a client's rate, to exercise different batch sizes and timers."""
         return f"{max(1, round(rate_per_second * self.rng.choice(PACES)))}/s"
 
-    # --- one step ----------------------------------------------------------------------------------
+    # --- step generators ---------------------------------------------------------------------------
 
     def _nodes_alone(self) -> Document:
         return {self._kind: self._nodes()}
@@ -171,7 +171,7 @@ class ScheduleGenerator:
         return {"reassign": {"partition": partition, "to": names[:replication]}}
 
     def _traffic(self) -> Document:
-        """Aim at a whole link, or at one RPC on a link that carries it."""
+        """Target a whole link, or one RPC on a link that carries it."""
         direction = self._one_of("forward", "backward", "both")
         if self.rng.random() < 0.4:
             return {self._kind: self._link(), "direction": direction}
@@ -179,7 +179,7 @@ class ScheduleGenerator:
         caller = self._one_of("active-controller", "one(controllers)") if rpc == "Deliver" else self._broker()
         return {self._kind: f"{caller} -> {RPCS[rpc]}", "apis": [rpc], "direction": direction}
 
-    # --- what is drawn for a step ------------------------------------------------------------------
+    # --- random step parameters --------------------------------------------------------------------
 
     def _one_of(self, *words: str) -> str:
         return self.rng.choice(words)
@@ -207,7 +207,7 @@ class ScheduleGenerator:
 
 
 def coordinated_partitions(scenario: Scenario) -> list[str]:
-    """Return the partitions of internal topics whose leaders coordinate what this scenario's clients do."""
+    """Return the internal partitions whose leaders are the coordinators of this scenario's clients."""
     clients = scenario.clients.values()
     has_transactions = any(client.is_transactional for client in clients)
     has_groups = any(client.commits_offsets for client in clients)

@@ -26,7 +26,7 @@ _Result = TypeVar("_Result")
 
 
 class ProcessPool:
-    """Worker processes. Use it in a `with` statement, which leaves none behind."""
+    """A pool of worker processes. Use it in a `with` statement, which stops them all on exit."""
 
     def __init__(self, jobs: int) -> None:
         self.jobs = jobs
@@ -40,7 +40,7 @@ class ProcessPool:
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         if kind is not None:
-            _end_workers()  # one that was starting missed the Ctrl-C, and its trial may take long
+            _end_workers()  # a worker that was starting missed the Ctrl-C, and its trial may be long
         self._executor.shutdown(wait=True, cancel_futures=True)
 
     def map_unordered(self, function: Callable[..., _Result], calls: Iterable[tuple[Any, ...]]) -> Iterator[_Result]:
@@ -89,7 +89,7 @@ def _fork_server() -> BaseContext:
     context.set_forkserver_preload([try_document.__module__, "fencepost.server.node.node"])
     with inherited_by_children():
         resource_tracker.ensure_running()  # first, because it unblocks SIGINT
-        # Workers inherit the mask, or each that Ctrl-C reaches while it starts would print a traceback.
+        # Workers inherit the signal mask. Without it, Ctrl-C during their startup would print tracebacks.
         before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
             forkserver.ensure_running()
@@ -99,11 +99,11 @@ def _fork_server() -> BaseContext:
 
 
 def end_in_order_on_sigterm() -> None:
-    """Let SIGTERM end the workers first, and then this process as Ctrl-C does: nothing of a run is left."""
+    """Handle SIGTERM by terminating the workers and then acting as on Ctrl-C, so that the run is cleaned up."""
 
     def end(_: int, frame: FrameType | None) -> None:
         _end_workers()
-        as_ctrl_c = signal.getsignal(signal.SIGINT)  # an event loop has one of its own
+        as_ctrl_c = signal.getsignal(signal.SIGINT)  # an event loop installs its own handler
         (as_ctrl_c if callable(as_ctrl_c) else signal.default_int_handler)(signal.SIGINT, frame)
 
     # A shell's background job starts with SIGINT ignored. asyncio then installs no handler, and could not clean up.
@@ -118,17 +118,17 @@ def _end_workers() -> None:
 
 
 def _begin_worker() -> None:
-    """Set a worker up as `Worker` does, except that it has nothing to clean up: Ctrl-C ends it at once."""
+    """Initialize a worker as `Worker` does, except that Ctrl-C ends it at once: it has nothing to clean up."""
     silence_clients()
     gc.freeze()  # or full collections would scan every loaded module, and copy the pages shared with the fork server
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # or it would end the try in hand and begin another
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # otherwise it would only abort this trial and start the next
     if sys.platform != "win32":
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
     Thread(target=_end_with_parent, daemon=True).start()
 
 
 def _end_with_parent() -> None:
-    """End this worker when its parent has: one that was killed told nobody, and its workers would wait for ever."""
+    """Exit when the parent exits. A killed parent cannot stop its workers, which would otherwise wait forever."""
     parent = parent_process()
     assert parent is not None, "a worker has a parent"
     parent.join()

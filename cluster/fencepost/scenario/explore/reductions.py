@@ -18,7 +18,7 @@ from fencepost.scenario.language.document import Document
 Reduction = Callable[[Document], Iterator[Document]]
 
 AFTER_LAST_STEP_S = 2
-"""Seconds that a shortened run goes on after its last step."""
+"""How many seconds a shortened run continues after its last step."""
 
 DEFAULT_DURATION = "60s"
 DEFAULT_RATE = "50/s"
@@ -28,7 +28,7 @@ CLUSTER_DETAILS = ("network", "storage", "features", "profile", "legacy")
 
 
 def fewer_steps(document: Document) -> Iterator[Document]:
-    """Leave out half of the steps, then quarters, down to single ones."""
+    """Remove half of the steps, then quarters, and so on down to single steps."""
     yield from _shorter_lists(document, ("steps",))
 
 
@@ -60,17 +60,17 @@ def _trigger(step: Document) -> tuple[str, float]:
 
 
 def fewer_checks(document: Document) -> Iterator[Document]:
-    """Leave out checks."""
+    """Remove checks, in halves down to single checks."""
     yield from _shorter_lists(document, ("expect",))
 
 
 def fewer_clients(document: Document) -> Iterator[Document]:
-    """Leave out one client after the other."""
+    """Remove one client at a time."""
     yield from _without_keys(document, ("clients",), tuple(document.get("clients", {})))
 
 
 def fewer_details(document: Document) -> Iterator[Document]:
-    """Leave out what a scenario, its cluster and its steps can do without."""
+    """Remove optional keys from the scenario, its cluster, its clients and its steps."""
     yield from _without_keys(document, (), SCENARIO_DETAILS)
     yield from _without_keys(document, ("cluster",), CLUSTER_DETAILS)
     yield from _without_keys(document, ("cluster", "config"), tuple(_at(document, ("cluster", "config")) or ()))
@@ -82,7 +82,7 @@ def fewer_details(document: Document) -> Iterator[Document]:
 
 
 def fewer_nodes(document: Document) -> Iterator[Document]:
-    """Take away controllers, then brokers, and replicas with them."""
+    """Remove controllers, then brokers, lowering replication factors to fit."""
     cluster = document.get("cluster", {})
     controllers = cluster.get("controllers", 3)
     if isinstance(controllers, int):
@@ -93,7 +93,7 @@ def fewer_nodes(document: Document) -> Iterator[Document]:
 
 
 def fewer_partitions(document: Document) -> Iterator[Document]:
-    """Leave out topics, and let the others have fewer partitions."""
+    """Remove topics, and reduce the partition counts of the others."""
     topics = document.get("cluster", {}).get("topics", {})
     yield from _without_keys(document, ("cluster", "topics"), tuple(topics))
     for name, topic in topics.items():
@@ -101,7 +101,7 @@ def fewer_partitions(document: Document) -> Iterator[Document]:
 
 
 def fewer_records(document: Document) -> Iterator[Document]:
-    """Let clients send less."""
+    """Lower the producers' rates."""
     for name, client in document.get("clients", {}).items():
         if "consume" not in client:
             rate = round(parse_rate_per_second(client.get("rate", DEFAULT_RATE)))
@@ -120,7 +120,7 @@ def shorter(document: Document) -> Iterator[Document]:
 
 
 def earlier_steps(document: Document) -> Iterator[Document]:
-    """Begin with the faults at once: move all steps towards the start by the same time."""
+    """Move all timed steps earlier by the same amount."""
     first_s = min((_seconds(step["at"]) for step in _timed(document)), default=0.0)
     for moved_s in (int(first_s) - 1, int(first_s) // 2):
         if moved_s > 0:
@@ -131,7 +131,7 @@ def earlier_steps(document: Document) -> Iterator[Document]:
 
 
 def shorter_faults(document: Document) -> Iterator[Document]:
-    """Let each fault last half as long, in whole seconds while it lasts seconds."""
+    """Shorten each fault to 1 ms or to half its duration."""
     for number, step in enumerate(document.get("steps", ())):
         if "for" in step:
             lasts_ms = round(_seconds(step["for"]) * 1000)
@@ -140,7 +140,7 @@ def shorter_faults(document: Document) -> Iterator[Document]:
 
 
 def rounder_times(document: Document) -> Iterator[Document]:
-    """Let steps begin at whole seconds."""
+    """Round the steps' start times down to whole seconds."""
     for number, step in enumerate(document.get("steps", ())):
         if "at" in step and (begins_s := _seconds(step["at"])) != int(begins_s):
             yield _with(document, ("steps", number, "at"), f"{int(begins_s)}s")
@@ -150,7 +150,7 @@ REDUCTIONS: tuple[Reduction, ...] = (
     fewer_steps, fewer_triggers, fewer_clients, fewer_nodes, fewer_partitions, shorter, earlier_steps, fewer_records,
     shorter_faults, fewer_details, rounder_times, fewer_checks,
 )  # fmt: skip
-"""In this order: what makes a run cheapest comes first, so that all the rest is tried on cheap runs."""
+"""Reductions that make a run cheapest come first, so that the others are tried on cheap runs."""
 
 
 # --- edits ---------------------------------------------------------------------------------------------
@@ -204,7 +204,7 @@ def _smaller(document: Document, path: tuple[str | int, ...], number: int) -> It
 
 
 def _halvings(number: int) -> tuple[int, ...]:
-    """One, then half of it: what is worth trying below a number."""
+    """Return the smaller values to try for a number: 1 and half of it."""
     return tuple(sorted({smaller for smaller in (1, number // 2) if 0 < smaller < number}))
 
 

@@ -1,4 +1,4 @@
-"""Write a failure that exploration found as a scenario file, and read back how it failed."""
+"""Write a failure that exploration found as a scenario file, and read the recorded failure back."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fencepost.scenario.language.schema import Scenario
 
 
 def found_text(document: Document, trial: Trial, remark: str) -> str:
-    """Return the YAML of a document whose trial failed; `remark` is a comment for who opens the file."""
+    """Return the YAML of a document whose trial failed. `remark` becomes a comment at the top of the file."""
     assert trial.failure is not None
     found: dict[str, Any] = {}
     if trial.failure.error:
@@ -30,14 +30,14 @@ def found_text(document: Document, trial: Trial, remark: str) -> str:
 
 
 def recorded_failure(scenario: Scenario) -> Failure | None:
-    """Return how a found scenario failed; None when it is no found one."""
+    """Return the failure recorded in a scenario's `found` section, or None if it has none."""
     if scenario.found is None:
         return None
     return Failure(tuple(scenario.found.checks), scenario.found.error)
 
 
 def failure_in_result(result: Mapping[str, Any]) -> Failure | None:
-    """Return how a run failed, from its result.json; None when it came out as expected."""
+    """Return a run's failure from its result.json, or None if all checks were as expected."""
     failed = [check for check in result["checks"] if check["expected"] not in ("any", check["outcome"])]
     names = [name for check in failed for name in names_of(check["id"], check["violations"])]
     return Failure(checks=tuple(names)) if names else None

@@ -26,13 +26,13 @@ class Workers(Protocol):
 
     @property
     def jobs(self) -> int:
-        """How many tries run at the same time."""
+        """The number of concurrent trials."""
 
     def tries(self, wanted: Iterable[tuple[Document, int, str, bool]]) -> Iterator[Trial]:
-        """Yield what came out of tries, as it comes. An item of `wanted` is what `try_document` takes."""
+        """Yield trials as they complete. Each item of `wanted` holds the arguments of `try_document`."""
 
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
-        """Return the number of the first document that fails in the same way, None when none does."""
+        """Return the index of the first document that fails in the same way, or None."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,13 +47,13 @@ class ProgramTrials:
         return (try_document(*arguments, self.execution) for arguments in wanted)
 
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
-        """Accept no smaller scenario: a run on real processes does not repeat, so shrinking would follow chance."""
+        """Never shrink: runs on real processes are not deterministic, so the result would depend on chance."""
         return None
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """What was made of a failure: a scenario file, with how many steps, and in how many tries."""
+    """A shrunk failure: its scenario file, its number of steps, and a note on how many trials it took."""
 
     path: Path
     steps: int
@@ -61,9 +61,9 @@ class Found:
 
 
 class Exploration:
-    """One scenario's seeds on a pool of workers.
+    """Explores one scenario's seeds on a pool of workers.
 
-    `replay_of` is the command that tries one seed again. `is_hashing` says whether tries have the hash of their trace.
+    `replay_of` returns the command that reruns a seed. If `is_hashing` is set, trials include their trace hash.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class Exploration:
         self._shrunk: list[Failure] = []
 
     def tries(self, seeds: Iterable[int]) -> Iterator[Trial]:
-        """Try seeds and yield what came out, as it comes."""
+        """Run the seeds and yield their trials as they complete."""
         progress = ExploredSeeds(self._document)
         wanted = ((explored(self._document, seed), seed, self._replay_of(seed), self._is_hashing) for seed in seeds)
         for trial in self._pool.tries(wanted):
@@ -84,11 +84,11 @@ class Exploration:
             yield trial
 
     def is_shrunk(self, failure: Failure) -> bool:
-        """Whether a failure of this kind was made small before: one file of a kind is enough."""
+        """Whether a similar failure was already shrunk. One reproducer for each kind of failure is enough."""
         return any(failure.is_like(other) for other in self._shrunk)
 
     def shrink(self, trial: Trial, failure: Failure) -> Found:
-        """Leave out of a seed's schedule, cluster and workload what can be left out; write what remains to a file."""
+        """Minimize a failing seed's schedule, cluster and workload, and write the result to a file."""
         self._shrunk.append(failure)
         small = shrink(
             explored(self._document, trial.seed),
@@ -106,19 +106,19 @@ class Exploration:
 
 
 class ExploredSeeds:
-    """Up to where a scenario's seeds were tried, over all explorations in this directory; a changed one begins again.
+    """Tracks a scenario's first untried seed across all explorations in this directory.
 
-    It is written down after every seed, so that an exploration that was interrupted goes on from there.
+    It is saved after every seed, so that an interrupted exploration can resume. A changed scenario starts over.
     """
 
     def __init__(self, document: Document) -> None:
         digest = blake2b(json.dumps(document, sort_keys=True).encode(), digest_size=6).hexdigest()
         self._path = RUNS / "explored" / f"{document['name']}-{digest}"
-        self._beyond: set[int] = set()  # tried, but after a seed that was not
+        self._beyond: set[int] = set()  # seeds that completed out of order
         self.first_untried = self._read()
 
     def add(self, seed: int) -> None:
-        """Note that a seed was tried."""
+        """Record that a seed was tried."""
         self._beyond.add(seed)
         if seed != self.first_untried:
             return

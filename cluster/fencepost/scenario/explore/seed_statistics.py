@@ -1,4 +1,4 @@
-"""Run one schedule with many seeds, and collect the figures of each run."""
+"""Run one schedule with many seeds, and collect the statistics of each run."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fencepost.scenario.run.runner import Run
 
 @dataclass(frozen=True, slots=True)
 class SeedFigures:
-    """What one run came to. Latencies are from a record's sending to its acknowledgement, in milliseconds."""
+    """The statistics of one run. Latencies are from send to acknowledgement, in milliseconds."""
 
     variant: str
     seed: int
@@ -35,7 +35,7 @@ class SeedFigures:
 def run_seeds(
     document: Document, variants: Sequence[str | None], overrides: tuple[str, ...], seeds: Sequence[int], jobs: int
 ) -> Iterator[SeedFigures]:
-    """Yield the figures of each variant on each seed, as they come. Raises what a run raises."""
+    """Yield the statistics of each variant and seed as they complete. Exceptions from runs propagate."""
     with ProcessPool(jobs) as pool:
         calls = ((document, variant, overrides, seed) for variant in variants for seed in seeds)
         yield from pool.map_unordered(figures_of, calls)
@@ -47,7 +47,7 @@ def figures_of(document: Document, variant: str | None, overrides: tuple[str, ..
 
 
 def figures_of_run(run: Run) -> SeedFigures:
-    """Return what a run came to."""
+    """Return the statistics of a finished run."""
     result = run.result
     p50_ms, p99_ms = latencies_ms(run.trace)
     return SeedFigures(
@@ -66,7 +66,7 @@ def figures_of_run(run: Run) -> SeedFigures:
 
 
 def latencies_ms(trace: Sequence[Traced]) -> tuple[float, float]:
-    """Return the median and the 99th percentile of what producers waited; 0 when nothing was acknowledged."""
+    """Return the median and 99th percentile of the produce latency, or zeros if nothing was acknowledged."""
     sent_us: dict[tuple[str, str], int] = {}
     waited_ms = []
     for traced in trace:
@@ -75,7 +75,7 @@ def latencies_ms(trace: Sequence[Traced]) -> tuple[float, float]:
             sent_us[traced.node, event.value] = traced.time_us
         elif isinstance(event, RecordAcknowledged) and (traced.node, event.value) in sent_us:
             waited_ms.append((traced.time_us - sent_us[traced.node, event.value]) / 1000)
-    if len(waited_ms) < 2:  # what a percentile takes
+    if len(waited_ms) < 2:  # quantiles() needs two data points
         return (waited_ms[0], waited_ms[0]) if waited_ms else (0.0, 0.0)
     parts = quantiles(waited_ms, n=100, method="inclusive")
     return round(parts[49], 3), round(parts[98], 3)

@@ -13,12 +13,12 @@ from fencepost.scenario.explore.reductions import REDUCTIONS, Reduction
 from fencepost.scenario.language.document import Document
 
 FirstAlike = Callable[[Sequence[Document]], int | None]
-"""Tries documents; returns the number of the first in their order that fails in the same way, None when none does."""
+"""Runs documents and returns the index of the first that fails in the same way, or None."""
 
 
 @dataclass(frozen=True, slots=True)
 class Shrunk:
-    """The smallest document that was found, and what it took. `is_minimal`: nothing more could be left out."""
+    """The smallest failing document and the number of trials. `is_minimal` means that no reduction applies."""
 
     document: Document
     tried: int
@@ -26,10 +26,9 @@ class Shrunk:
 
 
 def shrink(document: Document, first_alike: FirstAlike, *, tries_max: int, batch: int = 1) -> Shrunk:
-    """Leave out whatever can be left out, until nothing more can or `tries_max` documents were tried.
+    """Apply reductions until none helps or `tries_max` documents have been tried.
 
-    The same document and the same answers give the same result, whatever the `batch`: the first candidate in order
-    wins, not the first to finish.
+    The result is deterministic for any `batch`, because the first candidate in order wins, not the first to finish.
     """
     tried = 0
     has_shrunk = True
@@ -48,7 +47,7 @@ def shrink(document: Document, first_alike: FirstAlike, *, tries_max: int, batch
 def _exhaust(
     reduction: Reduction, document: Document, first_alike: FirstAlike, tries_max: int, batch: int
 ) -> tuple[Document, int]:
-    """Apply one reduction for as long as it helps; return what is left and how many tries that took."""
+    """Apply one reduction for as long as it helps. Return the document and the number of trials."""
     tried = 0
     candidates = reduction(document)
     while tried < tries_max:

@@ -22,7 +22,7 @@ class LossBudget:
     left: int = 0
 
     def allows(self, verb: str) -> bool:
-        """Return whether a fault is free. In a run with data loss, any unclean shutdown would count as another."""
+        """Whether a fault can be used outside the budget. In a run with data loss, unclean shutdowns cannot."""
         return not self.verb or verb not in UNCLEAN
 
     @property
@@ -81,11 +81,11 @@ class StepList:
 
 
 def _optional(action: Document, lasts_ms: float) -> Document:
-    """A random step may find no target, which is no reason to doubt the rest of the run."""
+    """Mark a step as optional, because a random step that finds no target should not invalidate the run."""
     lasts = {"for": f"{max(1, round(lasts_ms))}ms"} if lasts_ms else {}
     return {**action, **lasts, "timeout": "2s", "optional": True}
 
 
 def log_uniform(rng: Random, least: float, most: float) -> float:
-    """Draw a number so that each order of magnitude is equally likely: hiccups as often as long outages."""
+    """Draw a number so that each order of magnitude is equally likely, making short and long outages equally common."""
     return float(least * (most / least) ** rng.random())

@@ -25,13 +25,13 @@ _COMPOSITE_CHECKS = ("invariants", "contract")
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """How a run failed: by which checks, or by which error when it had no end. All empty: it did not fail."""
+    """How a run failed: the failed checks, or the error that aborted it. Both are empty if it did not fail."""
 
     checks: tuple[str, ...] = ()
     error: str = ""
 
     def is_like(self, other: Failure) -> bool:
-        """Whether both would be looked into together: the same error, or a check in common."""
+        """Whether two failures are of the same kind: they have the same error, or a failed check in common."""
         if self.error or other.error:
             return self.error == other.error
         return any(check in other.checks for check in self.checks)
@@ -58,14 +58,14 @@ class Trial:
     """How many items each check was evaluated on."""
 
     records: dict[str, int] = field(default_factory=dict)
-    """How many records each workload got acknowledged or received."""
+    """The number of records that each workload had acknowledged or received."""
 
     traffic: int = 0
-    """The same for all clients together, including programs."""
+    """The total of such records over all clients, including programs."""
 
 
 def missing_evidence(trials: Sequence[Trial]) -> str:
-    """Return why some trials together prove nothing, or an empty string. A single one may well lack evidence."""
+    """Return why a set of trials has no evidence, or an empty string. A single trial may legitimately have none."""
     ended = [trial for trial in trials if trial.verdict != "crashed"]
     if ended and not any(trial.traffic for trial in ended):
         return "no record was acknowledged or delivered"

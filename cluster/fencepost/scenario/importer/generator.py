@@ -1,4 +1,4 @@
-"""Turns an inventory into a commented scenario, with one variant for each failure that operators ask about."""
+"""Turns an inventory into a commented scenario, with one variant for each common kind of failure."""
 
 from __future__ import annotations
 

@@ -77,7 +77,7 @@ class Inventory:
     """Whether the brokers' configs were read from a running cluster."""
 
     identities: dict[str, tuple[str, set[str]]] = field(default_factory=dict)
-    """For each thing that identifies a cluster, the first source that gave it and the values so far."""
+    """For each property that identifies a cluster, the first source that gave it and the values so far."""
 
     features: dict[str, int] = field(default_factory=dict)
     topics: dict[str, Topic] = field(default_factory=dict)

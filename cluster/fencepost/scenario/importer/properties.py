@@ -78,6 +78,6 @@ def _require_same_quorum(inventory: Inventory, config: Mapping[str, str], source
 
 
 def _hosts(addresses: str) -> set[str]:
-    """Return the host names that every node would write alike: no IP address, `localhost` or domain."""
+    """Return the short host names, ignoring IP addresses and `localhost`, which may differ between nodes."""
     hosts = (address.strip().rpartition("@")[2].partition(":")[0].lower() for address in addresses.split(","))
     return {host.partition(".")[0] for host in hosts if host[:1].isalpha() and host != "localhost"}

@@ -141,7 +141,7 @@ class Client(Strict):
 
     @property
     def topic(self) -> str:
-        """The topic that it produces to or consumes."""
+        """The topic that the client produces to or consumes."""
         return self.produce or self.consume or self.transact or ""
 
     @property

@@ -1,4 +1,4 @@
-"""The operators of conditions, over names, sets of names and numbers, any of which may be missing."""
+"""The comparison operators of conditions. Operands are names, sets of names or numbers, and may be missing."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def is_missing(value: Value) -> bool:
 
 
 def _equal(left: Value, right: Value) -> bool:
-    """Equality of what is there, where a set of one equals its member."""
+    """Compare two values. Missing values are never equal, and a set of one equals its member."""
     if is_missing(left) or is_missing(right):
         return False
     if isinstance(left, str | tuple) and isinstance(right, str | tuple):

@@ -22,10 +22,10 @@ from fencepost.scenario.errors import ScenarioError
 Document = dict[str, Any]
 
 NESTING_MAX = 64
-"""How deep a document may be nested."""
+"""The maximum nesting depth of a document."""
 
 NODES_MAX = 100_000
-"""How many words, lists and mappings a document may have, each alias counted with all that it stands for."""
+"""The maximum number of scalars, lists and mappings in a document, with aliases expanded."""
 
 _ITEM_KINDS = (*BY_VERB, "heal", "when", "always", "never", "sometimes", "eventually", "finally")
 """A complete step or check has one of these keys."""
@@ -38,7 +38,7 @@ _TOO_MUCH = f"the document expands to more than {NODES_MAX} values"
 
 
 class _Loader(yaml.CSafeLoader):
-    """YAML 1.2's plain words: `on`, `no`, `1:30`, `010` and `4.10` stay the text that was written."""
+    """A loader with YAML 1.2's plain scalars: `on`, `no`, `1:30`, `010` and `4.10` stay strings."""
 
 
 _Loader.yaml_implicit_resolvers = {}
@@ -49,7 +49,7 @@ _Loader.add_implicit_resolver("tag:yaml.org,2002:merge", re.compile(r"^<<$"), ["
 
 
 def _composed(text: str) -> yaml.Node | None:
-    """Return the nodes of a YAML text. Raises ScenarioError for what is no YAML, or too much of it."""
+    """Parse YAML text into nodes. Raises ScenarioError if it is invalid or too large."""
     try:
         _check_size(text)
         node = yaml.compose(text, Loader=_Loader)
@@ -75,14 +75,14 @@ def _check_size(text: str) -> None:
 
 
 def _count(node: yaml.Node, known: dict[int, int]) -> int:
-    """Return how many nodes there are, aliases spelled out. Raises ScenarioError for too many, and for wrong keys."""
+    """Count the nodes with aliases expanded. Raises ScenarioError for too many nodes or for invalid keys."""
     if isinstance(node, yaml.ScalarNode):
         return 1
     if id(node) in known:
         if not known[id(node)]:
             raise ScenarioError([f"line {node.start_mark.line + 1}: an alias refers to a value that contains it"])
         return known[id(node)]
-    known[id(node)] = 0  # while its parts are counted
+    known[id(node)] = 0  # marks the node as in progress, to detect cycles
     parts = node.value
     if isinstance(node, yaml.MappingNode):
         _check_keys(node)
@@ -107,7 +107,7 @@ def _check_keys(node: yaml.MappingNode) -> None:
 
 
 def _constructed(text: str) -> Any:
-    """Return the value of a YAML text. A key of its own overrides one that `<<` brings. Raises ScenarioError."""
+    """Return the value of a YAML text. Explicit keys override those merged by `<<`. Raises ScenarioError."""
     node = _composed(text)
     loader = _Loader("")
     try:
@@ -117,9 +117,9 @@ def _constructed(text: str) -> Any:
 
 
 def read_document(text: str) -> Document:
-    """Read one YAML mapping; a key of it with nothing behind it counts as left out.
+    """Read one YAML mapping. Top-level keys with a null value are dropped.
 
-    Raises ScenarioError with the line for what is no YAML or no mapping.
+    Raises ScenarioError if the text is not a mapping, or is invalid YAML (with the line number).
     """
     document = _constructed(text)
     if not isinstance(document, dict):
@@ -143,9 +143,9 @@ def _not_yaml(error: yaml.YAMLError, text: str) -> str:
 
 
 def locate(text: str, path: Sequence[str]) -> tuple[int, int | None]:
-    """Return how many parts of a path a YAML text has, and the line, from 1, of the last of them.
+    """Return how many parts of a path exist in a YAML text, and the 1-based line number of the last of them.
 
-    Items of lists are found by their id or their number.
+    List items are addressed by `id` or by index.
     """
     node = _nodes_for_places(text)
     line = None
@@ -169,7 +169,7 @@ def _nodes_for_places(text: str) -> yaml.Node | None:
 
 @lru_cache(maxsize=64)
 def _children(node: yaml.Node | None) -> dict[str, tuple[yaml.Mark, yaml.Node]]:
-    """Return the parts of a node by their names, and where each begins. Kept, as the nodes are."""
+    """Return a node's children by name, each with its start position. Cached, like the nodes."""
     if isinstance(node, yaml.MappingNode):
         return {key.value: (key.start_mark, value) for key, value in node.value if isinstance(key, yaml.ScalarNode)}
     found: dict[str, tuple[yaml.Mark, yaml.Node]] = {}
@@ -182,7 +182,7 @@ def _children(node: yaml.Node | None) -> dict[str, tuple[yaml.Mark, yaml.Node]]:
 
 
 def read_value(text: str) -> Any:
-    """Read the value of an override as YAML: a number, a word, a list, null."""
+    """Parse the value of an override as YAML: a number, a string, a list or null."""
     try:
         return _constructed(text)
     except ScenarioError as error:
@@ -190,9 +190,9 @@ def read_value(text: str) -> Any:
 
 
 def patched(document: Any, patch: Any) -> Any:
-    """Return a document with a merge-patch applied; null deletes; a mapping over a list patches its items by id.
+    """Apply a merge patch. Null deletes a key, and a mapping applied to a list patches the list's items by ID.
 
-    A new id appends a step or a check. Raises ScenarioError when it looks like a misspelling instead.
+    A new ID appends a step or a check. Raises ScenarioError if the ID looks like a misspelling.
     """
     if isinstance(document, dict) and isinstance(patch, dict):
         document = document | {key: [] for key in ("steps", "expect") if key in patch and key not in document}
@@ -271,7 +271,7 @@ def _new_item(key: str, value: Any, known: Sequence[str]) -> Any:
 
 
 def with_override(document: Document, assignment: str) -> Document:
-    """Apply one `path/with/slashes=value`; slashes because Kafka's config names hold dots. Raises ScenarioError."""
+    """Apply one `path/with/slashes=value` (Kafka's config names contain dots). Raises ScenarioError."""
     path, equals, value = assignment.partition("=")
     if not equals or not path.strip("/"):
         raise ScenarioError([f"--set {assignment!r}: write a path with slashes, =, and a value"])

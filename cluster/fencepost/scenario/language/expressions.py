@@ -56,9 +56,9 @@ __all__ = ["RATE_WINDOW_US", "Expression", "Scope", "Vocabulary", "parse_express
 
 @dataclass(slots=True)
 class Scope:
-    """What an expression is evaluated over. `totals` holds what only the end of a run knows: lost, duplicates.
+    """The context in which an expression is evaluated. `totals` has the end-of-run counts `lost` and `duplicates`.
 
-    Clients have run since `began_us`: there is no rate before a whole window of it has passed.
+    Clients started at `began_us`. Rates are undefined until a full window has passed since then.
     """
 
     view: ClusterState
@@ -74,7 +74,7 @@ class Scope:
 class Vocabulary:
     """The names that expressions and steps may use in one scenario.
 
-    `is_secured`: its clients log in. `uses_tls`: its nodes have certificates.
+    `is_secured` is set if its clients authenticate, and `uses_tls` if its nodes have certificates.
     """
 
     nodes: tuple[str, ...]
@@ -90,11 +90,15 @@ class Vocabulary:
 
 @dataclass(frozen=True, slots=True)
 class Expression:
-    """A condition. `kinds` are the events that can change it; one that is `sampled` changes with time alone.
+    """A parsed condition.
 
-    One that is `at_end_only` is known when everything was read back, one that is `of_running_clients` not any more.
-    One that `needs_insight` is about what a node knows or does, which not every cluster tells.
-    `numbers` reads each number in it, None while there is none; `values` reads what is no constant, by its text.
+    - `kinds`: the events that can change it.
+    - `is_sampled`: it also changes with time alone.
+    - `at_end_only`: it can only be evaluated after the read-back.
+    - `of_running_clients`: it can only be evaluated while clients are running.
+    - `needs_insight`: it depends on node internals, which not every backend exposes.
+    - `numbers`: a getter for each numeric term, which returns None while the term has no value.
+    - `values`: the text and getter of each term that is not a constant.
     """
 
     text: str
@@ -110,9 +114,9 @@ class Expression:
     has_rate: bool = False
     tests_absence: bool = False
     names: tuple[Callable[[Scope], Value], ...] = ()
-    """Reads each value of a variable, group or transactional ID, which may never come to exist."""
+    """A getter for each term that refers to a variable, group or transactional ID, which may never exist."""
     basis: tuple[Callable[[Scope], Value], ...] = ()
-    """Reads the record counts of which one must be positive for the condition to say anything."""
+    """Getters for record counts, of which at least one must be positive for the condition to be meaningful."""
     counts_losses: bool = False
 
     def is_vacuous(self, scope: Scope) -> bool:
@@ -122,7 +126,7 @@ class Expression:
 
 @dataclass(slots=True)
 class _Part:
-    """A parsed value and what it depends on. `text` is how it was written, empty for a constant."""
+    """A parsed value and its dependencies. `text` is its source text, or empty for a constant."""
 
     value: Callable[[Scope], Value]
     kinds: tuple[str, ...] = ()
@@ -138,7 +142,7 @@ class _Part:
     per_second: Callable[[Scope], Value] | None = None  # what rate() of this value reads
     text: str = ""
     word: str = ""
-    sent: Callable[[Scope], Value] | None = None  # of a counter: the records that the same clients sent
+    sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
 
 
 _LENGTH_MAX = 2000
@@ -154,7 +158,7 @@ _FUNCTIONS = (*OF_PARTITION, *OF_KEY, *COUNTERS, *OF_CLIENT, "metric", "lag", "r
 
 
 def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
-    """Read a condition. Raises SelectorError for what is malformed or names what the scenario does not have."""
+    """Parse a condition. Raises SelectorError if it is malformed or uses an unknown name."""
     if len(text) > _LENGTH_MAX or text.count("(") > _BRACKETS_MAX:
         raise SelectorError(f"{text[:40]!r}... has more than {_LENGTH_MAX} characters or {_BRACKETS_MAX} brackets")
     parser = _Parser(text, vocabulary)
@@ -176,7 +180,7 @@ def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
 
 
 def _check_comparable(text: str, left: _Part, operator: str, right: _Part) -> None:
-    """Raise SelectorError for a comparison that nothing can make true, such as of an ISR with a number."""
+    """Raise SelectorError for a comparison that can never be true, such as an ISR with a number."""
     if left.is_number != right.is_number:
         raise SelectorError(f"{text!r} compares names with a number: .size counts names, and an empty set is none")
     if any(one.in_ms and not one.text and not other.in_ms for one, other in ((left, right), (right, left))):
@@ -217,7 +221,10 @@ def _expression(text: str, parts: list[_Part], is_true: Callable[[Scope], bool])
 
 
 def _basis(parts: list[_Part]) -> tuple[Callable[[Scope], Value], ...]:
-    """`acked == 0` may be just what a test wants to see, but `failed == 0` and `acked == sent` presume records."""
+    """Return the counts that a condition needs as evidence.
+
+    `acked == 0` may be exactly what a test expects, but `failed == 0` and `acked == sent` are vacuous without records.
+    """
     counters = [part for part in parts if part.word in COUNTERS]
     if len(counters) < 2 and all(part.word not in ("failed", "unknown") for part in counters):
         return ()
@@ -225,7 +232,7 @@ def _basis(parts: list[_Part]) -> tuple[Callable[[Scope], Value], ...]:
 
 
 class _Parser:
-    """Reads values from left to right; `position` is how far it came."""
+    """A left-to-right parser of values. `position` is the index of the next character."""
 
     def __init__(self, text: str, vocabulary: Vocabulary) -> None:
         self.text = text
@@ -385,7 +392,7 @@ class _Parser:
         is_program = any(program in (client, client.rpartition("-")[0]) for program in self.vocabulary.programs)
 
         def reading(read: Callable[[Scope], Value]) -> Callable[[Scope], Value]:
-            """A built-in workload that has not begun has done nothing. Of any other client, that is not known."""
+            """Default to 0 for a built-in workload that has not started. Other clients' values stay unknown."""
             return lambda scope: (read(scope) or 0) if client in scope.view.declared and not is_program else read(scope)
 
         if function == "errors":

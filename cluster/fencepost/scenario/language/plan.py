@@ -19,7 +19,7 @@ from fencepost.scenario.language.schema import Client, Scenario
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """When a step fired, or when it ended, and so long after."""
+    """A time relative to a step: when it fired or ended, plus an offset."""
 
     step: str
     is_end: bool = False
@@ -28,14 +28,14 @@ class Moment:
 
 @dataclass(frozen=True, slots=True)
 class HealAction:
-    """The fault of one step is undone, or all of them."""
+    """Heals the fault of one step, or all faults."""
 
     step: str
 
 
 @dataclass(frozen=True, slots=True)
 class OperationAction:
-    """Something that an operator does through Kafka's own API: elect, reassign, config, produce, ..."""
+    """An operator action that uses Kafka's API, such as elect, reassign, config or produce."""
 
     operation: Operation
 
@@ -45,7 +45,7 @@ Action = FaultAction | HealAction | OperationAction
 
 @dataclass(frozen=True, slots=True)
 class Repetition:
-    """A step fires again after a period, give or take a jitter; `count` times, or until the end."""
+    """A step's repetition: every period, plus or minus the jitter, `count` times or until the run ends."""
 
     period_us: int
     jitter_us: int
@@ -54,7 +54,7 @@ class Repetition:
 
 @dataclass(frozen=True, slots=True)
 class PlannedStep:
-    """One step, ready to wait for its trigger."""
+    """A validated step, with its trigger and action parsed."""
 
     id: str
     at_us: int | None
@@ -88,7 +88,7 @@ class PlannedCheck:
 
     @property
     def moments(self) -> tuple[Moment, ...]:
-        """The moments that its scope hangs on."""
+        """The moments that define its time window."""
         if self.between is not None:
             return self.between
         return () if self.of is None else (self.of,)
@@ -96,7 +96,7 @@ class PlannedCheck:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """One variant of a scenario, ready to run. `document` is what it was made of, variant and overrides applied."""
+    """One variant of a scenario, ready to run. `document` is its source, with the variant and overrides applied."""
 
     scenario: Scenario
     variant: str | None
@@ -105,7 +105,7 @@ class Plan:
     checks: tuple[PlannedCheck, ...]
     document: Document
     script: Callable[[Any], Awaitable[None]] | None = None
-    """A program that breaks the cluster, given its `Lab`, in place of the steps."""
+    """A Python function that injects faults through a `Lab`, in place of the steps."""
     execution: Execution | None = None
     """The user's consent to run the scenario's programs. Without it they are rejected."""
 
@@ -116,10 +116,10 @@ class Plan:
 
     @property
     def clients(self) -> Mapping[str, Client]:
-        """The workloads by client id."""
+        """The built-in workloads by client ID."""
         return self.scenario.clients
 
     @property
     def changes(self) -> tuple[str, ...]:
-        """What its variant changes of the scenario as written."""
+        """The variant's changes to the base scenario, in the syntax of `--set`."""
         return () if self.variant is None else tuple(told_patch(self.scenario.variants[self.variant].patch))

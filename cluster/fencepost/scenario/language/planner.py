@@ -39,7 +39,7 @@ _FEATURES: Mapping[str, tuple[str, tuple[str, ...]]] = {
     "eligible.leader.replicas.version": ("eligible.leader.replicas.enable", ("false", "true")),
     "transaction.version": ("initial.transaction.version", ("0", "1", "2")),
 }
-"""Kafka's features that can be set, each with the config that does it here and that config's value for each level."""
+"""The supported Kafka features, each with the Fencepost config that implements it and its value at each level."""
 
 
 def make_plan(document: Document, variant: str | None = None, overrides: tuple[str, ...] = ()) -> Plan:
@@ -65,7 +65,7 @@ def _made_plan(
 
 
 def make_all_plans(document: Document, overrides: tuple[str, ...] = ()) -> tuple[Plan, ...]:
-    """Return the plans of the scenario itself and of every variant, so that a mistake in any is found."""
+    """Return the plans of the base scenario and of every variant, so that all of them are validated."""
     variants = check_schema(document).variants
     return (make_plan(document, None, overrides), *(make_plan(document, name, overrides) for name in variants))
 
@@ -80,7 +80,7 @@ def check_lesson(plan: Plan) -> None:
 
 
 def internal_topics(scenario: Scenario) -> dict[str, int]:
-    """Return the topics in which coordinators keep their state, which selectors may name, and their partitions."""
+    """Return the partition counts of the coordinators' internal topics, which selectors may name."""
     counts = {
         "__consumer_offsets": "offsets.topic.num.partitions",
         "__transaction_state": "transaction.state.log.num.partitions",
@@ -91,7 +91,7 @@ def internal_topics(scenario: Scenario) -> dict[str, int]:
 
 
 def cluster_spec(scenario: Scenario) -> ClusterSpec:
-    """Return the cluster that a scenario asks for. Raises ScenarioError if it is invalid."""
+    """Return the scenario's cluster specification. Raises ScenarioError if it is invalid."""
     wanted = scenario.cluster
     brokers, controllers = _nodes(wanted)
     brokers += _brokers_to_come(scenario, [broker.name for broker in brokers])
@@ -175,7 +175,7 @@ def _check_cluster(spec: ClusterSpec) -> None:
 
 
 def _brokers_to_come(scenario: Scenario, known: list[str]) -> tuple[BrokerSpec, ...]:
-    """Brokers that a step adds have their id and their addresses from the beginning."""
+    """Return the brokers that steps add later. Their IDs and addresses are reserved from the start."""
     added = [name.strip() for step in scenario.steps for name in (step.argument("add-broker") or "").split(",")]
     names = dict.fromkeys(name for name in added if re.fullmatch(IDENTIFIER, name))
     return tuple(
@@ -267,7 +267,7 @@ class _Planner:
     def _try(self, where: str, function: Callable[..., _T], *arguments: Any) -> _T | None:
         try:
             return function(*arguments)
-        except ValueError as error:  # SelectorError and what quantities raise
+        except ValueError as error:  # includes SelectorError and invalid quantities
             self.problems.append(f"{where}: {error}")
             return None
 
@@ -289,7 +289,7 @@ class _Planner:
             ]
 
     def _check_keys(self) -> None:
-        """Brokers reject records without keys on a compacted topic."""
+        """Report keyless records for compacted topics, which brokers would reject."""
         compacted = compacted_topics(self.spec)
         for name, client in self.scenario.clients.items():
             if client.produce in compacted and client.keys is None:
@@ -309,7 +309,7 @@ class _Planner:
         return [step.id for step in self.scenario.steps if "produce" in step.actions]
 
     def _check_identities(self) -> None:
-        """Ids are used once, and the verdicts of a variant are about checks that exist."""
+        """Check that IDs are unique and not reserved, and that a variant's verdicts refer to existing checks."""
         check_ids = [check.id for check in self.scenario.expect]
         for what, ids in (("step", self.steps.step_ids), ("check", check_ids), ("client", self.scenario.client_names)):
             self.problems += [

@@ -59,7 +59,7 @@ class Check(Strict):
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """The kinds that are set."""
+        """The check kinds that are set. A valid check has exactly one."""
         return tuple(kind for kind in CHECK_KINDS if self.statement(kind) is not None)
 
     def statement(self, kind: str) -> str | None:
@@ -119,7 +119,7 @@ class Scenario(Strict):
 
     @property
     def summary(self) -> str:
-        """One or two sentences for lists. That of an exercise does not reveal the solution."""
+        """One or two sentences for listings. An exercise's summary does not reveal its solution."""
         if self.incident is not None:
             return self.incident.symptom
         if self.lesson is None:

@@ -9,7 +9,7 @@ from fencepost.scenario.language.plan import PlannedStep
 
 
 def never_fired(steps: Sequence[PlannedStep], duration_us: int) -> list[str]:
-    """Return a complaint for each step whose moment comes after the end, or never."""
+    """Return an error message for each step that cannot fire before the run ends."""
     by_id = {step.id: step for step in steps}
     complaints = [_complaint(step, by_id, duration_us) for step in steps]
     return [f"steps/{step.id}: {text}" for step, text in zip(steps, complaints, strict=True) if text]
@@ -28,7 +28,7 @@ def _complaint(step: PlannedStep, by_id: Mapping[str, PlannedStep], duration_us:
 
 
 def _waits(step: PlannedStep, by_id: Mapping[str, PlannedStep]) -> tuple[int, tuple[str, ...]]:
-    """Return the earliest time at which a step can fire, and the circle in which it waits, if it does."""
+    """Return the earliest time at which a step can fire, and its dependency cycle if it has one."""
     waits_us, seen = 0, [step.id]
     while step.after is not None:
         before = by_id[step.after.step]

@@ -30,7 +30,7 @@ _MOMENT = re.compile(r"(?P<step>[a-z][a-z0-9-]*)(?P<end>\.end)?(?:\s*\+\s*(?P<pl
 
 
 class StepPlanner:
-    """Plans steps of one scenario. `step_ids` and `bound` are the ids and the `$names` that they may use."""
+    """Plans the steps of one scenario. `step_ids` and `bound` are the IDs and `$names` that they may use."""
 
     def __init__(self, vocabulary: Vocabulary, step_ids: Collection[str], bound: Collection[str]) -> None:
         self.vocabulary = vocabulary
@@ -39,7 +39,7 @@ class StepPlanner:
         self.allows_any_client_id = False  # the user's own code chooses its client IDs
 
     def step(self, step: Step) -> PlannedStep:
-        """Plan one step. Raises ValueError for what it names and there is not."""
+        """Plan one step. Raises ValueError for an unknown name."""
         verb = step.actions[0] if step.actions else ""
         every = step.every
         return PlannedStep(
@@ -58,7 +58,7 @@ class StepPlanner:
         )
 
     def action(self, step: Step, verb: str) -> Action:
-        """Plan what a step does."""
+        """Parse and validate a step's action."""
         argument = step.argument(verb)
         if verb == "heal":
             if argument != "all" and argument not in self.step_ids:
@@ -83,7 +83,7 @@ class StepPlanner:
         return action
 
     def expression(self, text: str, *, at_end: bool = False) -> Expression:
-        """Parse a condition and look its names up. Raises SelectorError, also for what only the end of a run knows."""
+        """Parse a condition and check its names. Raises SelectorError, also for end-of-run values unless `at_end`."""
         expression = parse_expression(text, self.vocabulary)
         if expression.at_end_only and not at_end:
             raise SelectorError(f"{text!r} is known at the end only: use it in a check with finally")
@@ -107,7 +107,7 @@ class StepPlanner:
 
 
 def bound_names(steps: Sequence[Step]) -> tuple[str, ...]:
-    """Return what `as:` makes available: the name, and for a partition a name for each side."""
+    """Return the names that `as:` binds, including one for each side of a network partition."""
     bound: list[str] = []
     for step in steps:
         if step.as_ is None:

@@ -60,12 +60,12 @@ class Step(Strict):
         return tuple(name for name in ACTIONS if getattr(self, _attribute(name)) is not None)
 
     def argument(self, action: str) -> Any:
-        """What an action is given."""
+        """Return the argument of an action."""
         return getattr(self, _attribute(action))
 
     @property
     def settings(self) -> Mapping[str, Any]:
-        """The options that are set, read."""
+        """The parsed values of the options that are set."""
         given = {name: getattr(self, _attribute(name)) for name in OPTIONS}
         return {name: value for name, value in given.items() if value is not None}
 
@@ -105,7 +105,7 @@ class Step(Strict):
 
 
 def _attribute(name: str) -> str:
-    """Return the attribute that a key of the language has: `power_off` for `power-off`."""
+    """Return the attribute name for a scenario key, such as `power_off` for `power-off`."""
     return name.replace("-", "_")
 
 

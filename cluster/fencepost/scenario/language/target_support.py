@@ -1,4 +1,4 @@
-"""Report what a backend lacks for a plan, before anything is started."""
+"""Report the parts of a plan that a backend does not support, before anything is started."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.language.plan import Plan
 
 _BY_FEATURE = ("eligible.leader.replicas.enable", "initial.transaction.version")
-"""Configs of Fencepost's own that Apache Kafka has as the level of a feature."""
+"""Fencepost configs that correspond to feature levels in Apache Kafka."""
 
 
 def complaints(plan: Plan, backend: str, *, is_attached: bool = False) -> list[str]:
-    """Say what of a plan cannot be had in a backend, and why. `is_attached`: on a cluster that others started."""
+    """Return an error for each part of a plan that the backend lacks. `is_attached` means an external cluster."""
     found = [
         f"steps/{step.id}: {step.verb} is not available on {backend}: {BY_VERB[step.verb].lacking[backend]}"
         for step in plan.steps
@@ -51,7 +51,7 @@ def complaints(plan: Plan, backend: str, *, is_attached: bool = False) -> list[s
 
 
 def with_few_controllers(plan: Plan) -> Plan:
-    """Return a plan with a quorum of one controller, if nothing in it is about controllers: each costs a JVM."""
+    """Reduce the quorum to one controller unless the plan refers to controllers, because each costs a JVM."""
     spec = plan.cluster
     said = json.dumps([plan.document.get("steps"), plan.document.get("expect")], default=str)
     names = "|".join(map(re.escape, spec.controllers))

@@ -53,9 +53,9 @@ def what_is_wrong(problem: Mapping[str, Any]) -> str:
 
 
 def line_of(text: str, problem: str) -> int | None:
-    """Return the line, from 1, of what a problem is about; None when that is nowhere in the text.
+    """Return the 1-based line number that a validation error refers to, or None if it is not in the text.
 
-    A variant's problem is looked for in the variant first, then where its patch leads.
+    A variant's error is looked up in the variant first, and then in the part of the scenario that it patches.
     """
     match = _PLACE.match(problem)
     if match is None:
@@ -66,19 +66,19 @@ def line_of(text: str, problem: str) -> int | None:
     inside = [] if match["variant"] is None else ["variants", match["variant"]]
     prefixes = [[*inside, "patch"], inside, []] if inside else [[]]
     found = [(locate(text, [*prefix, *path]), len(prefix)) for prefix in prefixes]
-    (depth, line), _ = max(found, key=lambda one: one[0][0] - one[1])  # of equals the first is meant
+    (depth, line), _ = max(found, key=lambda one: one[0][0] - one[1])  # ties go to the first match
     return line if depth else None
 
 
 def _short(given: object) -> str:
-    """Return what was given as it is written in YAML, cut when it is long."""
+    """Format an input value as in YAML, truncating it if it is long."""
     words: Mapping[object, str] = {None: "nothing", True: "true", False: "false"}
     text = words[given] if given is None or isinstance(given, bool) else repr(given)
     return text if len(text) <= 60 else f"{text[:57]}..."
 
 
 def _where(document: Any, location: Sequence[int | str]) -> str:
-    """Write a place as `steps/crash/kill`: items of lists go by their id."""
+    """Format an error location as a path such as `steps/crash/kill`. List items are named by their ID."""
     parts: list[str] = []
     at: Any = document
     for part in location:
@@ -88,5 +88,5 @@ def _where(document: Any, location: Sequence[int | str]) -> str:
         elif isinstance(at, dict) and part in at:
             at = at[part]
             parts.append(str(part))
-        # what is left are names of pydantic's own, such as the member of a union
+        # other parts are pydantic's own names, such as a union member's, and are skipped
     return "/".join(parts) or "scenario"

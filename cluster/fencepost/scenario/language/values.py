@@ -56,7 +56,7 @@ OF_KEY: Mapping[str, tuple[Callable[[ClusterState, str], Value], tuple[str, ...]
     "txn-state": (lambda view, key: view.transaction_state(key), (TransactionStateChanged.kind,)),
     "coordinator": (lambda view, key: coordinator(key, view), STATE_CHANGES),
 }
-"""Values of groups and transactional ids, by their names; those need not exist yet."""
+"""Values of groups and transactional IDs, looked up by name. The group or ID need not exist yet."""
 
 OF_VIEW: Mapping[str, tuple[Callable[[ClusterState, str, TopicPartition], Value], tuple[str, ...]]] = {
     "leader": (lambda view, node, tp: view.believed_leader(node, tp), STATE_CHANGES),
@@ -105,14 +105,14 @@ NEEDING_INSIGHT = (
     "errors",
     "metric",
 )
-"""Values that only nodes themselves can tell, when they change."""
+"""Values that need the nodes' own trace events, which not every backend provides."""
 
 STATES = (
     "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable", "Dead",
     "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort",
     "leader", "follower", "offline",
 )  # fmt: skip
-"""Words that groups, transactions and replicas have for what they are, as Kafka writes them."""
+"""The states of groups and transactions, and the roles of replicas, in Kafka's spelling."""
 
 TOTALS = ("lost", "duplicates")
 """A scenario counts these when it reads everything back. A running cluster knows `lost` from its leaders' logs."""
@@ -159,6 +159,6 @@ def _committed(view: ClusterState, group: str) -> Value:
 
 
 def lost(view: ClusterState) -> Value:
-    """Return the acknowledged records that leaders lack now."""
+    """Count the acknowledged records that are currently missing from the leaders' logs."""
     batches = view.lost_batches()
     return None if batches is None else sum(each.end - each.first for ranges in batches.values() for each in ranges)

@@ -1,4 +1,4 @@
-"""The checks that every result has, whatever the user asked for, and the anomalies and record history behind them."""
+"""The checks that every run includes, and the anomalies and record history that go with them."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def check_recovery(failure: str, is_read: bool) -> CheckResult:
 
 
 def anomalies_of(judgements: Iterable[Judgement]) -> tuple[Anomaly, ...]:
-    """Return judgements in the form that a result holds."""
+    """Convert judgements to the anomalies of a result."""
     return tuple(
         Anomaly(
             one.anomaly, one.count, one.permitted, one.sentence, one.reason, one.source, one.first, one.event, one.cause

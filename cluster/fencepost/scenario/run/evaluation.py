@@ -42,12 +42,12 @@ SAMPLE_US = 100_000
 """How often conditions that change with time alone, such as rates, are evaluated."""
 
 _TOTALS = {"lost": "no-lost-acks", "duplicates": "no-duplicates"}
-"""The figures of every result, and the invariants that count them."""
+"""The totals in every result, and the invariants that count them."""
 
 _CLIENTS_RECOVER = "clients-recover"
 
 StallCause = Callable[[str, Collection[str]], str]
-"""Given a workload and the topics that lost records, returns why the scenario itself stalls it, if it does."""
+"""Given a workload and the topics that lost records, returns why the scenario intentionally stalls it, if it does."""
 
 
 def evaluate_trace(

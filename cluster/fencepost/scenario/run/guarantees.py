@@ -1,8 +1,8 @@
 """The weakest configuration that a plan can have at any time.
 
-It decides what can be expected before a run (the fault budget of `explore`), and what is permitted where the brokers
-are not traced (Apache Kafka, and a saved run's history file). A traced run is judged by what was true at each moment
-instead: see `fencepost.analysis.checks.causes`.
+It determines what can be expected before a run (the fault budget of `explore`), and what is permitted when the brokers
+are not traced (Apache Kafka, and a saved run's history file). A traced run is instead evaluated against the
+configuration in effect at each moment: see `fencepost.analysis.checks.causes`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ def cluster_setting(spec: ClusterSpec) -> Setting:
     """Return the configuration with which a cluster starts."""
     broker = Configs.of(spec.properties, spec.profile)
     return Setting(
-        default_client=ClientSetting(idempotence=False),  # as `Lab.produce` sends
+        default_client=ClientSetting(idempotence=False),  # matches the producer of `Lab.produce`
         topics={one.name: topic_setting(broker.for_topic(one.configs), one.replication_factor) for one in spec.topics},
         default_topic=topic_setting(broker),
         eligible_leader_replicas=broker.flag("eligible.leader.replicas.enable"),

@@ -88,9 +88,9 @@ class Broken:
 
 
 class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
-    """The cluster of one run, to be broken. Durations are texts with a unit; selectors and conditions as in YAML.
+    """Controls the cluster of one run. Durations are strings with a unit; selectors and conditions are as in YAML.
 
-    `target` is the cluster itself, for what no step does.
+    `target` gives direct access to the cluster, for operations that no step provides.
     """
 
     def __init__(
@@ -118,7 +118,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self._rejections: dict[str, Rejected] = {}
         self._hits: dict[str, Hits] = {}
         self._clients: dict[str, CoroutineClient] = {}
-        self._unattended: list[CoroutineClient] = []  # no call waits for these any more, but they may be restarted
+        self._unattended: list[CoroutineClient] = []  # no longer awaited by any call, but may be restarted
         self._unfinished: dict[str, None] = {}  # calls of `do` that have not returned, or were cancelled
         self._seed = seed
         self._count = 0
@@ -132,15 +132,15 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return self._target.now_us() - self._began_us
 
     async def sleep(self, duration: str) -> None:
-        """Let time pass, the cluster's own."""
+        """Sleep for a duration on the cluster's clock."""
         await self.pass_us(parse_duration_us(duration))
 
     async def pass_us(self, duration_us: int) -> None:
-        """The same in microseconds."""
+        """Sleep for a number of microseconds on the cluster's clock."""
         await asyncio.sleep(max(0, duration_us) / US_PER_SECOND)
 
     async def wait(self, condition: str, timeout: str = "30s", id: str | None = None) -> bool:  # noqa: A002, ASYNC109
-        """Wait until a condition is true. False when that took too long: checks that hang on `id` are unknown then."""
+        """Wait until a condition is true. Return False on timeout; checks that refer to `id` are then unknown."""
         return await self.perform(self._read({"when": condition, "timeout": timeout}, id)) is not None
 
     def is_true(self, condition: str) -> bool:
@@ -160,7 +160,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         """Whether a condition is about the outcomes of records, and there have been none."""
         return self._planner.expression(condition).is_vacuous(self._observer.scope)
 
-    # --- injecting and healing----------------------------------------------------------------------
+    # --- injecting and healing ---------------------------------------------------------------------
 
     async def do(self, verb: str, argument: Any, id: str | None = None, **options: Any) -> Broken:  # noqa: A002
         """Perform a step. Options are its keys, with `_` for `-`, and `as_` and `for_`.
@@ -189,7 +189,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
 
     @asynccontextmanager
     async def fault(self, verb: str, argument: Any, id: str | None = None, **options: Any) -> AsyncIterator[Broken]:  # noqa: A002
-        """Break something for the length of a block, however that ends."""
+        """Inject a fault for the duration of a block, and heal it even if the block raises."""
         broken = await self.do(verb, argument, id, **options)
         try:
             yield broken
@@ -205,7 +205,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return sum(counts)
 
     async def heal(self, what: str = "all") -> None:
-        """Undo one fault by its id, or all of them; nothing when it has ended. Raises ScenarioError for another id."""
+        """Heal one fault by ID, or all faults. An ended fault is ignored. Raises ScenarioError for an unknown ID."""
         if what == "all":
             await self.faults.heal_all(is_final=False)
             return
@@ -216,15 +216,18 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 await self.faults.heal(fault.fault_id)
 
     def active(self, what: str) -> bool:
-        """Whether a fault of that id is active."""
+        """Whether a fault with this step ID is active."""
         return any(fault.fault_id.split("/")[0] == what for fault in self.faults.active)
 
     def when_healed(self, call: Callable[[str], None]) -> None:
-        """Call back with the id of each fault that has ended."""
+        """Set a callback that receives the ID of each fault when it ends."""
         self.faults.on_end = call
 
     async def close(self) -> None:
-        """Cancel timed healing, because the run heals everything. Raises what it or a restarted client raised."""
+        """Cancel pending timed heals, because the run heals everything.
+
+        Exceptions from timed heals and from restarted clients propagate.
+        """
         for step in self._unfinished:
             self._target.emit(LAB, FaultHits(step, 0, final=True, reason="had not finished when the test ended"))
         for task in self._waiting:
@@ -239,7 +242,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             await client.cancel()
 
     def note(self, text: str) -> None:
-        """Say what is going on, in the trace."""
+        """Add a note to the trace."""
         self._count += 1
         self._target.emit(LAB, StepFired(f"note-{self._count}", text, ()))
 
@@ -261,17 +264,17 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         return self._operator.locked_out
 
     def add_client(self, name: str, control: ClientControl) -> None:
-        """Let steps name a client, and kill, stop, pause and start it."""
+        """Register a client, so that steps can name it and kill, stop, pause or start it."""
         self._declare(name)
         self.faults.add_client(name, control)
 
     async def client(
         self, name: str, main: Callable[[], Coroutine[Any, Any, None]], *, controllable: bool = True
     ) -> None:
-        """Run a client until it ends. Raises what it raises. On real processes its `client_id` must be `name`.
+        """Run a client until it ends, and propagate its exceptions.
 
-        Faults can name it from now on, and each restart calls `main` again. The call also returns when the client is
-        killed or stopped without `for_`.
+        On real processes, its `client_id` must be `name`. Faults can name it from now on, and each restart calls `main`
+        again. The call also returns when the client is killed or stopped without `for_`.
         """
         if name in RESERVED_NAMES:
             raise ScenarioError([f"client {name}: Fencepost uses this name itself: choose another"])
@@ -286,7 +289,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         await client.wait()
 
     async def _introduce(self, verb: str, argument: Any, client_ids: Sequence[str], options: dict[str, Any]) -> None:
-        """Make known the clients and brokers that a call names for the first time. Raises ValueError."""
+        """Register the clients and brokers that a call names for the first time. Raises ValueError."""
         if verb in BY_VERB and BY_VERB[verb].group != "process":  # the injector knows which clients it controls
             check_client_ids(BY_VERB[verb], client_ids, options)
         for name in client_ids:
@@ -308,9 +311,9 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     # --- checking ----------------------------------------------------------------------------------
 
     def check(self, id: str, **statement: Any) -> None:  # noqa: A002
-        """Expect something, as `expect:` does: `always=`, `never=`, `sometimes=`, `eventually=` or `finally_=`.
+        """Add a check, as `expect:` does: `always=`, `never=`, `sometimes=`, `eventually=` or `finally_=`.
 
-        An invariant is judged from the beginning of the run, a condition from now on. Raises ScenarioError.
+        An invariant is evaluated from the start of the run, and a condition from now on. Raises ScenarioError.
         """
         keys = scenario_keys(statement)
         self._learn_topics()
@@ -320,13 +323,13 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
             raise ScenarioError([f"check {id}: {_text(error)}"]) from None
         self._expect(planned, self._target.now_us())
 
-    # --- what the scenario's schedule and the calls above have in common ---------------------------
+    # --- step execution, shared by schedules and the calls above -----------------------------------
 
     async def perform(self, step: PlannedStep, fault_id: str = "") -> Broken | None:
-        """Wait for a step's condition, resolve its targets, and act. None when one of the two took too long."""
+        """Wait for a step's condition, resolve its targets, and act. Return None if either wait times out."""
         fault_id = fault_id or step.id
         if step.when is not None and step.when.is_sampled:
-            await self._target.settle()  # the condition may count from an earlier step, which it must have seen
+            await self._target.settle()  # the condition may depend on an earlier step's events
         if step.when is not None and not await self._observer.until(step.when, step.timeout_us):
             self._target.emit(LAB, StepEnded(fault_id, TIMED_OUT))
             return None
@@ -408,7 +411,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         action = step.verb or ("when" if step.when else "note")
         self._target.emit(LAB, StepFired(fault_id, action, targets, step.note, sides))
 
-    # --- inside ------------------------------------------------------------------------------------
+    # --- helpers -----------------------------------------------------------------------------------
 
     def _learn_topics(self) -> None:
         """Accept the names of partitions that the program's own clients have created."""

@@ -33,7 +33,7 @@ from fencepost.scenario.workloads.libraries import library_of
 World = Literal["sim", "local", "docker", "kafka"]
 
 AFTER_FAULTS_S_MAX = 1_200.0
-"""Virtual seconds that starting, recovery and reading back may take together; beyond, the simulation gives up."""
+"""The virtual seconds allowed for startup, recovery and read-back together before the simulation times out."""
 
 
 Listener = Callable[[Traced], None]
@@ -53,13 +53,11 @@ def run_in(
     bootstrap: str = "",
     properties: dict[str, str] | None = None,
 ) -> Run:
-    """Run a plan to its verdict; `on_event` hears the trace while it grows, `on_message` a simulation's messages.
+    """Run a plan on a backend. `on_event` receives each trace event, and `on_message` each simulated message.
 
-    `kafka` is where Apache Kafka is unpacked; without it, KAFKA_HOME says so. `bootstrap` names a running one.
-    `properties` are the TLS and SASL properties for it.
-    `image` is what containers are made of.
-
-    Raises ScenarioError when the scenario is not for that world, and LabError.
+    `kafka` is Apache Kafka's installation directory, by default KAFKA_HOME. `bootstrap` selects a running Kafka cluster
+    instead, and `properties` has its TLS and SASL properties. `image` is the container image for Docker. Raises
+    ScenarioError if the scenario does not support the backend, and LabError.
     """
     if world not in get_args(World):
         raise ScenarioError([f"unknown backend {world!r}: choose {' or '.join(get_args(World))}"])
@@ -85,13 +83,13 @@ def run_in(
 
 
 def run_story(document: Document, story: Callable[[Lab], Awaitable[None]], *, on: World = "sim", seed: int = 1) -> Run:
-    """Run a program in place of a scenario's steps, on the cluster and with the clients that a document describes.
+    """Run a Python function in place of a scenario's steps, with the cluster and clients of a document.
 
-    The faults end when the program does; all else is as with a scenario: everything is healed, read back, judged.
-    Raises ScenarioError for a mistake in the document, and what the program raises. What clients and nodes log about
-    lost connections is told only to a program that has set its logging up.
+    The fault phase ends when the function returns. As with a scenario, the cluster is then healed, read back and
+    checked, and a seed gives the same run as on the command line. Log messages of clients and nodes about lost
+    connections appear only if the caller has configured logging.
 
-    A seed gives the same run as on the command line.
+    Raises ScenarioError for an invalid document. The function's exceptions propagate.
     """
     for name in ("aiokafka", "fencepost"):
         logging.getLogger(name).addHandler(logging.NullHandler())
@@ -108,11 +106,10 @@ def run_in_simulation(
     tap: Tap | None = None,
     is_hashing: bool = True,
 ) -> Run:
-    """Run in virtual time; `on_event` hears the trace while it grows, `on_message` each message on the network.
+    """Run in virtual time. `on_event` receives each trace event, and `on_message` each network message.
 
-    The hash, by which two runs are compared, takes a twentieth of the time: who does not need it can do without.
-
-    Raises what the simulation raises: a node that died of a bug, a deadlock, a livelock.
+    The trace hash, which is used to compare runs, costs about 5 % of the time; `is_hashing=False` skips it. Raises the
+    simulation's errors: a node crashed by a bug, a deadlock or a livelock.
     """
 
     async def main(simulation: Simulation) -> Run:
@@ -147,7 +144,7 @@ def run_in_simulation(
 
 
 def run_on_processes(plan: Plan, seed: int, replay: str, on_event: Listener | None = None) -> Run:
-    """Run on processes of this machine, in real time; nothing is left behind."""
+    """Run on local processes in real time, and clean up afterwards."""
     from fencepost.lab.targets.local.target import LocalTarget  # noqa: PLC0415
 
     port = plan.execution.port if plan.execution else 0
@@ -162,7 +159,7 @@ def run_on_kafka(
     *,
     home: Path | None = None,
 ) -> Run:
-    """Run on an Apache Kafka that is started for it, from where it is unpacked or from KAFKA_HOME."""
+    """Start Apache Kafka from `home` or KAFKA_HOME, and run the plan on it."""
     from fencepost.lab.targets.kafka.distribution import find_distribution  # noqa: PLC0415
     from fencepost.lab.targets.kafka.target import KafkaTarget  # noqa: PLC0415
 
@@ -178,7 +175,7 @@ def run_in_real_time(
     replay: str,
     on_event: Listener | None = None,
 ) -> Run:
-    """Run on a cluster that is no simulation; `make_target` is called on the loop that the run has."""
+    """Run on a real cluster. `make_target` is called on the run's event loop."""
 
     async def main() -> Run:
         target = make_target()

@@ -1,6 +1,11 @@
 """Dispatches a run's trace events to the model, the invariants, the checks and the waiting steps.
 
-A run has hundreds of thousands of events, so each reaches only the listeners for its kind.
+A run has hundreds of thousands of events, so each reaches only the listeners for its kind. An event is always applied
+to the model before its listeners are called. Conditions of checks are evaluated only during the fault phase.
+
+For example, a HighWatermarkAdvanced event updates the model, then goes to the invariants that subscribe to it, then
+re-evaluates a check on `hw(orders-0)`, and finally wakes a step that waits for `hw(orders-0) > 100`. Conditions that
+change with time alone, such as rates, are evaluated by `sample` instead.
 """
 
 from __future__ import annotations
@@ -29,7 +34,7 @@ Tap = Callable[[ClusterState, list[Traced]], Iterable[Traced]]
 
 
 class Moments:
-    """When steps fired and ended, by the trace."""
+    """The times at which steps fired and ended, according to the trace."""
 
     def __init__(self) -> None:
         self._fired: dict[str, int] = {}
@@ -38,7 +43,7 @@ class Moments:
         self.refused: dict[str, str] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Note the first firing and the first end of a step, also of one that is repeated: its second is `step/2`."""
+        """Record a step's first firing and first end. Later firings of a repeated step are named `step/2` and so on."""
         event = traced.event
         if not isinstance(event, StepFired | StepEnded):
             return
@@ -53,7 +58,7 @@ class Moments:
                 self.refused.setdefault(step, event.outcome)
 
     def time_us(self, moment: Moment) -> int | None:
-        """When a moment was; None when it has not come."""
+        """Return the time of a moment, or None if it has not occurred."""
         known = (self._ended if moment.is_end else self._fired).get(moment.step)
         return None if known is None else known + moment.plus_us
 
@@ -65,7 +70,7 @@ class _Waiter:
 
 
 class Observer:
-    """Takes every event in, in order. `trace` keeps them all, for the story and the report."""
+    """Processes every event in order. `trace` keeps them all, for record histories and the report."""
 
     def __init__(self, view: ClusterState, panel: InvariantSet, watches: Iterable[Watch], scope: Scope) -> None:
         self.view = view
@@ -99,7 +104,7 @@ class Observer:
         self._panel.add(invariant, self.trace)
 
     def watch(self, watch: Watch) -> None:
-        """Let a check look at its condition, now and from now on."""
+        """Start evaluating a check's condition, immediately and on each relevant event."""
         self._listeners.clear()
         if self.phase == "faults":
             self.scope.now_us = self.view.now_us
@@ -110,7 +115,7 @@ class Observer:
 
     @contextmanager
     def batching(self) -> Iterator[None]:
-        """Process events in batches, which the CPU's caches make much cheaper than one between two simulation steps.
+        """Process events in batches, which is much more cache-friendly than one at a time between simulation steps.
 
         Checks see the same states, and steps wake at the same events. Call `catch_up` before any other use of the view
         or the scope.
@@ -172,7 +177,7 @@ class Observer:
         watch.evaluate(self.scope, self.moments)
 
     def sample(self, now_us: int) -> None:
-        """Evaluate what changes with time alone; called every so often. So do scopes that open without an event."""
+        """Periodically evaluate time-dependent conditions, and those whose window opens without an event."""
         self._samples.append((len(self._backlog), now_us))
         if self._waiters or len(self._backlog) + len(self._samples) > self._backlog_max:
             self.catch_up()
@@ -186,13 +191,13 @@ class Observer:
                 watch.evaluate(self.scope, self.moments)
 
     async def until(self, expression: Expression, timeout_us: int) -> bool:
-        """Wait until a condition is true; False when that took too long."""
+        """Wait until a condition is true. Return False on timeout."""
         self.catch_up()
         self.scope.now_us = self.view.now_us
         return await self._until(lambda: expression.is_true(self.scope), sorted(expression.kinds), timeout_us)
 
     async def until_true(self, is_true: Callable[[], bool], kinds: Iterable[str], timeout_us: int) -> bool:
-        """Wait until a predicate that only these kinds of events can change is true; False when it took too long."""
+        """Wait until a predicate is true, re-evaluating it on the given kinds of event. Return False on timeout."""
         self.catch_up()
         return await self._until(is_true, list(kinds), timeout_us)
 
@@ -213,7 +218,7 @@ class Observer:
         return True
 
     def _on_schedule(self, traced: Traced) -> None:
-        """A step may open a scope or bind a name: every check is looked at."""
+        """Handle a step or phase event. A step may open a window or bind a name, so every check is re-evaluated."""
         self.moments.on_event(traced)
         self.scope.now_us = traced.time_us
         if isinstance(traced.event, PhaseBegan):

@@ -35,7 +35,7 @@ from fencepost.scenario.language.keyed_records import consumed
 from fencepost.scenario.run.observer import Observer
 
 RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
-"""How long a healed cluster may take to become whole; several sessions, elections and lag times in a row."""
+"""The recovery timeout by profile. It covers several session timeouts, elections and replica lag times in a row."""
 
 PROGRESS_US_MAX = 60 * US_PER_SECOND
 READ_BACK_US_MAX = 180 * US_PER_SECOND
@@ -55,7 +55,7 @@ _RECOVERY_KINDS = (
 
 
 class ReadBack:
-    """Looks after one target once everything has been healed."""
+    """Waits for a healed cluster to recover, and reads its records back."""
 
     def __init__(self, target: Target, observer: Observer) -> None:
         self._target = target
@@ -65,7 +65,7 @@ class ReadBack:
         self._removed: Collection[str] = ()
 
     def exclude(self, removed: Collection[str]) -> None:
-        """Expect nothing more of the brokers that were removed, and let new clients bootstrap from all others."""
+        """Stop waiting for the removed brokers, and let new clients bootstrap from the remaining ones."""
         self._removed = removed
         if removed:
             current = [one for name, one in self._target.broker_addresses.items() if self._target.is_running(name)]
@@ -101,7 +101,7 @@ class ReadBack:
         return self._existing() if self._target.sees_inside else self._own()
 
     async def recover(self) -> str:
-        """Wait until the cluster is whole; return what is not, or nothing."""
+        """Wait until the cluster has recovered. Return the remaining problems on timeout, or an empty string."""
         timeout_us = RECOVERY_US_MAX[self._target.spec.profile]
         view = self._observer.view
         topics = {key.topic for key in self._checked()}
@@ -144,7 +144,7 @@ class ReadBack:
         return leader is not None and leader.high_watermark >= leader.log_end_offset
 
     async def progress(self) -> str:
-        """Write one more record to each partition with acks=all; return what went wrong, or nothing."""
+        """Write one more record to each partition with acks=all. Return the errors, or an empty string."""
         failures: list[str] = []
 
         async def probe() -> None:
@@ -203,7 +203,7 @@ class ReadBack:
 
 
 async def _probe(producer: Producer, partition: TopicPartition) -> str:
-    """Write a record, and return what went wrong, or nothing. It has a key, because a compacted topic requires one."""
+    """Write a record and return the error, or an empty string. It has a key, because compacted topics require one."""
     value = f"{PROBE}-{partition}".encode()
     try:
         await (await producer.send(partition.topic, value, PROBE.encode(), partition=partition.partition))
@@ -216,7 +216,7 @@ def _node_problems(view: ClusterState, partitions: Sequence[TopicPartition], rem
     found = [f"{name} does not know the newest metadata" for name in view.behind()]
     if view.active_controller() is None:
         found.append("there is no active controller")
-    # Until the session of its last process is over, the metadata calls a broker in sync that has yet to register.
+    # Until its old session expires, a restarted broker is still in the ISR although it has not registered yet.
     serving = dict.fromkeys(name for partition in partitions for name in view.replicas(partition))
     found += [f"{name} is not ready" for name in serving if name not in removed and not view.nodes[name].ready]
     return found

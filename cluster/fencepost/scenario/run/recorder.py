@@ -47,7 +47,7 @@ class Recording(NamedTuple):
 
 
 class Recorder:
-    """Give a run its `tap` and `on_message`. Call `close` in any case."""
+    """Records one run. Pass its `tap` and `on_message` to the run, and always call `close`."""
 
     def __init__(self, plan: Plan, seed: int) -> None:
         self.messages, self._events = EncodedEvents(), EncodedEvents()
@@ -67,7 +67,7 @@ class Recorder:
         self._frames: Future[Replay | None] = self._thread.submit(_feed_worker, self._queue)
 
     def tap(self, cluster: ClusterState, events: list[Traced]) -> Iterable[Traced]:
-        """Take the next events, before they are applied to the cluster's state."""
+        """Receive the next events, before they are applied to the cluster's state."""
         sampler = self._sampler = self._sampler or StateSampler(cluster, self._partitions)
         pending, now_us = self._new_events, events[0].time_us
         # A frame covers a whole instant.

@@ -37,8 +37,8 @@ class EncodedEvents:
 
     def __init__(self) -> None:
         self._file: IO[bytes] | None = None
-        self._sizes: list[int] = []  # of the members in the file
-        self._members: list[bytes] = []  # those that follow
+        self._sizes: list[int] = []  # sizes of the gzip members in the file
+        self._members: list[bytes] = []  # later members, still in memory
 
     def add(self, events: Sequence[Traced]) -> bytes:
         """Add one gzip member, and return it."""

@@ -69,7 +69,7 @@ class RunFolder:
             place = place / result.target
         place.mkdir(parents=True, exist_ok=True)
         for name in (PLAYED_FILE, *(f"{each}{suffix}" for each in _JSON_LINES_FILES for suffix in ("", ".gz"))):
-            (place / name).unlink(missing_ok=True)  # an earlier run's, which this one may not overwrite
+            (place / name).unlink(missing_ok=True)  # remove stale files of an earlier run
         self.newest = place
         resolved = resolved_document(plan, result.seed)
         (place / "scenario.yaml").write_text(_yaml(resolved), encoding="utf-8")
@@ -93,7 +93,7 @@ class RunFolder:
         self._resolved = self._resolved or resolved
 
     def finish(self) -> None:
-        """Write the report and the JUnit file of what was added; nothing when nothing was."""
+        """Write the report and the JUnit file for the added runs. Does nothing if there are none."""
         if not self._pages:
             return
         (self.place / "junit.xml").write_text(junit_xml(self._results), encoding="utf-8")
@@ -101,7 +101,7 @@ class RunFolder:
 
 
 def resolved_document(plan: Plan, seed: int) -> Document:
-    """Return the one scenario that was run, its variant applied: `fencepost run` on it gives the same run again."""
+    """Return the scenario with its variant and seed applied, so that `fencepost run` on it repeats the run."""
     document = dict(without_solution(plan.document))
     document.pop("variants", None)
     expected = {check.id: check.expected for check in plan.checks}

@@ -36,12 +36,12 @@ from fencepost.scenario.workloads.clients import Workloads
 from fencepost.scenario.workloads.prefill import prefill
 
 FINISH_S = 60.0
-"""How long clients may take to learn what became of their last records."""
+"""How long clients may take to get the outcomes of their last records."""
 
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """What a run leaves: its result and its trace."""
+    """A finished run: its result and its trace."""
 
     result: RunResult
     trace: Sequence[Traced]
@@ -50,9 +50,9 @@ class Run:
 
 
 async def run_plan(plan: Plan, target: Target, seed: int, replay: str, tap: Tap | None = None) -> Run:
-    """Run a plan on a target that is not started. The target is closed in the end, whatever happens.
+    """Run a plan on a target that has not been started, and always close the target.
 
-    Raises LabError when the cluster cannot be started or broken as the plan wants.
+    Raises LabError if the cluster cannot be started or a fault cannot be injected.
     """
     async with AsyncExitStack() as stack:
         stack.push_async_callback(target.close)
@@ -130,7 +130,7 @@ class _Runner:
         self._target.emit(LAB, PhaseBegan(name))
 
     async def _run_faults(self) -> None:
-        """The phase of faults: workloads run, steps fire, conditions are sampled."""
+        """Run the fault phase, in which workloads run, steps fire and conditions are sampled."""
         self._phase("faults")
         lab = self._lab()
         self._workloads.start()
@@ -148,7 +148,7 @@ class _Runner:
         self._locked_out = lab.locked_out
 
     async def _sample(self) -> None:
-        """Look at what changes with time alone, such as rates."""
+        """Periodically evaluate the conditions that change with time alone, such as rates."""
         while True:
             await asyncio.sleep(SAMPLE_US / US_PER_SECOND)
             self._observer.sample(self._target.now_us())

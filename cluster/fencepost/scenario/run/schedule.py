@@ -12,7 +12,7 @@ from fencepost.server.node.shared_future import result_of
 
 
 class Schedule:
-    """Plays the steps of a plan in a lab."""
+    """Runs the steps of a plan through a `Lab`."""
 
     def __init__(self, steps: Sequence[PlannedStep], seed: int) -> None:
         self._steps = steps
@@ -21,7 +21,7 @@ class Schedule:
         self._ended: dict[str, asyncio.Future[None]] = {}
 
     async def play(self, lab: Lab) -> None:
-        """Run the steps for the scenario's duration. Raises what a step raised."""
+        """Run the steps for the scenario's duration. A step's exception propagates."""
         loop = asyncio.get_running_loop()
         self._fired = {step.id: loop.create_future() for step in self._steps}
         self._ended = {step.id: loop.create_future() for step in self._steps}
@@ -72,7 +72,7 @@ class Schedule:
                 await lab.pass_us(due_us + jitter_us - lab.now_us())
                 for firing in firings:
                     if firing.done():
-                        firing.result()  # raises what it raised
+                        firing.result()  # propagate its exception
                 due_us += every.period_us
                 firings.append(asyncio.create_task(self._fire(lab, step, number)))
             await asyncio.gather(*firings)

@@ -27,10 +27,10 @@ _TOLERANCE_US = 500_000
 """Steps fire a little late on real processes, so a window that should end with the run may outlast it."""
 
 _WATCHED_US_MIN = 100_000
-"""A condition that was added so shortly before a program's end has seen only its clean-up."""
+"""A condition added less than this long before a script ends has seen only the script's cleanup."""
 
 VIOLATIONS_TOLD_MAX = 20
-"""Violations of one check that a result describes; beyond, it only counts."""
+"""The maximum number of violations that a result describes for one check. The rest are only counted."""
 
 
 class CheckEvaluator:
@@ -76,7 +76,7 @@ class CheckEvaluator:
         return _result(check, "unknown", f"{detail}: add `optional: true` to pass without it")
 
     def of_watch(self, check: PlannedCheck, watch: Watch) -> CheckResult:
-        """Judge a condition on when it was seen true or false."""
+        """Evaluate a condition from the times at which it was true or false."""
         if check.kind in ("always", "never"):
             return self._of_always(check, watch)
         if watch.first_true_us is not None:
@@ -138,7 +138,7 @@ class CheckEvaluator:
         return is_included and after and (end_us is None or violation.time_us <= end_us)
 
     def _missing(self, check: PlannedCheck) -> str:
-        """The first moment of a check's scope that never came."""
+        """Return the name of the first moment of a check's window that never occurred, or an empty string."""
         for moment in check.moments:
             if self.moments.time_us(moment) is None:
                 return _moment_text(moment)
@@ -214,7 +214,7 @@ def judged_without(
 
 
 def _is_certain(check: CheckResult) -> bool:
-    """Whether a missing fault changes nothing about a check; one that is unknown has its own reason."""
+    """Whether a check's outcome stands despite a missing fault. An unknown outcome keeps its own reason."""
     return (
         check.is_as_expected
         or check.outcome == "unknown"
@@ -264,9 +264,9 @@ def _result(
 
 
 def unfired_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, ...]:
-    """Return a sentence for each step that a run ended without: it did not fire, or what it asked for was refused.
+    """Describe each step that did not fire, or whose request the cluster rejected.
 
-    Steps that a program takes are not planned; it knows by itself which of them it did not come to.
+    A Python script's steps are not planned in advance, so those that it never reached are not listed.
     """
     unfired = [step for step in steps if moments.time_us(Moment(step.id)) is None]
     return (
@@ -276,11 +276,11 @@ def unfired_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, 
 
 
 def missed_steps(steps: Sequence[PlannedStep], moments: Moments) -> tuple[str, ...]:
-    """Return the steps without which a run is not the experiment that was asked for: those that do something."""
+    """Return the required steps with an action that did not fire or were rejected. They make a run inconclusive."""
     planned = {step.id for step in steps}
     return (
         *(step.id for step in steps if step.action is not None and not step.is_optional and _is_missed(step, moments)),
-        *(step for step in moments.refused if step not in planned),  # taken by a Python program
+        *(step for step in moments.refused if step not in planned),  # steps of a Python script
     )
 
 

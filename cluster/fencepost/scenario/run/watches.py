@@ -13,15 +13,15 @@ class MomentTimes(Protocol):
     """When steps fired and ended."""
 
     def time_us(self, moment: Moment) -> int | None:
-        """When a moment was; None when it has not come."""
+        """Return the time of a moment, or None if it has not occurred."""
 
 
 SEEN_MAX = 5
-"""Different names that a value is said to have had; of numbers, the lowest and the highest."""
+"""The maximum number of distinct names reported for a value. Numbers are reported as a range."""
 
 
 class SeenValues:
-    """What the values in a condition were while it was not what its check wants."""
+    """The values of a condition's terms while its check was not satisfied."""
 
     def __init__(self, expression: Expression) -> None:
         self._values = expression.values
@@ -29,7 +29,7 @@ class SeenValues:
         self._numbers: list[list[float]] = [[] for _ in self._values]
 
     def note(self, scope: Scope) -> None:
-        """Look at each value."""
+        """Record the current value of each term."""
         for place, (_, read) in enumerate(self._values):
             value, numbers = read(scope), self._numbers[place]
             if not isinstance(value, int | float):
@@ -62,14 +62,14 @@ def _named(value: Value) -> str:
 
 
 def told_now(expression: Expression, scope: Scope) -> str:
-    """Return what the values in a condition are."""
+    """Describe the current values of a condition's terms."""
     seen = SeenValues(expression)
     seen.note(scope)
     return str(seen)
 
 
 class Watch:
-    """What one check has seen. Times are microseconds of the trace, None when it never was."""
+    """The observations of one check's condition. Times are trace microseconds, or None if that never happened."""
 
     def __init__(self, check: PlannedCheck, added_us: int | None = None) -> None:
         assert check.expression is not None
@@ -82,7 +82,7 @@ class Watch:
         self.true_count = 0
         self.evaluations = 0
         self.seen = SeenValues(self.expression)
-        """The values that a check saw instead of what it waits for, or when its condition first went wrong."""
+        """The values seen while waiting for the condition, or when it was first violated."""
 
         self._began_us: int | None = None
         # A number that never existed is no evidence for `never`, although no comparison with it is true.
@@ -92,12 +92,12 @@ class Watch:
             self._awaited += self.expression.names
 
     def evaluate(self, scope: Scope, moments: MomentTimes) -> None:
-        """Look at the condition, if the scope is open now."""
+        """Evaluate the condition if the check's time window is open."""
         if self._began_us is None and self.check.kind == "never":
             self._began_us = scope.now_us
         self._awaited = tuple(number for number in self._awaited if number(scope) is None)
         if self._awaited:
-            return  # it speaks of something that was never there, such as the lag of a client that has not begun
+            return  # a term has never had a value, such as the lag of a client that has not started
         start_us, end_us = scope_of(self.check, moments)
         if self.check.moments and start_us is None:
             return
@@ -107,7 +107,7 @@ class Watch:
         if self._began_us is None:
             self._began_us = now_us
         if self.expression.has_rate:
-            # A rate is judged on a window that lies inside the scope, and in which there were clients.
+            # Evaluate a rate only over a window that lies inside the check's, and in which clients were running.
             start_us = (self._began_us if start_us is None else start_us) + RATE_WINDOW_US
         if (start_us is not None and now_us < start_us) or (end_us is not None and now_us > end_us):
             return
@@ -128,7 +128,7 @@ class Watch:
 
 
 def scope_of(check: PlannedCheck, moments: MomentTimes) -> tuple[int | None, int | None]:
-    """When a check's scope opened and when it closes; None for what has not come or does not exist."""
+    """Return the start and end of a check's time window. Each is None if it has not occurred or is unbounded."""
     if check.between is not None:
         return moments.time_us(check.between[0]), moments.time_us(check.between[1])
     if check.of is not None:

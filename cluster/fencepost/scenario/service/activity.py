@@ -1,4 +1,4 @@
-"""An index of the trace for one program: what it sent to the brokers, and what was done to it."""
+"""An index of the trace for one program: its requests to the brokers, and the faults that affected it."""
 
 from __future__ import annotations
 

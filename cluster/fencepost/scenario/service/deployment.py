@@ -56,23 +56,20 @@ class Control:
         return min((instance.state for instance in self._instances), key=("running", "paused", "down").index)
 
     async def start(self) -> None:
-        """Start those that are down."""
+        """Start the instances that are down."""
         await asyncio.gather(*map(Instance.start, self._instances))
 
     async def stop(self) -> None:
-        """Stop them gracefully."""
+        """Stop the instances gracefully."""
         await asyncio.gather(*map(Instance.stop, self._instances))
 
     async def kill(self) -> None:
-        """Kill them."""
         await asyncio.gather(*map(Instance.kill, self._instances))
 
     async def pause(self) -> None:
-        """Freeze them."""
         await asyncio.gather(*map(Instance.pause, self._instances))
 
     async def resume(self) -> None:
-        """Continue after a pause."""
         await asyncio.gather(*map(Instance.resume, self._instances))
 
 

@@ -29,7 +29,7 @@ class Comparison:
         self._activity = activity
 
     def checked(self) -> list[Entry]:
-        """Return the inputs to account for. Those from before the service's first fetch count only as a backlog."""
+        """Return the inputs to account for. Those before the service's first fetch count only with `backlog`."""
         stored = [entry for entry in self._ledger.entries[: self._ledger.required] if entry.offsets]
         if self._verify.backlog:
             return stored
@@ -50,7 +50,7 @@ class Comparison:
         return ""
 
     def missing(self) -> list[Entry]:
-        """Return those of them that lack output."""
+        """Return the checked inputs that lack output."""
         return [entry for entry in self.checked() if self._ledger.lacks_output(entry)]
 
     def output_counts(self) -> list[int]:
@@ -70,7 +70,7 @@ class Comparison:
         return self._activity.commit_past(self._topic, entry.partition, entry.offsets[-1]) is not None
 
     def is_passed(self, entry: Entry) -> bool:
-        """Whether there is evidence that the service will not come back to an input."""
+        """Whether there is evidence that the service has moved past an input and will not process it again."""
         return self.is_committed(entry) if self._activity.commits else self._ledger.is_overtaken(entry)
 
     def findings(self, lost: Sequence[Entry]) -> list[Finding]:
@@ -205,7 +205,7 @@ def producer_findings(
 def _producer_duplicates(
     verify: Verify, outputs: Sequence[Record], activity: Activity, identify: Callable[[Record], Hashable]
 ) -> Iterator[Finding]:
-    """Equal content is a duplicate only after a missing acknowledgement, unless the user named a unique ID."""
+    """Find duplicates. Equal content counts only after a missing acknowledgement, unless the user named an ID."""
     has_id = (verify.output_id or verify.id) != "auto"
     exits_us = [time_us for time_us, _, _ in activity.timed(ProgramExited)]
     previous: dict[Hashable, Record] = {}

@@ -60,7 +60,7 @@ class Ledger:
         return is_new
 
     def clear_outputs(self) -> None:
-        """Forget the outputs before they are read again."""
+        """Clear the outputs before they are read again."""
         self.outputs.clear()
         self.unmatched.clear()
         for entry in self.entries:

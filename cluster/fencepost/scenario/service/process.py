@@ -210,6 +210,6 @@ class Instance:
     def _reap(self, *, requested: bool) -> None:
         if self._tree is not None:
             status, self._tree = self._tree.close(), None
-            # Stack frames are indented, and say less than the error next to them.
+            # Skip indented lines: they are stack frames, which are less informative than the error message.
             last = next((line for line in reversed(self.log_tail(100)) if not line.startswith(" ")), "")
             self._emit(ProgramExited(self.name, status, requested, last))

@@ -216,7 +216,10 @@ class Programs:
             activity.on_event(traced)
 
     def _client_ids(self, name: str) -> Sequence[str]:
-        """A single program is every unknown client, so faults also hit its first request and IDs that are random."""
+        """Return a program's client IDs.
+
+        A sole program matches every unknown client ID, so that faults also hit its first request and any random IDs.
+        """
         return (ANY_CLIENT,) if len(self._plan.programs) == 1 else sorted({name, *self._deployments[name].client_ids})
 
     def _owns(self, name: str, client: str) -> bool:

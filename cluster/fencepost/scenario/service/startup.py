@@ -1,4 +1,4 @@
-"""Diagnose a program that does not get going, as early as the evidence allows."""
+"""Diagnose a program that fails to start working, as early as the evidence allows."""
 
 from __future__ import annotations
 

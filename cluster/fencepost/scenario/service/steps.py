@@ -1,4 +1,4 @@
-"""How far a schedule has come, according to the trace."""
+"""Tracks the progress of a schedule from the trace."""
 
 from __future__ import annotations
 
@@ -36,7 +36,6 @@ class StepProgress:
         self._topics: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
-        """Take in one event."""
         match traced.event:
             case StepFired() as fired:
                 self._fired.setdefault(fired.step, (traced.time_us, fired))
@@ -64,7 +63,7 @@ class StepProgress:
         return any(self._has_failed(step) and not step.is_optional for step in steps) or all(map(self._is_done, steps))
 
     def _is_done(self, step: PlannedStep) -> bool:
-        """A step fires before it acts, and the end of the schedule would interrupt it."""
+        """Whether a step has completed. Firing is not enough: it fires before it acts, and could be interrupted."""
         if step.every is not None:
             return False
         if step.id in self._ended:
@@ -107,7 +106,7 @@ class StepProgress:
         return found
 
     def shortfall(self, *, actions_only: bool = False) -> str:
-        """Return why the schedule was not the experiment that it describes, or an empty string."""
+        """Return why the schedule did not run as described, or an empty string."""
         for step in self._steps.values():
             if step.is_optional or (actions_only and step.action is None):
                 continue

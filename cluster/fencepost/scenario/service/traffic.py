@@ -65,7 +65,7 @@ class Traffic:
         return not self._verify.backlog or all(entry.offsets for entry in self.ledger.entries[: self.records.cycle])
 
     def raise_failure(self) -> None:
-        """Raise what ended the writer or the reader."""
+        """Raise the exception that ended the writer or the reader, if any."""
         for task in self._tasks:
             if task.done():
                 task.result()
@@ -91,7 +91,7 @@ class Traffic:
         return made
 
     async def inject(self) -> None:
-        """Write the unusual input that the scenario asks for."""
+        """Write the aborted, duplicate or malformed input that the scenario specifies."""
         match self._verify.inject:
             case "aborted":
                 assert self._verify.input is not None

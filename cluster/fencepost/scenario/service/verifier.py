@@ -1,7 +1,16 @@
 """Follow one service through a run: decide how long to wait for it, and assemble its result.
 
-Late is not lost. The run waits for as long as the service makes progress. An input is lost only if the service has
-moved past it, and its output is still absent after a quiet period and a graceful shutdown. Otherwise it is a stall.
+Late output is not lost output, so the run waits for as long as the service makes progress. An input is lost only if:
+
+- its output is still missing after a quiet period and a graceful shutdown, and
+- the service has moved past it: it committed a later offset or, if it never commits, processed a later record of the
+  same partition. This does not count while a transaction from before the heal is open, which may hide the output.
+
+Output that was seen and has since disappeared is also lost, unless the service stalled. Any other missing output is a
+stall, or makes the result inconclusive.
+
+For example, suppose that the input at offset 7 has no output. If the service has committed offset 10, the record is
+lost. If it has committed only offset 5 and makes no more progress, the service has stalled.
 """
 
 from __future__ import annotations
@@ -191,7 +200,7 @@ class Verifier:
         return idle_s
 
     def _restart_after_library_hang(self) -> None:
-        """Warn of a known hang and go on. It strikes at random, and would leave the guarantee unchecked."""
+        """Warn about a known, random librdkafka hang and restart the service, so that its guarantee is checked."""
         if self._timer.idle_s < _STALL_S or len(self._hangs) >= _RESTARTS_AWAITED:
             return
         if cause := causes.librdkafka_hang(self._activity):

@@ -81,7 +81,7 @@ def read_samples(path: Path) -> list[str]:
 
 
 def _json_samples(path: Path, text: str) -> list[str]:
-    """Broken JSON is an error: read as lines, its fragments would pass for records that the service filters."""
+    """Parse JSON samples. Invalid JSON is an error, because its lines would look like filtered records."""
     # A bare placeholder is not JSON, so a number of the same length stands in for it.
     masked = re.sub(r"\{(id|n)\}", lambda match: "1" * len(match[0]), text)
     try:

@@ -27,10 +27,10 @@ _STAGGER_S = 1.0  # starting a cluster is what takes CPU time
 
 
 class Progress(Protocol):
-    """Receives what happens between results."""
+    """Receives progress updates while schedules run."""
 
     def note(self, text: str) -> None:
-        """Show a remark."""
+        """Show a message."""
 
     def running(self, names: Sequence[str]) -> None:
         """Show which schedules are running. Called about once a second."""
@@ -60,7 +60,7 @@ class SuiteRunner:
         self._seed = int(time.time())  # new record IDs in each run, for services that remember the ones they have seen
 
     def run(self, schedules: Sequence[Schedule], jobs: int | None = None) -> Generator[Outcome, None, None]:
-        """Yield outcomes as they come. Raises LabError if the first schedule, the baseline, cannot run."""
+        """Yield outcomes as they complete. Raises LabError if the first schedule, the baseline, cannot run."""
         (baseline,) = self._run_all(schedules[:1], None, 1)
         yield baseline
         profile, applicable = baseline.result.profile, []

@@ -65,7 +65,7 @@ class Schedule:
 
     @property
     def is_on_request(self) -> bool:
-        """Whether it tests more than a delivery guarantee promises."""
+        """Whether it runs only on request, because it tests more than a delivery guarantee promises."""
         return self.verify.inject in ("duplicate", "malformed")
 
     def skip_reason(self, profile: Profile) -> str:

@@ -128,7 +128,7 @@ class Workload(CoroutineClient, ABC):
             await self.kill()
 
     def on_finish_timeout(self) -> None:
-        """Note that the client was still running when its time was up."""
+        """Record that the client was still running when `finish` timed out."""
         self.problem = self.problem or "its last requests never completed"
 
     def launch(self) -> None:

@@ -83,7 +83,8 @@ class RecordSource:
 
     def _key(self, number: int) -> tuple[str, int]:
         if isinstance(self._client.keys, int):
-            # Squared, so that some keys rest long enough to be compacted while they hold their last value.
+            # Skew the distribution, so that some keys go without updates long enough for compaction to reach their last
+            # value.
             return self._key_at(int(self._key_count * self._rng.random() ** 2))
         return self._key_at(number)
 

@@ -108,7 +108,7 @@ class TransactionalProducer(Workload):
         if late:
             from aiokafka.errors import KafkaTimeoutError  # noqa: PLC0415  # only aiokafka gets here
 
-            # They have failed for the client, although they may still be on their way to the broker.
+            # The client treats the records as failed, although they may still be in flight to the broker.
             producer._message_accumulator.fail_all(KafkaTimeoutError())
             self._has_given_up = True
             raise KafkaTimeoutError

@@ -8,7 +8,7 @@ from aiokafka import AIOKafkaConsumer, ConsumerRebalanceListener, TopicPartition
 
 
 class WorkloadConsumer(AIOKafkaConsumer):  # type: ignore[misc]  # aiokafka is untyped
-    """Commits and finds topics as the other libraries' adapters do."""
+    """An AIOKafkaConsumer that commits and looks up topics like the other libraries' adapters."""
 
     def subscribe(self, topics: list[str], listener: Any) -> None:
         """Join the group."""

@@ -20,7 +20,7 @@ from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 
 
 class JavaProducer:
-    """Uses a `Producer` as a careful Java application does."""
+    """Wraps a `Producer` with the error handling that a Java application would need."""
 
     def __init__(self, target: Target, name: str, client: Client) -> None:
         self._new = partial(new_producer, target, name, client.producer_properties)
@@ -68,7 +68,6 @@ class JavaProducer:
             raise
 
     async def begin_transaction(self) -> None:
-        """Begin a transaction."""
         self._producer.begin_transaction()
 
     async def send_offsets_to_transaction(self, offsets: Mapping[TopicPartition, int], group: str) -> None:
@@ -76,11 +75,11 @@ class JavaProducer:
         await self._producer.send_offsets(offsets, group)
 
     async def commit_transaction(self) -> None:
-        """Commit the open transaction."""
+        """Commit the open transaction, retrying on timeout."""
         await _repeat_on_timeout(self._producer.commit_transaction)
 
     async def abort_transaction(self) -> None:
-        """Abort the open transaction."""
+        """Abort the open transaction, retrying on timeout."""
         await _repeat_on_timeout(self._producer.abort_transaction)
 
     def _replace(self) -> None:

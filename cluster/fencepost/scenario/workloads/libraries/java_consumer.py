@@ -24,14 +24,14 @@ _TOPIC_TIMEOUT_MS = 500
 def connection_of(
     kind: type[_Config], target: Target, name: str, properties: Mapping[str, str]
 ) -> tuple[_Config, list[tuple[str, int]], Security]:
-    """Return a consumer's configs, addresses and credentials. It never creates a topic in a cluster of the user's."""
+    """Return a consumer's config, addresses and credentials. Auto-creation is disabled on an external cluster."""
     guard = _NO_TOPIC_CREATION if isinstance(target, ExternalCluster) else {}
     config = kind.from_properties({**properties, **guard, "client.id": name})
     return config, bootstrap_of(target), client_security(target, name, "SCRAM-SHA-256")
 
 
 class JavaConsumer:
-    """A `Consumer` connects on demand, so `start` cannot fail."""
+    """Wraps a `Consumer`, which connects on demand, so `start` cannot fail."""
 
     def __init__(self, target: Target, name: str, client: Client) -> None:
         self._target, self._name = target, name

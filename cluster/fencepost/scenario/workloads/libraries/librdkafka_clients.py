@@ -61,7 +61,8 @@ def check_support(target: Target, name: str, client: Client) -> None:
     if target.kind == "sim":
         cause = f"{name} uses librdkafka, which needs real threads and sockets and cannot run in the simulator."
         raise LabError(cause, "Run the scenario with --on local, or use library: java.", USAGE)
-    if isinstance(target, ExternalCluster):  # the guards for its topics and transactions cannot reach into it
+    # the safeguards for its topics and transactions cannot intercept librdkafka
+    if isinstance(target, ExternalCluster):
         cause = f"{name}: librdkafka workloads cannot run on an external cluster."
         raise LabError(cause, "Use library: java.", USAGE)
     import confluent_kafka  # noqa: PLC0415  # slow to import, and most runs do not need it
@@ -214,15 +215,12 @@ class RemoteProducer(RemoteClient):
         return self._call("produce", {"topic": topic, "timestamp": timestamp_ms, **record})
 
     async def begin_transaction(self) -> None:
-        """Begin a transaction."""
         await self._call("forward", "begin_transaction")
 
     async def commit_transaction(self) -> None:
-        """Commit the open transaction."""
         await self._call("forward", "commit_transaction")
 
     async def abort_transaction(self) -> None:
-        """Abort the open transaction."""
         await self._call("forward", "abort_transaction")
 
     async def send_offsets_to_transaction(self, offsets: Mapping[TopicPartition, int], group: str) -> None:
@@ -279,7 +277,7 @@ class RemoteConsumer(RemoteClient):
         return {partition: offset if offset >= 0 else None for partition, offset in offsets.items()}
 
     async def getmany(self, timeout_ms: int, max_records: int | None = None) -> dict[TopicPartition, list[_Record]]:
-        """Poll for records."""
+        """Run the deferred calls, then poll for records and report any new assignment."""
         while self._deferred:
             await self._call(*self._deferred.pop(0))
         assignment, rows = await self._call("poll", timeout_ms / 1000, max_records or self._records_max)
