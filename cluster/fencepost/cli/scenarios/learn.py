@@ -212,13 +212,13 @@ class _Session:
             check_lesson(plan)
         except ScenarioError as error:
             exit_with_problems(self._file.path, error.problems)
-        if not no_report:
-            self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
         place = f" {self._file.number} · {self._lesson.chapter}" if self._file.number else f": {self._scenario.name}"
         title = f" · {self._lesson.title}" if self._lesson.title else ""
         self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson))
         predicted = self._prediction()
         self._save_progress(predicted)
+        if not no_report:
+            self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
         first, address = self._run(None)
         self._show(lesson_pages.outcome(self._lesson, _timeline(plan, first), first.result, address))
         if self.is_asking:
