@@ -161,6 +161,8 @@ def test_an_alert_fires_and_clears_in_prometheus(tmp_path: Path) -> None:
         port = eventually(lambda: re.search(r'"Listening on" address=127.0.0.1:(\d+)', log.read_text()))[1]
 
         eventually(is_healthy)
+        (topic,) = eventually(lambda: get("query?query=kafka_topic_partitions")["result"])
+        assert (topic["metric"]["job"], topic["metric"]["topic"]) == ("kafka-exporter", "orders")
         fencepost("break", "kill", "b2")
         (alert,) = eventually(lambda: get("alerts")["alerts"])
         assert (alert["labels"]["alertname"], alert["state"]) == ("UnderReplicated", "firing")

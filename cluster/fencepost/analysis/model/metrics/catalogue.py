@@ -1,14 +1,23 @@
-"""Every metric, under Kafka's name. Consumer groups have no such MBeans, so they use kafka_exporter's names."""
+"""Every metric, under Kafka's name. Topics and consumer groups have no MBeans, so they use kafka_exporter's names."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 from fencepost.analysis.model import changes
 from fencepost.analysis.model.entities import Node
 from fencepost.analysis.model.metrics import gauges
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, Latency, Metric
-from fencepost.analysis.model.metrics.gauges import Hosted, per_broker, per_controller, per_replica
+from fencepost.analysis.model.metrics.gauges import (
+    Hosted,
+    Reader,
+    per_broker,
+    per_controller,
+    per_leader,
+    per_partition,
+    per_replica,
+)
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import clients, events
 
@@ -18,6 +27,7 @@ _REQUESTS = "kafka.network:type=RequestMetrics"
 _SOCKETS = "kafka.server:type=socket-server-metrics"
 _PARTITION = "kafka.cluster:type=Partition"
 _LOG = "kafka.log:type=Log"
+_RAFT = "kafka.server:type=raft-metrics"
 _GROUPS = "kafka_consumergroup"
 
 _NODE = ("node",)
@@ -55,12 +65,16 @@ def _elections(name: str, description: str) -> Counter:
 
 def _of_quorum(name: str, unit: str, description: str, read: Callable[[Node], int]) -> Gauge:
     kinds = (*changes.STATE_CHANGES, events.RaftVoted.kind, events.RaftSynced.kind, events.RaftCommitted.kind)
-    group = "kafka.server:type=raft-metrics"
-    return Gauge(name, group, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
+    return Gauge(name, _RAFT, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
 
 
 def _traffic(name: str, unit: str, description: str, kind: str) -> Counter:
     return Counter(name, "kafka.server:type=BrokerTopicMetrics", unit, description, ("node", "topic"), (kind,))
+
+
+def _of_topic_partition(name: str, unit: str, description: str, read: Reader) -> Gauge:
+    kinds = changes.WATERMARK_CHANGES if unit == "offset" else changes.STATE_CHANGES
+    return Gauge(f"partition-{name}", "kafka_topic", unit, description, ("topic", "partition"), kinds, read)
 
 
 _ALL: tuple[Metric, ...] = (
@@ -132,6 +146,12 @@ _ALL: tuple[Metric, ...] = (
         "replicas",
         "The size of the ISR on the leader, 0 on followers.",
         lambda one: len(one.replica.isr) if one.leads else 0,
+    ),
+    _of_partition(
+        "ReplicasCount",
+        "replicas",
+        "The replication factor on the leader, 0 on followers.",
+        lambda one: len(one.metadata.replicas) - len(one.metadata.adding_replicas) if one.leads else 0,
     ),
     Gauge(
         "LastStableOffsetLag",
@@ -205,9 +225,35 @@ _ALL: tuple[Metric, ...] = (
         "high-watermark", "offset", "The end of the committed metadata.", lambda node: node.voter.commit_index + 1
     ),
     _of_quorum("log-end-offset", "offset", "The end of the metadata log.", lambda node: node.voter.log.end),
+    replace(
+        _of_quorum("current-vote", "node ID", "The vote in this epoch, or -1.", lambda node: node.voter.vote),
+        is_charted=False,
+    ),
+    Gauge(
+        "current-state",
+        _RAFT,
+        "controllers",
+        "1 for a controller's role, such as leader, follower or candidate.",
+        ("node", "current_state"),
+        (*changes.STATE_CHANGES, events.RaftVoted.kind),
+        gauges.quorum_states,
+        is_charted=False,
+    ),
     _traffic("MessagesInPerSec", "records", "Records appended for producers.", clients.ProduceAppended.kind),
     _traffic("BytesInPerSec", "bytes", "Bytes appended for producers.", clients.ProduceAppended.kind),
     _traffic("BytesOutPerSec", "bytes", "Bytes of records in Fetch responses.", clients.RecordsFetched.kind),
+    _traffic(
+        "TotalProduceRequestsPerSec",
+        "requests",
+        "Produce requests, once for each partition.",
+        clients.ProduceCompleted.kind,
+    ),
+    _traffic(
+        "FailedProduceRequestsPerSec",
+        "requests",
+        "Appends that failed unexpectedly, such as with NOT_ENOUGH_REPLICAS.",
+        clients.ProduceCompleted.kind,
+    ),
     Counter("RequestsPerSec", _REQUESTS, "requests", "Requests from clients.", _REQUEST, _SERVED),
     Counter(
         "ErrorsPerSec",
@@ -272,6 +318,47 @@ _ALL: tuple[Metric, ...] = (
         ("consumergroup",),
         changes.MEMBER_CHANGES,
         lambda state, _: (((group.name,), len(group.members)) for group in state.groups.values()),
+    ),
+    Gauge(
+        "topic-partitions",
+        "kafka",
+        "partitions",
+        "Partitions of a topic.",
+        ("topic",),
+        changes.STATE_CHANGES,
+        gauges.partition_counts,
+        is_charted=False,
+    ),
+    _of_topic_partition("leader", "node ID", "The leader, or -1.", per_partition(lambda one: one.leader)),
+    _of_topic_partition(
+        "leader-is-preferred",
+        "partitions",
+        "1 if the preferred replica leads.",
+        per_partition(lambda one: one.leader == one.replicas[0]),
+    ),
+    _of_topic_partition("replicas", "replicas", "Assigned replicas.", per_partition(lambda one: len(one.replicas))),
+    _of_topic_partition("in-sync-replica", "replicas", "The size of the ISR.", per_partition(lambda one: len(one.isr))),
+    _of_topic_partition(
+        "under-replicated-partition",
+        "partitions",
+        "1 if a replica is out of sync, even without a leader.",
+        per_partition(lambda one: len(one.isr) < len(one.replicas)),
+    ),
+    _of_topic_partition(
+        "current-offset", "offset", "The leader's high watermark.", per_leader(lambda one: one.high_watermark)
+    ),
+    _of_topic_partition(
+        "oldest-offset", "offset", "The leader's first offset.", per_leader(lambda one: one.log_start_offset)
+    ),
+    Gauge(
+        "broker-info",
+        "kafka",
+        "brokers",
+        "1 for each broker that is up.",
+        ("id",),
+        changes.NODE_CHANGES,
+        lambda state, _: (((str(node.node_id),), 1) for node in gauges.reporting(state, "broker")),
+        is_charted=False,
     ),
     Gauge(
         "node-up",

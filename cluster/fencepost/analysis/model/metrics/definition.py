@@ -62,6 +62,8 @@ class Gauge(Metric):
     """Every controller reports its own view of the same thing, and the active one's counts."""
     if_absent: float | None = None
     changes_with_time: bool = False
+    is_charted: bool = True
+    """False if the cluster-wide value is meaningless or repeats another metric."""
 
     def value(self, state: ClusterState, now_us: int, selection: Selection) -> float | None:
         """Combine the selected series. Returns None if nothing reports the metric."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 
 from msgspec import Struct
@@ -10,6 +11,7 @@ from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.entities import Node, Partition, Replica
 from fencepost.analysis.model.metrics.definition import Series
 from fencepost.base.config.configs import DEFINITIONS
+from fencepost.base.ids import NO_NODE
 from fencepost.base.trace.events import PartitionMetadataApplied
 
 Reader = Callable[[ClusterState, int], Series]
@@ -103,6 +105,41 @@ def per_replica(read: Callable[[Hosted], int]) -> Reader:
 def per_controller(read: Callable[[Node], int]) -> Reader:
     """One series for each controller."""
     return lambda state, _: (((node.name,), int(read(node))) for node in reporting(state, "controller"))
+
+
+def quorum_states(state: ClusterState, _: int) -> Series:
+    """One series for each controller, labelled with Kafka's name for its role."""
+    for node in reporting(state, "controller"):
+        voter = node.voter
+        name = "prospective" if voter.role == "pre-candidate" else voter.role
+        if name == "follower" and voter.leader == NO_NODE:
+            name = "unattached"
+        if name in ("prospective", "unattached") and voter.vote != NO_NODE:
+            name += "-voted"
+        yield (node.name, name), 1
+
+
+def per_partition(read: Callable[[PartitionMetadataApplied], int]) -> Reader:
+    """One series for each partition, from the newest metadata."""
+    return lambda state, _: (
+        ((key.topic, str(key.partition)), int(read(partition.metadata)))
+        for key, partition in state.partitions.items()
+        if partition.metadata is not None
+    )
+
+
+def per_leader(read: Callable[[Replica], int]) -> Reader:
+    """One series for each partition whose leader would respond to ListOffsets."""
+    return lambda state, _: (
+        ((key.topic, str(key.partition)), read(leader))
+        for key in state.partitions
+        if (leader := state.acting_leader(key)) is not None and state.nodes[leader.node].is_up
+    )
+
+
+def partition_counts(state: ClusterState, _: int) -> Series:
+    """Partitions by topic."""
+    return Counter((key.topic,) for key, one in state.partitions.items() if one.metadata is not None).items()
 
 
 def connections(state: ClusterState, _: int) -> Series:

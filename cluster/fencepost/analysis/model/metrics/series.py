@@ -17,7 +17,8 @@ Sample = Mapping[str, float | None]
 CHARTED: Mapping[str, Metric] = {
     name: metric
     for name, metric in METRICS.items()
-    if "partition" not in metric.labels or metric.unit in ("records", "bytes")
+    if ("partition" not in metric.labels or metric.unit in ("records", "bytes"))
+    and (not isinstance(metric, Gauge) or metric.is_charted)
 }
 """The metrics whose cluster-wide value is meaningful and repeats no other."""
 

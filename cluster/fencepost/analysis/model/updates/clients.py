@@ -134,7 +134,33 @@ def _on_produce_appended(cluster: ClusterView, traced: Traced, event: ProduceApp
             partition.transactions.appended(event.producer_id, event.base_offset, traced.time_us)
 
 
+_REJECTED_BEFORE_APPEND = frozenset(
+    (
+        "UNKNOWN_TOPIC_OR_PARTITION",
+        "UNKNOWN_TOPIC_ID",
+        "TOPIC_AUTHORIZATION_FAILED",
+        "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
+        "INVALID_REQUIRED_ACKS",
+    )
+)
+_EXPECTED_APPEND_RESULTS = frozenset(
+    (
+        "NONE",
+        "NOT_LEADER_OR_FOLLOWER",
+        "MESSAGE_TOO_LARGE",
+        "RECORD_LIST_TOO_LARGE",
+        "CORRUPT_MESSAGE",
+        "KAFKA_STORAGE_ERROR",
+    )
+)
+"""Kafka does not count these as failed requests."""
+
+
 def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCompleted) -> None:
+    if event.error not in _REJECTED_BEFORE_APPEND:
+        cluster.mark("TotalProduceRequestsPerSec", traced.node, event.topic)
+        if event.base_offset < 0 and event.error not in _EXPECTED_APPEND_RESULTS:
+            cluster.mark("FailedProduceRequestsPerSec", traced.node, event.topic)
     client = cluster.observed_client(event.client)
     client.latency.at(traced.time_us).add(event.latency_us, event.count)
     if not client.outcomes.completed(traced.node, event):
