@@ -84,10 +84,28 @@ def test_what_somebody_else_runs_is_broken_by_name_and_runs_on_when_all_is_heale
     assert run.returncode == 0, run.stderr
     lose_nothing_while_leaders_are_broken(attached, "orders", ("kill", "pause", "disconnect", "wipe"))
     attached.ask("break", "pause", "b2")
-    assert attached.run("down").returncode == 0
+    down = attached.run("down")
+    assert down.returncode == 0
+    assert "still running, and keeps its data" in down.stdout + down.stderr
     engine = engine_with_image()
     mine = engine.containers.list(all=True, filters={"label": f"com.docker.compose.project={PROJECT}"})
     assert [each.status for each in mine] == ["running"] * 6
+
+
+@pytest.mark.live
+def test_ps_follows_a_broker_that_compose_stops_and_restarts(attached: Shell) -> None:
+    def status() -> tuple[str, str | None, bool | None]:
+        (node,) = (node for node in attached.ask("ps")["nodes"] if node["name"] == "b2")
+        return node["state"], node["crash"], node["fenced"]
+
+    compose("restart", "b2")
+    eventually(lambda: status() == ("running", None, False))
+    compose("stop", "b2")
+    eventually(lambda: status() == ("stopped", None, None))
+    compose("start", "b2")
+    eventually(lambda: status() == ("running", None, False))
+    attached.ask("break", "kill", "b2")
+    assert status()[0] != "running"
 
 
 @pytest.mark.live

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import io
+import logging
+import signal
 import tarfile
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -23,13 +25,16 @@ from fencepost.lab.targets.docker.engine import engine_errors
 from fencepost.lab.targets.docker.launcher import RPC_PORT, Containers
 from fencepost.lab.targets.docker.target import DockerTarget
 from fencepost.lab.targets.docker.volume_files import VolumeFiles
+from fencepost.lab.targets.local.node_status import Observation
 from fencepost.lab.targets.node_layout import NodeAddress
 from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
+from fencepost.runtime.live.launcher import NodeExit
 
 _PROJECT = "com.docker.compose.project"
 _SERVICE = "com.docker.compose.service"
 _DATA = "/var/lib/fencepost"
 _ALIVE = ("running", "paused")
+_POLL_S = 2.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +101,8 @@ class _Found(Containers):
 
     def __init__(self, project: str) -> None:
         super().__init__()
+        self._project = project
+        self._watched_pids: dict[str, int] = {}
         self.nodes = {node.name: node for node in find_nodes(self.engine, project)}
         self.containers = {name: node.container for name, node in self.nodes.items()}
 
@@ -107,6 +114,27 @@ class _Found(Containers):
         name, directory = order.config.name, Path(order.directory)
         await asyncio.to_thread(self._start, name, directory)
         return self.watch(name, directory / LOG_FILE)
+
+    def watch(self, name: str, log: Path) -> int:
+        """Follow a running container, and remember which of its starts this is."""
+        pid = self._watched_pids[name] = super().watch(name, log)
+        return pid
+
+    def restarted(self) -> list[FoundNode]:
+        """Return the nodes that Docker or its user has started, restarted or recreated since they were last watched."""
+        return [
+            node
+            for node in find_nodes(self.engine, self._project)
+            if node.name in self.nodes
+            and node.container.status in _ALIVE
+            and node.container.attrs["State"]["Pid"] != self._watched_pids.get(node.name)
+        ]
+
+    def adopt(self, node: FoundNode, directory: Path) -> None:
+        """Watch a node that was started from outside."""
+        self.nodes[node.name], self.containers[node.name] = node, node.container
+        directory.mkdir(parents=True, exist_ok=True)
+        self.watch(node.name, directory / LOG_FILE)
 
     def _start(self, name: str, directory: Path) -> None:
         directory.mkdir(parents=True, exist_ok=True)
@@ -154,6 +182,8 @@ class ComposeTarget(DockerTarget):
 
     def __init__(self, project: str, directory: Path) -> None:
         self._found = found = _Found(project)
+        self._starting = asyncio.Lock()
+        self._polling: asyncio.Task[None] | None = None
         spec = spec_of(list(found.nodes.values()))
         addresses = {name: found.published(name) for name in found.nodes}
         super().__init__(spec, name=project, directory=directory, trace=False, containers=found, addresses=addresses)
@@ -187,6 +217,46 @@ class ComposeTarget(DockerTarget):
             if container.status == "paused":
                 self.paused[name] = None
         await self._push_rules(self.node_names)  # of somebody who was attached before, and was killed
+        self._polling = asyncio.create_task(self._poll_for_restarts())
+
+    async def close(self) -> None:
+        """Stop watching the containers."""
+        if self._polling is not None:
+            self._polling.cancel()
+            await asyncio.wait([self._polling])
+        await super().close()
+
+    async def observe(self, clients: Sequence[str] = (), timeout_s: float = 1.0) -> Observation:
+        """Query the nodes, including any that have just been started from outside."""
+        if self._polling is not None and not all(map(self.is_running, self.node_names)):
+            await self._adopt_restarted()
+        return await super().observe(clients, timeout_s)
+
+    async def _poll_for_restarts(self) -> None:
+        while True:
+            await asyncio.sleep(_POLL_S)
+            await self._adopt_restarted()
+
+    async def _adopt_restarted(self) -> None:
+        try:
+            async with self._starting:
+                restarted = await asyncio.to_thread(self._found.restarted)
+                for node in restarted:
+                    self._expected.pop(node.name, None)
+                    self.crashes.pop(node.name, None)
+                    self._collector.restarted(node.name)
+                    self._found.adopt(node, self.directory(node.name))
+                    await self._find(node.name)
+            if names := [node.name for node in restarted if self._rules.link_rules or self._rules.rules_of(node.name)]:
+                await self._push_rules(names)  # a new process has no fault rules
+        except LabError as error:
+            logging.getLogger(__name__).warning("Cannot follow the project's containers: %s", error.cause)
+
+    def _exited(self, end: NodeExit) -> None:
+        if end.name not in self._expected and end.status in (0, -signal.SIGTERM):  # `docker compose stop` or `restart`
+            self._expected[end.name] = None
+            self._ended(end.name, "stopped")
+        super()._exited(end)
 
     async def stop_all(self) -> None:
         """Let it run on."""
@@ -197,8 +267,9 @@ class ComposeTarget(DockerTarget):
         return VolumeFiles(self._found.engine, node.container, node.settings.get("FENCEPOST_DATA_DIR", _DATA))
 
     async def _spawn(self, name: str, *, with_cluster: bool = False) -> None:
-        await super()._spawn(name, with_cluster=with_cluster)
-        await self._find(name)
+        async with self._starting:
+            await super()._spawn(name, with_cluster=with_cluster)
+            await self._find(name)
 
     async def _find(self, name: str) -> None:
         await self._calls.move(name, *await asyncio.to_thread(self._found.address, name))

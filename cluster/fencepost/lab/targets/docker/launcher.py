@@ -71,7 +71,9 @@ class Containers(ABC):
         ending = self._ending[name] = loop.create_future()
 
         def ended(status: int | None) -> None:
-            self._pids.pop(name, None)
+            is_current = self._pids.get(name) == pid  # not if a restart was noticed before this exit
+            if is_current:
+                del self._pids[name]
             if status is None:
                 ending.set_exception(ZygoteGone())
                 ending.exception()  # nobody may be waiting
@@ -79,7 +81,8 @@ class Containers(ABC):
                 return
             end = NodeExit(name, pid, status if status < _SIGNALLED else _SIGNALLED - status, "")
             ending.set_result(end)
-            self.on_exit(end)
+            if is_current:
+                self.on_exit(end)
 
         def follow() -> None:
             status = _follow(container, log)
