@@ -6,13 +6,13 @@
 
 # --- no live cluster ---------------------------------------------------------------------------------------------------
 
-- {tests: tests/scenario/course/test_lessons.py::test_a_lesson_keeps_its_word, keeps: 13-acks-1-loses-as-written|28-, instead: two lessons}
-- {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_shipped_scenario, instead: tests/runtime/sim/test_compaction_in_simulation.py}
+- {tests: tests/scenario/course/test_lessons.py::test_lesson_verdicts_and_moments_hold, keeps: 13-acks-1-loses-as-written|28-, instead: two lessons}
+- {tests: tests/scenario/workloads/test_compacted_topics.py::test_bundled_scenario_has_expected_verdicts, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_same_seed_gives, instead: tests/runtime/sim/test_determinism.py}
-- {tests: tests/scenario/run/test_run_command.py::test_every_scenario_gives, instead: tests/runtime/sim/test_determinism.py}
-- {tests: tests/scenario/run/test_run_command.py::test_a_failure_that_exploring_finds, instead: tests/scenario/explore/test_shrinking.py}
-- {tests: tests/scenario/explore/test_shrinking.py::test_a_real_loss_is_shrunk, instead: the other tests of that file}
-- {tests: tests/scenario/run/test_legacy_switches.py::test_the_mistake_does_harm, instead: tests/server/replication has the rules that these switches break}
+- {tests: tests/scenario/run/test_run_command.py::test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environments, instead: tests/runtime/sim/test_determinism.py}
+- {tests: tests/scenario/run/test_run_command.py::test_explore_shrinks_failure_to_file_that_reproduces_it, instead: tests/scenario/explore/test_shrinking.py}
+- {tests: tests/scenario/explore/test_shrinking.py::test_real_loss_shrinks_to_file_that_reproduces_it, instead: the other tests of that file}
+- {tests: tests/scenario/run/test_legacy_switches.py::test_legacy_switch_causes_violation_and_its_fix_removes_it, instead: tests/server/replication has the rules that these switches break}
 - {tests: tests/scenario/course/test_exercises.py, keeps: 3-each, instead: one exercise}
 - {tests: tests/mutants/test_mutants.py, keeps: vote-twice, instead: one mutant}
 - {tests: tests/scenario/workloads/test_share_workloads.py::test_bundled_scenario_replays, instead: shorter share group scenarios}
@@ -31,14 +31,14 @@
 - {tests: tests/cli/test_learn_command.py::test_exercise_is_shown_and_graded, instead: tests/scenario/course/test_exercises.py}
 - {tests: tests/cli/test_learn_command.py::test_invalid_non_interactive_input_is_a_usage_error_with_a_hint, instead: the other tests of that file}
 - {tests: tests/application/test_orders.py::test_an_hour_with_a_broker_down, instead: tests/testing/test_simulated_application.py}
-- {tests: tests/testing/test_simulated_application.py::test_a_seed_repeats_in_pytest, instead: tests/runtime/sim/test_determinism.py}
+- {tests: tests/testing/test_simulated_application.py::test_seed_is_reproducible_in_pytest_across_hash_seeds_and_with_fixtures, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/analysis/report/test_run_folder.py::test_the_report_of_three_thousand, instead: smaller runs in that file}
-- {tests: tests/scenario/run/test_run_command.py::test_exploring_finds_nothing, instead: tests/scenario/explore/test_exploring.py}
+- {tests: tests/scenario/run/test_run_command.py::test_explore_without_failures_can_replay_seed_and_continue, instead: tests/scenario/explore/test_exploring.py}
 - {tests: tests/server/controller/test_reassignments_in_simulation.py::test_reassignment_with_node_kills_loses_no_acknowledged_record, instead: tests/server/replication has the rules}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_produce_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
 - {tests: tests/protocol/wire/test_codec_against_kio.py::test_fetch_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
-- {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, a_bad_scenario, kept_under_its_name, kept_run_that_cannot, report_that_cannot, without_topics, variant_that_is_named], instead: exit codes and one replay}
+- {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, invalid_scenario_is_usage, run_is_saved_under, replay_rejects_malformed_result, unwritable_report_path_is, without_topics, variant_and_all_variants], instead: exit codes and one replay}
 - {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_is_balanced, uniform_is_stable], instead: the other tests of that file}
 - {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|member_is_killed', instead: one coordinator crash and one member crash}
 - {tests: tests/server/groups/test_consumer_protocol_in_simulation.py, keeps: 'coordinator\[kill|killed_member', instead: one coordinator crash and one member crash}
@@ -66,16 +66,16 @@
 - {tests: tests/runtime/sim/test_simulated_cluster.py, named: [a_leader_may_go], keeps: 'kill', instead: one fault}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py, named: [drops_last_values], instead: tests/analysis/checks/test_compaction_invariant.py}
 - {tests: tests/scenario/run/test_metrics_manual.py, named: [an_outage_shows, an_observed_client], instead: the other tests of that file}
-- {tests: tests/scenario/run/test_lab_in_python.py, named: [lost_connections_are_no_news], instead: the other tests of that file}
-- {tests: tests/scenario/run/test_recovery.py, named: [what_is_changed_while], instead: the other tests of that file}
-- {tests: tests/scenario/explore/test_exploring.py, named: [every_kind_of_fault_is_drawn], instead: the other tests of that file}
-- {tests: tests/scenario/workloads/test_copying_workloads.py, named: [round_trips_of, a_plain_producer], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_lab_in_python.py, named: [lost_connections_print_nothing], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_recovery.py, named: [metadata_change_during_read], instead: the other tests of that file}
+- {tests: tests/scenario/explore/test_exploring.py, named: [all_fault_kinds_are], instead: the other tests of that file}
+- {tests: tests/scenario/workloads/test_copying_workloads.py, named: [copier_keeps_up_on, duplicates_in_input_are], instead: the other tests of that file}
 - {tests: tests/testing/test_python_page.py, instead: tests/application}
-- {tests: tests/testing/test_simulated_application.py, named: [repeats_in_a_program], instead: tests/runtime/sim/test_determinism.py}
-- {tests: tests/ui/test_exported_course.py::test_an_exercise_of_ones_own, instead: the other tests of that file}
-- {tests: tests/ui/test_page_server.py, named: [a_what_if_has, a_saved_scenario_expects, mistakes_are_told], instead: the other tests of that file}
-- {tests: tests/scenario/run/test_run_command.py::test_a_kept_run_is_replayed, instead: tests/analysis/report/test_run_folder.py}
-- {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_die, instead: tests/runtime/sim/test_compaction_in_simulation.py}
+- {tests: tests/testing/test_simulated_application.py, named: [seed_is_reproducible_in_script], instead: tests/runtime/sim/test_determinism.py}
+- {tests: tests/ui/test_exported_course.py::test_custom_exercise_is_exported_with_its_file_and_notes, instead: the other tests of that file}
+- {tests: tests/ui/test_page_server.py, named: [what_if_run_matches, saved_scenario_expects_the, invalid_request_reports_its], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_run_command.py::test_saved_run_replays_identically, instead: tests/analysis/report/test_run_folder.py}
+- {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_are_killed_during_compaction, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_stale_coordinator, instead: the other test of that file}
 - {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_only], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_copied_scenario_is_renamed_and_valid, instead: tests/cli/test_command_line.py}
@@ -92,7 +92,7 @@
 - {tests: tests/lab/faults/test_faults_on_processes.py, instead: tests/lab/faults/test_faults_in_simulation.py}
 - {tests: tests/scenario/run/test_interrupted_runs.py, instead: tests/runtime/live/test_live_processes.py ends whole clusters}
 - {tests: tests/scenario/explore/test_explore_on_workers.py, instead: tests/scenario/explore/test_exploring.py}
-- {tests: tests/scenario/run/test_lab_in_python.py::test_the_example_of_the_readme, instead: the same in the simulation}
+- {tests: tests/scenario/run/test_lab_in_python.py::test_documented_example_runs, instead: the same in the simulation}
 - {tests: tests/cli/test_live_cluster.py, keeps: killed_leader, instead: one leader crash}
 - {tests: tests/cli/test_stop_and_start_again.py, instead: tests/server/storage/test_log_recovery.py}
 - {tests: tests/cli/test_kept_clusters.py, instead: tests/cli/test_purging.py}
@@ -132,6 +132,6 @@
 - {tests: tests/cli/test_command_line.py, named: [a_taken_port], instead: tests/cli/test_bad_starts.py}
 - {tests: tests/runtime/live/test_live_processes.py, named: [outlives_a_killed_parent], instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced], instead: the other tests of that file}
-- {tests: tests/scenario/importer/test_import_command.py, named: [a_running_cluster], instead: imports from files}
+- {tests: tests/scenario/importer/test_import_command.py, named: [running_cluster_is_imported], instead: imports from files}
 - {tests: tests/cli/test_live_cluster.py::test_killed_leader_loses_nothing_and_rejoins_the_isr, instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/cli/test_several_listeners.py::test_advertised_address_defaults_to_the_listener_host, instead: tests/server/broker/test_listeners.py}

@@ -23,15 +23,15 @@ from fencepost.protocol.wire.schema import read_message
 TIMEOUT_S = 40.0
 CLIENT_ID = "parity"
 WAIT = timedelta(seconds=10)
-"""What a request says about its time when the conversation does not."""
+"""The timeout of a request whose conversation does not set one."""
 
 
 class NoReply(Exception):
-    """The broker closed the connection, or said nothing; the text says which."""
+    """The broker closed the connection or did not respond. The message says which."""
 
 
 class BrokerConnection:
-    """A client that asks one thing after the other."""
+    """A client that sends one request at a time."""
 
     def __init__(self, address: str, client_id: str | None = CLIENT_ID) -> None:
         host, _, port = address.rpartition(":")
@@ -43,32 +43,32 @@ class BrokerConnection:
         self._socket.close()
 
     def ask(self, api: str, version: int, values: Mapping[str, Any], timeout_s: float = TIMEOUT_S) -> Any:
-        """Send one request and return the reply. Raises NoReply."""
+        """Send one request and return its response. Raises NoReply."""
         self.tell(api, version, values)
         return self.listen(api, version, timeout_s)
 
     def tell(self, api: str, version: int, values: Mapping[str, Any]) -> None:
-        """Send one request and wait for nothing."""
+        """Send one request without waiting for a response."""
         schema = load_request_schema(api_key(api), version)
         check_names(api, values)
         self.tell_bytes(api, version, encoded(schema, values))
 
     def tell_bytes(self, api: str, version: int, body: bytes) -> None:
-        """Send a request whose body may be anything."""
+        """Send a request with an arbitrary body."""
         flexible = load_request_schema(api_key(api), min(version, versions(api)[-1])).__flexible__
         self._correlation_id += 1
         header = struct.pack(">hhi", api_key(api), version, self._correlation_id) + _text(self._client_id)
         self.tell_frame(header + (b"\0" if flexible else b"") + body)
 
     def tell_frame(self, frame: bytes) -> None:
-        """Send any bytes after their length."""
+        """Send arbitrary bytes with a length prefix."""
         try:
             self._socket.sendall(struct.pack(">i", len(frame)) + frame)
         except ConnectionError as error:
             raise NoReply("closed") from error
 
     def listen(self, api: str, version: int, timeout_s: float = TIMEOUT_S) -> Any:
-        """Return the next reply. Raises NoReply."""
+        """Return the next response. Raises NoReply."""
         schema = load_response_schema(api_key(api), version)
         frame = self.listen_for_frame(timeout_s)
         assert struct.unpack_from(">i", frame)[0] == self._correlation_id, "a reply to another request"
@@ -80,7 +80,7 @@ class BrokerConnection:
         return message
 
     def listen_for_frame(self, timeout_s: float = TIMEOUT_S) -> bytes:
-        """Return the bytes of the next reply. Raises NoReply."""
+        """Return the bytes of the next response. Raises NoReply."""
         self._socket.settimeout(timeout_s)
         return self._exactly(struct.unpack(">i", self._exactly(4))[0])
 
@@ -102,14 +102,14 @@ class BrokerConnection:
 
 @cache
 def api_key(api: str) -> int:
-    """Return the number of an API by its name in Kafka."""
+    """Return the API key for Kafka's name of an API."""
     wanted = api.lower()
     return next(key for key, name in api_key_map.items() if name.replace("_", "") == wanted)
 
 
 @cache
 def versions(api: str) -> Sequence[int]:
-    """Return the versions that kio has schemas of."""
+    """Return the versions for which kio has schemas."""
     known = schema_name_map[api_key_map[api_key(api)]]
     return sorted(version for version, kinds in known.items() if EntityType.request in kinds)
 
@@ -122,7 +122,7 @@ def encoded(schema: Any, values: Mapping[str, Any]) -> bytes:
 
 
 def check_names(api: str, values: Mapping[str, Any]) -> None:
-    """Hold names to those that some version has, so that a slip of the pen is no default."""
+    """Reject field names that no version has, so that a typo does not silently leave a field at its default."""
     known = frozenset().union(*(_names(load_request_schema(api_key(api), version)) for version in versions(api)))
     unknown = _given_names(values) - known
     assert not unknown, f"no version of {api} has {sorted(unknown)}; there are {sorted(known)}"
@@ -143,7 +143,7 @@ def _names(schema: Any) -> frozenset[str]:
 
 
 def _message(schema: Any, values: Mapping[str, Any]) -> Any:
-    """Fill one message: what is not said has kio's default, else zero. What a version lacks is left out."""
+    """Build a message. Missing fields get kio's default, or else zero. Fields that the version lacks are dropped."""
     return schema(**{field.name: _value(field, values) for field in fields(schema)})
 
 
@@ -175,7 +175,7 @@ def _nothing(field: Any) -> Any:
 
 
 def _structure(kind: Any) -> Any:
-    """Return the message class within a type, None when it has none."""
+    """Return the message class inside a type annotation, or None."""
     if is_dataclass(kind):
         return kind
     return next((found for each in get_args(kind) if (found := _structure(each))), None)

@@ -1,4 +1,4 @@
-"""The two clusters that the conversations of a run share. Without Java or Kafka's jars the tests are skipped."""
+"""The two clusters that all conversations share. The tests are skipped without Java or Kafka's jars."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def distribution() -> KafkaDistribution:
 
 
 def spent_first_id(cluster: Any) -> Any:
-    """Return a cluster whose next producer id is not 0, which also stands for none in replies."""
+    """Use up producer ID 0, which also means 'none' in responses, and return the cluster."""
     ask = Ask(cluster, "")
     ask.settled("InitProducerId", transactional_id=None)
     ask.close_all()

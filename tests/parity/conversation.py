@@ -36,11 +36,11 @@ _PASSING = {
     ErrorCode.LEADER_NOT_AVAILABLE,
 }
 _ASKS_A_COORDINATOR = (("DescribeGroups", "groups"), ("DescribeTransactions", "transactional_ids"))
-"""What changes nothing, by the kind of coordinator."""
+"""A read-only API and its key field, for each coordinator type."""
 
 
 class Cluster(Protocol):
-    """One of the two that are asked."""
+    """One of the two clusters that are compared."""
 
     kind: str
     brokers: Mapping[int, str]
@@ -52,13 +52,13 @@ class Cluster(Protocol):
 
 @dataclass(frozen=True)
 class Conversation:
-    """A function that asks, and whether the quick selection has it."""
+    """A parity case: a function that sends requests, and whether it is in the quick selection."""
 
     name: str
     hold: Callable[[Ask], None]
     is_quick: bool
     breaks: bool = False
-    """Whether it kills brokers, which only clusters of its own let it do."""
+    """Whether it kills brokers, which is allowed only on clusters that the tests started."""
     uses_acls: bool = False
 
 
@@ -66,38 +66,38 @@ CONVERSATIONS: dict[str, Conversation] = {}
 
 
 def conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
-    """Enter a function into the list of conversations."""
+    """Register a function as a conversation."""
     enter(hold.__name__, hold)
     return hold
 
 
 def long_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
-    """Enter one that takes seconds, which `make parity` holds and `make test` does not."""
+    """Register a conversation that takes seconds. Only `make parity` runs it."""
     enter(hold.__name__, hold, is_quick=False)
     return hold
 
 
 def breaking_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
-    """Enter one that kills brokers, and starts them again."""
+    """Register a conversation that kills and restarts brokers."""
     enter(hold.__name__, hold, is_quick=False, breaks=True)
     return hold
 
 
 def acl_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
-    """Add one that needs an authorizer. Only `make parity` starts that second pair of clusters."""
+    """Register a conversation that needs an authorizer. Only `make parity` starts that second pair of clusters."""
     CONVERSATIONS[hold.__name__] = Conversation(hold.__name__, hold, is_quick=False, uses_acls=True)
     return hold
 
 
 def enter(name: str, hold: Callable[[Ask], None], *, is_quick: bool = True, breaks: bool = False) -> None:
-    """Enter one conversation of many that a table describes."""
+    """Register a conversation by name, such as one generated from a table."""
     assert name not in CONVERSATIONS, f"two conversations are called {name}"
     CONVERSATIONS[name] = Conversation(name, hold, is_quick, breaks)
 
 
 @dataclass(frozen=True)
 class Step:
-    """One question and what came back: a message, or the word for why none did."""
+    """One request and its result: the response, or a string that says why there was none."""
 
     name: str
     api: str
@@ -105,7 +105,7 @@ class Step:
 
 
 class Ask:
-    """Asks one broker of one cluster, and writes down what it answers. `at` and `coordinator` choose another broker."""
+    """Sends requests to one broker and records the responses. `at` and `coordinator` select another broker."""
 
     unknown_id = UUID("0b5a6c1e-0000-4000-8000-00000000dead")
 
@@ -121,20 +121,20 @@ class Ask:
         self._everybody = {1: self}
         self._connection: BrokerConnection | None = None
 
-    # --- asking ------------------------------------------------------------------------------------
+    # --- sending requests --------------------------------------------------------------------------
 
     def __call__(self, api: str, version: int | None = None, **values: Any) -> Any:
-        """Ask and return the reply; None when there is none. Without a version it is the newest that both have."""
+        """Send a request, then record and return its response, or None. The default is the newest common version."""
         chosen = newest(api) if version is None else version
         return self.write_down(api, chosen, self._reply(api, chosen, values))
 
     def each_version(self, api: str, **values: Any) -> None:
-        """Ask the same in every version."""
+        """Send the same request in every version."""
         for version in range(_OURS[api][0], newest(api) + 1):
             self(api, version, **values)
 
     def of_all(self, api: str, version: int | None = None, **values: Any) -> None:
-        """Ask every broker for what it has, and write down what belongs to this conversation as one answer."""
+        """Send a list request to every broker, and record this conversation's entries as one response."""
         chosen = newest(api) if version is None else version
         replies = [self.at(broker).quietly(api, chosen, **values) for broker in self.cluster.brokers]
         listed = next(each.name for each in fields(replies[0]) if each.name in ("groups", "transaction_states"))
@@ -142,24 +142,24 @@ class Ask:
         self.write_down(api, chosen, replace(replies[0], **{listed: tuple(found)}))
 
     def of_own(self, api: str, version: int | None = None, **values: Any) -> None:
-        """Ask, and write down what belongs to this conversation or to the cluster itself."""
+        """List config resources, and record only those of this conversation and of the brokers."""
         chosen = newest(api) if version is None else version
         reply = self.quietly(api, chosen, **values)
         found = [each for each in reply.config_resources if self.own in str(each) or each.resource_name.isdigit()]
         self.write_down(api, chosen, replace(reply, config_resources=tuple(found)))
 
     def quietly(self, api: str, version: int | None = None, **values: Any) -> Any:
-        """Ask without comparing what is answered."""
+        """Send a request without recording its response for comparison."""
         reply = self._reply(api, newest(api) if version is None else version, values)
         assert not isinstance(reply, str), f"{self.cluster.kind} is {reply} when asked for {api}"
         return reply
 
     def tell(self, api: str, version: int | None = None, **values: Any) -> None:
-        """Send what has no answer."""
+        """Send a request that has no response."""
         self._open().tell(api, newest(api) if version is None else version, values)
 
     def until(self, claim: Callable[[Any], Any], api: str, version: int | None = None, **values: Any) -> Any:
-        """Ask until the reply is as claimed, and write that one down. What never comes is a difference."""
+        """Retry until `claim` accepts the response, and record it. On a timeout, record the last response."""
         deadline_s = time.monotonic() + SOON_S
         chosen = newest(api) if version is None else version
         while True:
@@ -169,18 +169,18 @@ class Ask:
             time.sleep(_LOOK_AGAIN_S)
 
     def settled(self, api: str, version: int | None = None, **values: Any) -> Any:
-        """Ask as clients do: again while a coordinator is being found, loaded, or still busy with the last request."""
+        """Retry, as clients do, while the coordinator is unavailable, loading, or busy with the previous request."""
         return self.until(_is_settled, api, version, **values)
 
     def about(self, note: str) -> Ask:
-        """Remark what the next steps are about, which tells them from each other."""
+        """Label the following steps, to distinguish them in a report."""
         self._note[0] = f" ({note})"
         return self
 
-    # --- whom to ask -------------------------------------------------------------------------------
+    # --- selecting a broker ------------------------------------------------------------------------
 
     def at(self, broker: int) -> Ask:
-        """Return what asks a certain broker, over one connection of its own."""
+        """Return the `Ask` for a broker, which has its own connection."""
         if broker not in self._everybody:
             other = copy(self)
             other.broker, other._connection = broker, None
@@ -188,9 +188,9 @@ class Ask:
         return self._everybody[broker]
 
     def coordinator(self, key: str, kind: int = 0) -> Ask:
-        """Return what asks the coordinator of a group (0) or of a transactional id (1), once that has read its log.
+        """Return the `Ask` for the coordinator of a group (0) or transactional ID (1), once it has loaded its log.
 
-        Kafka names a coordinator before that, and what it answers meanwhile depends on the moment.
+        FindCoordinator can return a broker that is still loading, whose responses then depend on timing.
         """
         found = self._until(_is_settled, "FindCoordinator", key_type=kind, coordinator_keys=[key]).coordinators[0]
         assert found.error_code is ErrorCode.NONE, f"no coordinator for {key}: {found.error_code.name}"
@@ -199,7 +199,7 @@ class Ask:
         there._until(_is_settled, api, **{asked: [key]})
         return there
 
-    # --- what is talked about ----------------------------------------------------------------------
+    # --- creating resources ------------------------------------------------------------------------
 
     def name(self, word: str) -> str:
         """Return a name that no other conversation uses."""
@@ -228,7 +228,7 @@ class Ask:
         return name
 
     def _until_served(self, topic: str, partitions: int) -> None:
-        """Return when this broker has its replicas: Kafka tells of a topic before that."""
+        """Wait until this broker hosts its replicas. Kafka lists a topic in its metadata before that."""
         asked = [{"partition_index": at, "timestamp": -1, "current_leader_epoch": -1} for at in range(partitions)]
         self._until(
             lambda reply: _errors(reply) == {ErrorCode.NONE},
@@ -238,7 +238,7 @@ class Ask:
         )
 
     def until_configured(self) -> None:
-        """Return when this broker knows the configs that have changed up to now: Kafka answers before that."""
+        """Wait until this broker has applied all earlier config changes. Kafka responds before it applies them."""
         name, self._changes[0] = self.name("changes"), self._changes[0] + 1
         config = {"name": "interval.ms", "value": str(100 + self._changes[0])}
         resource = {"resource_type": _CLIENT_METRICS, "resource_name": name}
@@ -250,7 +250,7 @@ class Ask:
         )
 
     def until_known(self, topic: str) -> None:
-        """Return when this broker knows that the topic has a leader."""
+        """Wait until this broker's metadata has a leader for each partition of the topic."""
         self._until(
             lambda reply: (
                 reply.topics[0].partitions and all(each.leader_id >= 0 for each in reply.topics[0].partitions)
@@ -260,10 +260,10 @@ class Ask:
             allow_auto_topic_creation=False,
         )
 
-    # --- inside ------------------------------------------------------------------------------------
+    # --- internals ---------------------------------------------------------------------------------
 
     def _until(self, claim: Callable[[Any], Any], api: str, **values: Any) -> Any:
-        """Ask without comparing until the reply is as claimed, and return it."""
+        """Retry until `claim` accepts the response, and return it without recording it."""
         deadline_s = time.monotonic() + SOON_S
         while not claim(reply := self.quietly(api, **values)):
             assert time.monotonic() < deadline_s, f"{self.cluster.kind}: broker {self.broker} goes on saying {reply}"
@@ -292,7 +292,7 @@ class Ask:
             each.close()
 
     def close(self) -> None:
-        """Close the connection; the next question opens another."""
+        """Close the connection. The next request opens a new one."""
         if self._connection is not None:
             with suppress(OSError):
                 self._connection.close()
@@ -300,12 +300,12 @@ class Ask:
 
 
 def _is_settled(reply: Any) -> bool:
-    """Whether a coordinator is found, has read its log, and is done with the last request."""
+    """Whether a response is free of transient coordinator and leader errors."""
     return not _errors(reply) & _PASSING
 
 
 def _errors(reply: Any) -> set[ErrorCode]:
-    """Return every error code in a reply."""
+    """Return every error code in a response."""
     if isinstance(reply, ErrorCode):
         return {reply}
     if isinstance(reply, tuple):
@@ -316,7 +316,7 @@ def _errors(reply: Any) -> set[ErrorCode]:
 
 
 def newest(api: str) -> int:
-    """Return the newest version that both have."""
+    """Return the newest version that both clusters support."""
     theirs = newest_version(api_key(api), KAFKA)
     assert theirs is not None, f"Kafka {KAFKA} has no {api}"
     return min(_OURS[api][1], theirs)

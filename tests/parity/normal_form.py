@@ -30,10 +30,10 @@ _NUMBERED = {
     "replica_directory_id": "directory",
     "log_dir": "log directory",
 }
-"""Fields with numbers or random text that a broker makes up, and what they stand for."""
+"""Fields whose values the broker generates, and the label for each."""
 
 _A_BROKER = {("FindCoordinator", "node_id"), ("Metadata", "controller_id"), ("DescribeCluster", "controller_id")}
-"""Brokers of which any will do."""
+"""Fields that may name any broker."""
 
 _OF_THE_MOMENT = {
     "finalized_features_epoch": "an offset",
@@ -43,7 +43,7 @@ _OF_THE_MOMENT = {
     ("DescribeQuorum", "log_end_offset"): "an offset",
     ("DescribeQuorum", "port"): "a port",
 }
-"""Numbers that two clusters have no reason to share."""
+"""Fields whose values legitimately differ between two clusters."""
 
 _KEYS = (
     *(("name",), ("topic_name",), ("topic",), ("topic_id",), ("partition_index",), ("partition",), ("index",)),
@@ -51,14 +51,14 @@ _KEYS = (
     *(("resource_type", "resource_name"), ("entity_type",), ("producer_id",), ("feature",), ("user",), ("log_dir",)),
     ("resource_name",),
 )
-"""What tells the elements of an array from each other. The first that does is the key."""
+"""Candidate keys for the elements of an array. The first that is unique is used."""
 
 _OF_A_RECORD = ("offset", "timestamp", "key", "value", "headers")
 
 
 @dataclass(frozen=True)
 class Difference:
-    """One field of which two clusters said different things."""
+    """A field whose value differs between the two clusters."""
 
     conversation: str
     step: str
@@ -69,7 +69,7 @@ class Difference:
 
 
 class NormalForm:
-    """The replies of one cluster in one conversation; what was named once has the same name later on."""
+    """Normalizes one cluster's responses in one conversation. A generated ID keeps its label across responses."""
 
     def __init__(self, ports: Mapping[int, int], own: str) -> None:
         self._ports = ports
@@ -77,19 +77,19 @@ class NormalForm:
         self._names: dict[tuple[str, Any], str] = {}
 
     def learn(self, made_up: UUID, name: str) -> None:
-        """Call an id after the topic that has it."""
+        """Label a topic ID with the name of its topic."""
         self._names["id", made_up] = f"id of {name.replace(self._own, '')}"
 
     def of(self, api: str, reply: Any) -> Any:
-        """Return a reply as dictionaries, lists, texts and numbers."""
+        """Return a response as dicts, lists, strings and numbers."""
         return self._number(self._plain(api, "", reply))
 
     def _plain(self, api: str, name: str, value: Any) -> Any:
-        """Everything but names for made-up ids: those are numbered in an order that is the same for both."""
+        """Normalize everything except generated IDs, which are numbered later, in the same order for both clusters."""
         if is_dataclass(value):
             return {each.name: self._plain(api, each.name, getattr(value, each.name)) for each in fields(value)}
         if name == "isr_nodes":
-            return sorted(value)  # a set
+            return sorted(value)  # the order of the ISR has no meaning
         if isinstance(value, tuple | list):
             return _keyed([self._plain(api, name, each) for each in value])
         if (api, name) in _A_BROKER and value in self._ports.values():
@@ -122,7 +122,7 @@ class NormalForm:
         return value
 
     def _made_up(self, kind: str, value: Any) -> Any:
-        """Return the name that a value has since an earlier reply; one without a name gets it later."""
+        """Return the label that a value got in an earlier response, or a placeholder that is labeled later."""
         return self._names.get((kind, value)) or _MadeUp(kind, value)
 
     def _records(self, api: str, content: bytes) -> Any:
@@ -156,18 +156,18 @@ class NormalForm:
 
 @dataclass(frozen=True)
 class _MadeUp:
-    """An id that a cluster has chosen. All are alike until they have names, for sorting."""
+    """An ID that a cluster generated. Its repr omits the value, so that it does not affect sorting."""
 
     kind: str
     value: Any = field(repr=False)
 
 
 class Keyed(dict[Any, Any]):
-    """An array whose elements tell themselves apart, by what does."""
+    """An array of structures, indexed by their unique key."""
 
 
 def _keyed(values: list[Any]) -> Any:
-    """Return an array of structures as a dictionary, in the order of its keys; others stay as they are."""
+    """Return an array of structures as a dict sorted by key. Other arrays are returned unchanged."""
     if not values or not isinstance(values[0], dict):
         return values
     for names in _KEYS:

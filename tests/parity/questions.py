@@ -1,4 +1,4 @@
-"""The arguments that many conversations need, written short. What a version lacks is left out when it is asked."""
+"""Builders for common request arguments. Fields that a version lacks are dropped when the request is sent."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from fencepost.protocol.records import build_batch
 from fencepost.protocol.records.header import CRC_OFFSET, HEADER, BatchHeader, compute_crc
 
 TIME_MS = 1_700_000_000_000
-"""The time of all records: long ago, and the same for both clusters."""
+"""The timestamp of all records: in the past, and the same for both clusters."""
 
 Records = tuple[bytes | None, bytes | None, Sequence[tuple[str, bytes | None]]]
 
 
 def batch(*values: bytes | Records, mends_crc: bool = True, **header: Any) -> bytes:
-    """Build a batch. `header` sets what build_batch takes, or any field of the finished header to something else."""
+    """Build a batch. `header` holds arguments of `build_batch`, or overrides for fields of the finished header."""
     built = {name: header.pop(name) for name in list(header) if name in _BUILT}
     records = [each if isinstance(each, tuple) else (None, each, ()) for each in values]
     made = build_batch(records, **{"timestamp_ms": TIME_MS, **built})
@@ -41,7 +41,7 @@ def produce(ask: Ask, topic: str, records: bytes | Mapping[int, bytes | None] | 
 
 
 def fetch(ask: Ask, topic: str, offset: int | Mapping[int, int] = 0, **values: Any) -> dict[str, Any]:
-    """Fetch from partition 0, or from several. What belongs to a partition goes to all of them."""
+    """Fetch from partition 0, or from several. Partition-level values apply to all of them."""
     offsets = offset if isinstance(offset, Mapping) else {0: offset}
     own = {name: values.pop(name) for name in list(values) if name in _OF_A_PARTITION}
     partitions = [
@@ -56,6 +56,6 @@ _OF_A_PARTITION = ("current_leader_epoch", "last_fetched_epoch", "log_start_offs
 
 
 def offsets(topic: str, *timestamps: int, partition: int = 0, **values: Any) -> dict[str, Any]:
-    """ListOffsets of one partition for several timestamps is several requests; this is one of them."""
+    """Return the arguments of a ListOffsets request that lists one partition once for each timestamp."""
     asked = [{"partition_index": partition, "timestamp": each, "current_leader_epoch": -1} for each in timestamps]
     return {"replica_id": -1, "topics": [{"name": topic, "partitions": asked}], **values}

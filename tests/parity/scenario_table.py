@@ -13,7 +13,7 @@ _HEAD = "| --- |"
 
 
 def row(results: Sequence[RunResult], told: Sequence[Difference]) -> str:
-    """Return the row of two runs: checks that were seen on both, records, seconds without a leader, what differs."""
+    """Return the row for two runs: checks observed on both, record counts, leaderless time, and differences."""
     sim, kafka = results
     unseen = [check.id for check in kafka.checks if check.unseen]
     seen = [check for check in sim.checks if check.id not in unseen]
@@ -27,7 +27,7 @@ def row(results: Sequence[RunResult], told: Sequence[Difference]) -> str:
 
 
 def with_row(page: str, new: str) -> str:
-    """Return the page with a row in the place of the one of the same name, or in the order of names."""
+    """Return the page with the row inserted in name order, replacing any row of the same name."""
     head, rest = re.split(rf"(?<=\n)(?={re.escape(_HEAD)})", page, maxsplit=1)
     rule, *lines = rest.split("\n")
     end = next((at for at, line in enumerate(lines) if not line.startswith("|")), len(lines))

@@ -10,7 +10,7 @@ from fencepost.base.security.acls import CLUSTER_NAME, Operation, Pattern, Permi
 
 
 def allow_only(ask: Ask, resource: Resource, name: str, *operations: Operation) -> None:
-    """Restrict a resource, and wait until every broker knows."""
+    """Restrict a resource, and wait until every broker has applied the ACLs."""
     acl = {"resource_type": resource, "resource_name": name, "resource_pattern_type": Pattern.LITERAL, "host": "*"}
     grants = [("User:other", Operation.ALL), *(("User:ANONYMOUS", each) for each in operations)]
     creations = [

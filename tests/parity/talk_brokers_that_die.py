@@ -1,4 +1,4 @@
-"""Brokers that are killed: what clients hear from the others, while nobody leads and when somebody else does."""
+"""Killed brokers: the responses of the others while a partition has no leader, and after a failover."""
 
 from __future__ import annotations
 

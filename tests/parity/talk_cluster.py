@@ -1,4 +1,4 @@
-"""About the cluster: what it is, what it can do, who belongs to it."""
+"""Cluster-level APIs: versions, features, membership, the quorum, quotas and credentials."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Configs of topics, brokers, groups and client metrics: names, defaults, and values that are taken and refused."""
+"""Configs of topics, brokers, groups and client metrics: names, defaults, and accepted and rejected values."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def _try(kind: int, key: str, ask: Ask) -> None:
 
 
 def _validate(key: str, ask: Ask) -> None:
-    """Try values of all brokers and of one without setting them: the clusters are shared."""
+    """Validate cluster-wide and per-broker values without applying them, because the clusters are shared."""
     for name in ("", "1"):
         for value in VALUES:
             ask.about(f"{name} {key}={value!r}")(
@@ -167,5 +167,5 @@ for _key in CLIENT_METRICS_DEFINITIONS:
     enter(f"client_metrics_config_{_key.replace('.', '_')}", partial(_try, CLIENT_METRICS, _key), is_quick=False)
 for _key in sorted(DEFINITIONS.keys() - OWN_NAMES):
     if DEFINITIONS[_key].basis is Basis.ABSENT:
-        continue  # only the default is accepted: a departure
+        continue  # only the default is accepted, which is a listed difference from Kafka
     enter(f"broker_config_{_key.replace('.', '_')}", partial(_validate, _key), is_quick=False)

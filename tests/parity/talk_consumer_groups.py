@@ -17,7 +17,7 @@ SECOND = "AAAAAAAAAAAAAAAAAAAAAg"
 
 @dataclass
 class Consumer:
-    """A member of the consumer protocol, and what it was told last."""
+    """A member of a consumer protocol group, with its latest epoch."""
 
     ask: Ask
     group: str
@@ -27,7 +27,7 @@ class Consumer:
     instance_id: str | None = None
 
     def heartbeat(self, epoch: int = 0, **values: Any) -> Any:
-        """Say everything, as the first heartbeat of an epoch does; `epoch` is added to the current one."""
+        """Send a full heartbeat, as at the start of an epoch. `epoch` is added to the current epoch."""
         said = {
             "group_id": self.group,
             "member_id": self.member_id,
@@ -43,16 +43,16 @@ class Consumer:
         return told
 
     def short_heartbeat(self, epoch: int = 0) -> Any:
-        """Say nothing new."""
+        """Send a heartbeat with no changed fields."""
         return self.heartbeat(epoch, rebalance_timeout=-1, subscribed_topic_names=None, topic_partitions=None)
 
     def leave(self, epoch: int = 0) -> None:
-        """Leave for good."""
+        """Leave the group (member epoch -1)."""
         self.heartbeat(-1 - self.epoch, rebalance_timeout=-1, subscribed_topic_names=None, topic_partitions=None)
         self.epoch = 0
 
     def leave_for_a_while(self, epoch: int = 0) -> None:
-        """What a static member does."""
+        """Leave temporarily, as a static member does (member epoch -2)."""
         self.heartbeat(-2 - self.epoch, rebalance_timeout=-1, subscribed_topic_names=None, topic_partitions=None)
         self.epoch = 0
 
@@ -76,7 +76,7 @@ class Consumer:
         self.ask("DeleteGroups", groups_names=[self.group])
 
     def describe(self) -> None:
-        """Write down how the group is."""
+        """Record the state of the group."""
         self.ask.each_version("ConsumerGroupDescribe", group_ids=[self.group], include_authorized_operations=True)
         self.ask("DescribeGroups", groups=[self.group])
 
@@ -93,9 +93,9 @@ def _joined(consumer: Consumer) -> None:
 
 
 def until_coordinator_knows(ask: Ask, group: str, topic: str) -> None:
-    """Return when the coordinator of a group can assign the topic: it hears of topics later than its broker does.
+    """Wait until the group's coordinator can assign the topic. It sees new topics later than its broker does.
 
-    Another group asks, one that the same partition of `__consumer_offsets` keeps.
+    The probe uses another group on the same partition of `__consumer_offsets`.
     """
     other = kept_beside(ask, group)
     said = {"group_id": other, "member_id": FIRST, "rebalance_timeout": 5_000, "topic_partitions": []}

@@ -16,12 +16,12 @@ SUBSCRIPTION = b"\0\0\0\0\0\0\0\0\0\0"
 
 
 def kept_beside(ask: Ask, group: str) -> str:
-    """Return the name of another group that the same partition of `__consumer_offsets` keeps."""
+    """Return the name of another group on the same partition of `__consumer_offsets`."""
     return next(name for at in count() if _kept_by(name := ask.name(f"asks{at}")) == _kept_by(group))
 
 
 def _kept_by(group: str) -> int:
-    """Return the partition of `__consumer_offsets` by Java's hash of a text."""
+    """Return the group's partition of `__consumer_offsets`, using Java's `String.hashCode`."""
     number = 0
     for letter in group:
         number = (31 * number + ord(letter)) & 0xFFFFFFFF
@@ -30,7 +30,7 @@ def _kept_by(group: str) -> int:
 
 @dataclass
 class Member:
-    """A consumer of the classic protocol, and what it was told last."""
+    """A member of a classic protocol group, with its latest member ID and generation."""
 
     ask: Ask
     group: str
@@ -42,7 +42,7 @@ class Member:
     protocols: list[str] = field(default_factory=lambda: ["range"])
 
     def joining(self, **values: Any) -> dict[str, Any]:
-        """What JoinGroup says."""
+        """Return the arguments of a JoinGroup request."""
         protocols = [{"name": name, "metadata": self.metadata} for name in self.protocols]
         return {
             "group_id": self.group,
@@ -56,7 +56,7 @@ class Member:
         }
 
     def join(self, generation: int = 0) -> None:
-        """Join, with the id that the first answer gives."""
+        """Join, retrying with the member ID from a MEMBER_ID_REQUIRED response."""
         for _ in range(2):
             joined = self.ask.settled("JoinGroup", **self.joining())
             if not joined or joined.error_code is not ErrorCode.MEMBER_ID_REQUIRED:
@@ -66,7 +66,7 @@ class Member:
             self.member_id, self.generation = joined.member_id, joined.generation_id
 
     def identity(self, generation: int = 0) -> dict[str, Any]:
-        """Who asks; `generation` is added to the current one."""
+        """Return the fields that identify the member. `generation` is added to the current generation."""
         return {
             "group_id": self.group,
             "member_id": self.member_id,
@@ -75,7 +75,7 @@ class Member:
         }
 
     def sync(self, generation: int = 0) -> None:
-        """Hand out assignments, as the leader does."""
+        """Send the assignments, as the group leader does."""
         assignments = [{"member_id": self.member_id, "assignment": b"mine"}]
         protocol = {"protocol_type": "consumer", "protocol_name": "range"}
         self.ask("SyncGroup", **self.identity(generation), assignments=assignments, **protocol)
@@ -93,7 +93,7 @@ class Member:
             self.ask("OffsetCommit", version, **who, topics=topics, retention_time=-1)
 
     def fetch(self, generation: int = 0) -> None:
-        """Ask what is committed."""
+        """Fetch the committed offsets."""
         for version in (1, 7, 9, newest("OffsetFetch")):
             self.ask("OffsetFetch", version, **self.fetching(generation))
 
@@ -114,9 +114,9 @@ class Member:
         self.ask("OffsetDelete", group_id=self.group, topics=topics)
 
     def describe(self) -> None:
-        """Write down how the group is.
+        """Record the state of the group.
 
-        Kafka shows a change that it does not write only after the next record in the same partition.
+        Kafka exposes a change that writes no record only after the next write to the same partition.
         """
         Member(self.ask, kept_beside(self.ask, self.group), self.topic).commit_quietly()
         self.ask("DescribeGroups", groups=[self.group])
@@ -143,7 +143,7 @@ def _emptied(member: Member) -> None:
 
 
 def _pending(member: Member) -> None:
-    """A member id was given out, and the member has not come back with it."""
+    """Get a member ID, but do not rejoin with it."""
     member.member_id = member.ask.settled("JoinGroup", **member.joining()).member_id
 
 

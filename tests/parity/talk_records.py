@@ -1,4 +1,4 @@
-"""Records: produced, fetched, looked for and deleted, with good batches and bad ones."""
+"""Produce, Fetch, ListOffsets and DeleteRecords, with valid and invalid batches."""
 
 from __future__ import annotations
 

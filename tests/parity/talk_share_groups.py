@@ -1,4 +1,4 @@
-"""Share groups (KIP-932): members, records that are fetched and acknowledged, and offsets that are changed."""
+"""Share groups (KIP-932): membership, fetching and acknowledging records, and altering offsets."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Sharer:
     session: int = 0
 
     def heartbeat(self, epoch: int = 0, **values: Any) -> Any:
-        """`epoch` is added to the current one."""
+        """Send a heartbeat. `epoch` is added to the current epoch."""
         said = {
             "group_id": self.group,
             "member_id": self.member_id,
@@ -36,7 +36,7 @@ class Sharer:
         return told
 
     def until_assigned(self) -> None:
-        """Return when the member has its partitions."""
+        """Wait until the member has an assignment."""
         said = {"group_id": self.group, "member_id": self.member_id, "subscribed_topic_names": [self.topic]}
         told = self.ask.until(
             lambda reply: reply.assignment and reply.assignment.topic_partitions,
@@ -74,7 +74,7 @@ class Sharer:
         return reply
 
     def until_fetched(self, **values: Any) -> Any:
-        """Fetch until there is something: the partition must be initialised, and the group begins at the start."""
+        """Fetch until records are acquired. The share partition must first be initialized at the earliest offset."""
 
         def some(reply: Any) -> bool:
             self.session += reply.error_code == 0
@@ -98,7 +98,7 @@ class Sharer:
 
 
 def from_the_start(ask: Ask, group: str) -> None:
-    """Let a group begin with the oldest record."""
+    """Make a group start at the earliest offset."""
     configs = [{"name": "share.auto.offset.reset", "config_operation": 0, "value": "earliest"}]
     altered = [{"resource_type": 32, "resource_name": group, "configs": configs}]
     ask("IncrementalAlterConfigs", resources=altered)

@@ -1,4 +1,4 @@
-"""Topics: made, changed, looked at and deleted, with good arguments and bad ones."""
+"""Creating, altering, describing and deleting topics, with valid and invalid arguments."""
 
 from __future__ import annotations
 
@@ -8,12 +8,12 @@ from conversation import Ask, conversation
 
 
 def wanted(name: Any, **values: Any) -> dict[str, Any]:
-    """One topic of CreateTopics."""
+    """Return one topic entry of a CreateTopics request."""
     return {"name": name, "num_partitions": 1, "replication_factor": 1, **values}
 
 
 def placed(*replicas: tuple[int, ...], first: int = 0) -> list[dict[str, Any]]:
-    """Assignments for partitions in turn."""
+    """Return replica assignments for consecutive partitions."""
     return [{"partition_index": at, "broker_ids": ids} for at, ids in enumerate(replicas, start=first)]
 
 

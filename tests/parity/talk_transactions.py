@@ -1,4 +1,4 @@
-"""Transactions: each state × each request × older, current and newer epochs, as old clients ask and as new ones do."""
+"""Transactions: each state × each request × older, current and newer epochs, for old and new clients."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fencepost.base.errors import ErrorCode
 
 @dataclass(frozen=True)
 class Client:
-    """The versions that a client uses: those of transaction version 1 add partitions themselves (KIP-890)."""
+    """A client's API versions. With transaction version 1, the client adds partitions explicitly (KIP-890)."""
 
     name: str
     end: int
@@ -27,7 +27,7 @@ CLIENTS = (Client("old", 4, 11, 4), Client("new", newest("EndTxn"), newest("Prod
 
 @dataclass
 class Producer:
-    """A transactional id, and what it was told last."""
+    """A transactional producer, with its latest producer ID and epoch."""
 
     ask: Ask
     client: Client
@@ -38,18 +38,18 @@ class Producer:
     sequence: int = 0
 
     def begin(self) -> None:
-        """Become the owner of the transactional id."""
+        """Initialize the transactional ID with InitProducerId."""
         made = self.ask.settled("InitProducerId", transactional_id=self.transactional_id, transaction_timeout=60_000)
         self.producer_id, self.epoch, self.sequence = made.producer_id, made.producer_epoch, 0
 
     def identity(
         self, epoch: int = 0, names: tuple[str, str, str] = ("transactional_id", "producer_id", "producer_epoch")
     ):
-        """Return who asks; `epoch` is added to the current one."""
+        """Return the fields that identify the producer. `epoch` is added to the current epoch."""
         return dict(zip(names, (self.transactional_id, self.producer_id, self.epoch + epoch), strict=True))
 
     def add(self, epoch: int = 0, partition: int = 0) -> None:
-        """AddPartitionsToTxn, as producers ask it."""
+        """Send AddPartitionsToTxn in version 3, the newest that producers use."""
         topics = [{"name": self.topic, "partitions": [partition]}]
         names = tuple(f"v3_and_below_{each}" for each in ("transactional_id", "producer_id", "producer_epoch"))
         self.ask.settled("AddPartitionsToTxn", 3, **self.identity(epoch, names), v3_and_below_topics=topics)
@@ -77,17 +77,17 @@ class Producer:
             self.sequence += 1
 
     def end(self, epoch: int = 0, *, committed: bool = True) -> None:
-        """EndTxn; the answer may have another epoch."""
+        """Send EndTxn. The response may bump the epoch."""
         ended = self.ask.settled("EndTxn", self.client.end, **self.identity(epoch), committed=committed)
         if ended and getattr(ended, "producer_epoch", -1) >= 0:
             self.producer_id, self.epoch, self.sequence = ended.producer_id, ended.producer_epoch, 0
 
     def take_over(self, epoch: int = 0) -> None:
-        """InitProducerId by one that says who it is, as after an error."""
+        """Send InitProducerId with the current producer ID and epoch, as a client does after an error."""
         self.ask.settled("InitProducerId", **self.identity(epoch), transaction_timeout=60_000)
 
     def describe(self) -> None:
-        """Wait until no marker is on its way, and write down how the transaction is."""
+        """Wait until the markers are written, and record the state of the transaction."""
         self.ask.until(
             lambda reply: not reply.transaction_states[0].transaction_state.startswith("Prepare"),
             "DescribeTransactions", transactional_ids=[self.transactional_id],

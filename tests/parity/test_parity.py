@@ -35,7 +35,7 @@ _seen: set[int] = set()
 
 
 @pytest.mark.parametrize("held", HELD, ids=[each.name for each in HELD])
-def test_both_answer_alike(held: Conversation, request: pytest.FixtureRequest) -> None:
+def test_kafka_and_fencepost_responses_match(held: Conversation, request: pytest.FixtureRequest) -> None:
     get = request.getfixturevalue
     kafka, fencepost = get("clusters_with_acls") if held.uses_acls else (get("kafka"), get("fencepost"))
     if held.breaks and isinstance(kafka, RunningCluster):
@@ -77,7 +77,7 @@ def _hold(held: Conversation, cluster: Any, own: str) -> Sequence[tuple[Step, An
 def _compare(name: str, theirs: Sequence[tuple[Step, Any]], ours: Sequence[tuple[Step, Any]]) -> Iterator[Difference]:
     missing = (Step("the end", "", None), ABSENT)
     for (step, kafka), (other, fencepost) in zip_longest(theirs, ours, fillvalue=missing):
-        if step.name != other.name or not step.api:  # what was answered led the conversation elsewhere
+        if step.name != other.name or not step.api:  # different responses led to different requests
             yield Difference(name, step.name, step.api, "the next question", step.name, other.name)
             return
         for path, one, another in differences(kafka, fencepost):
@@ -85,7 +85,7 @@ def _compare(name: str, theirs: Sequence[tuple[Step, Any]], ours: Sequence[tuple
 
 
 def _told(found: Sequence[Difference]) -> str:
-    """Return one paragraph for each kind of difference. Those that differ in numbers alone are of one kind."""
+    """Return one paragraph for each kind of difference. Differences that vary only in numbers are one kind."""
     alike: dict[Sequence[str], list[Difference]] = {}
     for each in found:
         kind = tuple(_NUMBER.sub("#", text) for text in (each.api, each.field, str(each.kafka), str(each.fencepost)))

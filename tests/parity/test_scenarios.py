@@ -1,7 +1,7 @@
-"""What scenarios and lessons show is what Apache Kafka does: each that can run there runs in the simulation, too.
+"""Every scenario and lesson that can run on Apache Kafka has the same verdicts there as in the simulator.
 
-A check that comes out otherwise fails, unless the configuration explains it or `scenario_differences.yaml` says why.
-`make parity` runs all of them and writes docs/parity.md; PARITY=NAME runs those whose name has NAME in it.
+A different outcome fails the test, unless the configuration or `scenario_differences.yaml` explains it.
+`make parity` runs all of them and writes docs/parity.md; PARITY=NAME runs those whose name contains NAME.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from fencepost.lab.targets.kafka.distribution import KafkaDistribution
 
 RACKS = ("r1", "r2", "r3")
 CONFIGS = {
-    "default.replication.factor": "1",  # `fencepost up` has a default of its own
+    "default.replication.factor": "1",  # `fencepost up` has a different default
     "group.initial.rebalance.delay.ms": "0",
     "group.min.session.timeout.ms": "500",
     "group.consumer.min.session.timeout.ms": "500",
@@ -27,18 +27,18 @@ CONFIGS = {
     "group.share.min.heartbeat.interval.ms": "100",
     "group.share.min.record.lock.duration.ms": "1000",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": "500",
-    "log.initial.task.delay.ms": "3600000",  # the records are of 2023: retention would take them in the middle
+    "log.initial.task.delay.ms": "3600000",  # the records date from 2023, so retention would delete them mid-test
     "log.retention.check.interval.ms": "3600000",
     "broker.session.timeout.ms": "4000",
     "broker.heartbeat.interval.ms": "500",
     **SMALL_MACHINE,
 }
-"""What both are started with: only what would make conversations wait. What clients are told has its default."""
+"""Configs for both clusters. Only those that would delay conversations are set; the rest keep their defaults."""
 
 
 @dataclass
 class RunningCluster:
-    """A cluster that somebody else started: it can be asked and not broken."""
+    """An externally started cluster. It accepts requests, but its brokers cannot be killed."""
 
     kind: str
     addresses: str
@@ -48,7 +48,7 @@ class RunningCluster:
         return dict(enumerate(self.addresses.split(","), start=1))
 
     def close(self) -> None:
-        """Leave it as it is."""
+        """Leave the cluster running."""
 
 
 class Kafka:
@@ -76,7 +76,7 @@ class Kafka:
         self._cluster.start_node(self._cluster.nodes[broker - 1])
 
     def restore(self) -> None:
-        """Start all brokers that do not run."""
+        """Start all brokers that are down."""
         self._cluster.start()
 
     def close(self) -> None:
@@ -85,7 +85,7 @@ class Kafka:
 
 @dataclass
 class Fencepost:
-    """What a user starts with `fencepost up`."""
+    """A Fencepost cluster, started with `fencepost up`."""
 
     home: Path
     configs: Mapping[str, str]
@@ -112,7 +112,7 @@ class Fencepost:
         self._run("heal", self._faults.pop(broker))
 
     def restore(self) -> None:
-        """Start all brokers that do not run."""
+        """Start all brokers that are down."""
         for broker in [*self._faults]:
             self.start(broker)
 

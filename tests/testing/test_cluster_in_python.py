@@ -1,4 +1,4 @@
-"""`fencepost.Cluster`: real brokers from plain Python and from asyncio, which end with the program, however it ends."""
+"""`fencepost.Cluster`: real brokers from synchronous and asyncio code, which stop however the program exits."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_acknowledged_records_outlive_their_leader(cluster: fencepost.Cluster) -
     assert consume(cluster.bootstrap, "orders", 2) == ["before", "after"]
 
 
-def test_a_fault_ends_with_its_block_also_when_that_fails(cluster: fencepost.Cluster) -> None:
+def test_fault_is_healed_when_its_block_raises(cluster: fencepost.Cluster) -> None:
     with (
         pytest.raises(ZeroDivisionError),
         cluster.fault("slow", "followers(orders-0) -> leader(orders-0)", latency="300ms") as slow,
@@ -78,7 +78,7 @@ def test_a_fault_ends_with_its_block_also_when_that_fails(cluster: fencepost.Clu
     cluster.wait("isr(orders-0).size == 3")
 
 
-def test_the_same_calls_are_awaited_in_an_event_loop(cluster: fencepost.Cluster) -> None:
+def test_aio_calls_are_awaited_without_blocking_the_event_loop(cluster: fencepost.Cluster) -> None:
     async def main() -> int:
         ticks = 0
 
@@ -117,7 +117,7 @@ def test_the_same_calls_are_awaited_in_an_event_loop(cluster: fencepost.Cluster)
         (lambda cluster: cluster.wait("leader(orders-0) == b1", timeout="5"), "'5' is not a duration"),
     ],
 )
-def test_a_mistake_is_told_with_its_remedy(cluster: fencepost.Cluster, call: object, hint: str) -> None:
+def test_invalid_call_raises_error_with_remedy(cluster: fencepost.Cluster, call: object, hint: str) -> None:
     with pytest.raises(fencepost.LabError, match=hint):
         call(cluster)  # type: ignore[operator]
     assert cluster.faults() == ()
@@ -131,15 +131,15 @@ def test_a_topic_can_be_created_right_after_a_full_outage(cluster: fencepost.Clu
     cluster.wait("isr(orders-0).size == 3")
 
 
-def test_what_does_not_come_true_says_how_things_stand(cluster: fencepost.Cluster) -> None:
+def test_wait_timeout_reports_cluster_state(cluster: fencepost.Cluster) -> None:
     cluster.wait("leader(orders-0) != none")
     with pytest.raises(TimeoutError, match=r"not true that isr\(orders-0\)\.size == 1:\n(.*\n)*  orders-0: leader b"):
         cluster.wait("isr(orders-0).size == 1", timeout="100ms")
 
 
 @pytest.mark.parametrize("ending", ["os.kill(os.getpid(), 9)", "os._exit(0)", "sys.exit()"])
-def test_nothing_outlives_the_program(home: Path, tmp_path: Path, ending: str) -> None:
-    """Also where the program's own modules have names that Fencepost's libraries use."""
+def test_nodes_and_data_are_removed_when_program_exits(home: Path, tmp_path: Path, ending: str) -> None:
+    """This also holds if the program has modules that shadow those of Fencepost's dependencies."""
     (tmp_path / "cluster.py").write_text("raise SystemExit('the wrong module')")
     (tmp_path / "typing_extensions.py").write_text("raise SystemExit('the wrong module')")
     program = f"""
@@ -161,7 +161,7 @@ print(*[node["pid"] for node in fencepost.testing.cluster.ask(cluster.name, "ps"
         time.sleep(0.05)
 
 
-def test_a_detached_cluster_ends_when_it_was_told_to(home: Path) -> None:
+def test_detached_cluster_stops_after_duration_or_when_watched_process_exits(home: Path) -> None:
     up = [sys.executable, "-m", "fencepost", "up", "-d", "-n", "1", "-c", "1", "--port", "0", "--rm"]
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}
     with subprocess.Popen(["sleep", "60"]) as sleeper:
@@ -177,7 +177,7 @@ def test_a_detached_cluster_ends_when_it_was_told_to(home: Path) -> None:
     assert refused.returncode == 2 and b"There is no process 4194304." in refused.stderr
 
 
-def test_an_application_connects_as_in_production(home: Path) -> None:
+def test_client_properties_connect_over_sasl_ssl_unless_certificate_is_expired(home: Path) -> None:
     with fencepost.Cluster(1, topics={"orders": 1}, controllers=1, security="both") as cluster:
         given = cluster.aio.client_properties["librdkafka"]
         assert given["security.protocol"] == "SASL_SSL" and {*cluster.client_properties} == {

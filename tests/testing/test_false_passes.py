@@ -1,4 +1,4 @@
-"""Simulated tests that look fine to their author, and must not pass."""
+"""Simulated tests that look correct but must not pass."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ async def ends_before_its_fault(sim: Sim) -> None:
         (ends_before_its_fault, Inconclusive, "had not finished"),
     ],
 )
-def test_it_fails(test, error, text) -> None:
+def test_misleading_test_does_not_pass(test, error, text) -> None:
     with pytest.raises(error, match=text.replace(" ", r"\s+")):
         once(test)()
 

@@ -1,6 +1,6 @@
 """Installs Fencepost in an empty environment, and uses it outside the checkout.
 
-A git URL gets the newest dependencies, and a wheel the oldest that are allowed.
+The install from a git URL uses the newest dependencies, and the one from a wheel the oldest allowed.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def oldest_allowed() -> list[str]:
 
 
 @pytest.mark.parametrize("kind", ["git", "oldest"])
-def test_a_new_user_s_first_ten_minutes(tmp_path: Path, kind: str) -> None:
+def test_fresh_install_runs_plugin_scenario_lesson_and_ui(tmp_path: Path, kind: str) -> None:
     run(tmp_path, sys.executable, "-m", "venv", "venv")
     bin_ = tmp_path / "venv" / "bin"
     pip = [str(bin_ / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]

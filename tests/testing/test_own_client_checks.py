@@ -1,4 +1,4 @@
-"""`check(...)` judges a test's own clients from what the brokers saw, without any bookkeeping in the test."""
+"""`check(...)` evaluates a test's own clients from the brokers' trace, without any bookkeeping in the test."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ async def lose_the_leader(cluster, topic: str, acks: int | str) -> None:
 
 
 @ACKS
-def test_aiokafka_in_the_simulation(acks: int | str, tmp_path: Path) -> None:
+def test_simulated_leader_crash_loses_record_unless_acks_all(acks: int | str, tmp_path: Path) -> None:
     @simulated(seeds=1)
     async def test(sim: Sim) -> None:
         sim.report(tmp_path / "report.html")

@@ -1,4 +1,4 @@
-"""The pytest plugin as a user's test-suite meets it: each test here runs pytest on a small one."""
+"""The pytest plugin, tested by running pytest on small test suites."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def run_pytest(directory: Path, *arguments: str) -> subprocess.CompletedProcess[
 
 @pytest.mark.live
 @pytest.mark.parametrize("workers", [[], ["-p", "xdist", "-n", "2"]], ids=["alone", "xdist"])
-def test_a_suite_shares_a_cluster_and_a_failure_tells_what_happened_in_it(tmp_path: Path, workers: list[str]) -> None:
+def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: Path, workers: list[str]) -> None:
     (tmp_path / "test_application.py").write_text(SUITE)
     run = run_pytest(tmp_path, *workers)
     assert "2 failed, 3 passed" in run.stdout, run.stdout + run.stderr
@@ -80,7 +80,7 @@ def test_a_suite_shares_a_cluster_and_a_failure_tells_what_happened_in_it(tmp_pa
     assert not list((tmp_path / "home").iterdir()), "a cluster was left behind"
 
 
-def test_who_does_not_use_it_loads_nothing_of_it(tmp_path: Path) -> None:
+def test_unused_plugin_imports_no_heavy_modules(tmp_path: Path) -> None:
     text = """
 import sys
 

@@ -25,12 +25,12 @@ def fencepost_settings():  # held followers must stay in the ISR, however slow t
 
 
 @pytest.mark.live
-def test_the_program_with_real_brokers() -> None:
+def test_example_with_real_brokers_runs() -> None:
     exec(REAL, {})
 
 
 @pytest.mark.parametrize("example", VIRTUAL, ids=["outage", "client"])
-def test_the_program_in_virtual_time(example: str) -> None:
+def test_simulated_example_passes(example: str) -> None:
     names: dict[str, object] = {"__name__": "page"}
     exec(example.replace("seeds=20", "seeds=1"), names)
     (test,) = (value for name, value in names.items() if name.startswith("test_"))

@@ -36,7 +36,7 @@ CONDITION = "b1 in $split.small"
 
 
 @simulated(seeds=1, profile="fast")
-async def test_simulator(sim):
+async def test_selectors_resolve_in_simulator(sim):
     for verb, targets, name in BINDING_FAULTS:
         await sim.heal((await sim.fault(verb, targets, as_=name, optional=True)).id)
     for selector, expected in SELECTORS.items():
@@ -84,7 +84,7 @@ def by_command(ready, verb, targets, name):
 
 @pytest.mark.live
 @pytest.mark.parametrize("inject", [in_python, over_http, pytest.param(by_command, marks=pytest.mark.thorough)])
-def test_running_cluster(ready, inject):
+def test_selectors_resolve_on_running_cluster(ready, inject):
     cluster, prefix = fencepost.Cluster(name="default"), inject.__name__
 
     def run(verb, targets, name=""):

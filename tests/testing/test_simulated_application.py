@@ -1,4 +1,4 @@
-"""`@fencepost.simulated`: one's own aiokafka code in virtual time, with seeds that repeat in every interpreter."""
+"""`@fencepost.simulated` runs an application's aiokafka code in virtual time, reproducibly in every interpreter."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def run_suite(directory: Path, hash_seed: str, *arguments: str) -> str:
     return run.stdout + run.stderr
 
 
-def test_a_seed_repeats_in_pytest_whatever_the_hashes_are_and_with_the_suites_own_fixtures(tmp_path: Path) -> None:
+def test_seed_is_reproducible_in_pytest_across_hash_seeds_and_with_fixtures(tmp_path: Path) -> None:
     (tmp_path / "test_application.py").write_text(APPLICATION)
     told = [
         run_suite(tmp_path, "0"),
@@ -92,7 +92,7 @@ print(run_story(read_document(text), story, seed=3).result.trace_hash)
 """
 
 
-def test_a_seed_repeats_in_a_program_whatever_the_hashes_are(tmp_path: Path) -> None:
+def test_seed_is_reproducible_in_script_across_hash_seeds(tmp_path: Path) -> None:
     (tmp_path / "program.py").write_text(PROGRAM)
     hashes = []
     for hash_seed in ("0", "1"):
@@ -137,7 +137,7 @@ async def uses_librdkafka(sim: Sim) -> None:
         (uses_librdkafka, "confluent_kafka's Producer: it would leave"),
     ],
 )
-def test_what_cannot_be_simulated_is_refused(test: object, reason: str) -> None:
+def test_call_that_cannot_be_simulated_raises_sim_escape(test: object, reason: str) -> None:
     __import__("confluent_kafka")
     with pytest.raises(SimEscape, match=reason):
         test()  # type: ignore[operator]
@@ -150,12 +150,12 @@ async def waits_for_ever(sim: Sim) -> None:
     await asyncio.Event().wait()
 
 
-def test_a_test_that_hangs_ends_with_where_it_waits() -> None:
+def test_hanging_test_times_out_with_its_await_stack() -> None:
     with pytest.raises(TimeoutError, match=r"(?s)did not end in 10s of virtual time.*waits_for_ever > .*Event\.wait"):
         waits_for_ever()
 
 
-def test_a_test_that_is_no_coroutine_is_refused() -> None:
+def test_synchronous_test_function_is_rejected() -> None:
     with pytest.raises(TypeError, match="is for `async def plain"):
 
         @simulated()

@@ -1,4 +1,4 @@
-"""A simulated test sees virtual time by every route, and the rest of its process does not."""
+"""Every clock is virtual inside a simulated test, and real in the rest of the process."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_other_threads_keep_the_real_functions() -> None:
     thread.join()
 
 
-def test_it_can_be_called_from_a_running_loop() -> None:
+def test_simulated_test_can_be_called_from_running_event_loop() -> None:
     @once
     async def test(sim: Sim) -> None:
         await asyncio.sleep(1)
@@ -103,7 +103,7 @@ async def test_anyio_runs_plain_functions(sim: Sim) -> None:
 
 
 @once
-async def test_a_dictionary_from_before_the_run_still_finds_partitions(sim: Sim) -> None:
+async def test_topic_partition_created_before_run_still_works_as_dict_key(sim: Sim) -> None:
     async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap) as consumer:
         assert [NAMES[partition] for partition in consumer.assignment()] == ["first"]
         assert consumer.assignment() == {("orders", 0)}

@@ -1,4 +1,4 @@
-"""Everything that must fail a simulated test does, and the report starts with the seed and the faults."""
+"""Crashes and escapes fail a simulated test, and its report starts with the seed and the faults."""
 
 from __future__ import annotations
 
@@ -153,7 +153,7 @@ def test_the_report_starts_with_the_seed_and_the_faults(ending, kind) -> None:
     @simulated(brokers=1, topics={"orders": 1}, seeds=1)
     async def test(sim: Sim) -> None:
         await sim.restart("b1")
-        await asyncio.sleep(15)  # it waits for its previous session to expire
+        await asyncio.sleep(15)  # b1 waits for its previous session to expire
         async with AIOKafkaConsumer("orders", bootstrap_servers=sim.bootstrap, group_id="g"):
             ending(sim)
 

@@ -23,7 +23,7 @@ VARIABLES = {
     "NO_COLOR": "Disables colored output",
     "XDG_CACHE_HOME": "The cache for compiled code and Kafka's jars. Default: `~/.cache`",
 }
-"""Variables that do not stand for an option."""
+"""Environment variables that do not correspond to an option."""
 
 
 def escaped(text):

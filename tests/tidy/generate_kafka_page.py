@@ -1,4 +1,4 @@
-"""Writes docs/kafka.md from the registry of APIs, the list of departures and the table of configs."""
+"""Writes docs/kafka.md from the API registry, the list of differences from Kafka, and the config table."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def _by_reason(basis: Basis) -> str:
 
 
 def _limits() -> list[tuple[str, ...]]:
-    """Return what clients may meet, with the words that stand below each limit in its file."""
+    """Return the limits that clients can reach, each with its docstring from the `limits` module."""
     lines = ast.parse(Path(limits.__file__).read_text()).body
     meanings = {
         line.targets[0].id: text.value.value

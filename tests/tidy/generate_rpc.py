@@ -1,4 +1,4 @@
-"""Generate `cluster/fencepost/rpc` from `proto/`, or check that what is committed is what would be generated.
+"""Generate `cluster/fencepost/rpc` from `proto/`, or check that the committed code is up to date.
 
 Generated code is committed so that an installation needs no compiler.
 """
@@ -32,9 +32,9 @@ def generate(target: Path) -> None:
 
 
 def without_version_checks(text: str) -> str:
-    """Return generated code that runs with every protobuf and gRPC that pyproject.toml allows, not the newest alone.
+    """Remove the version checks, so that the code runs with every protobuf and gRPC that pyproject.toml allows.
 
-    The generators refuse all that are older than themselves. The tests run with the oldest that are allowed.
+    Generated code rejects any runtime older than its generator. The tests run with the oldest allowed versions.
     """
     text = re.sub(r"^from google\.protobuf import runtime_version as _runtime_version\n", "", text, flags=re.MULTILINE)
     text = re.sub(r"^_runtime_version\.Validate\w+\(\n.*?^\)\n", "", text, flags=re.MULTILINE | re.DOTALL)

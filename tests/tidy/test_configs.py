@@ -1,4 +1,4 @@
-"""Every config that claims an effect has one: a name that nothing reads would make people believe in a setting."""
+"""Every config that is documented as effective is read by the code, so that no setting is silently ignored."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ DEFINITIONS_OF_ALL = {
 }
 
 NAMED_IN_PARTS = {"follower.replication.throttled.replicas", "leader.replication.throttled.replicas"}
-"""Code makes these names of the role and the rest."""
+"""The code builds these names from the replica's role and a common suffix."""
 
 
 def unread(names: Iterable[str]) -> set[str]:
-    """Return the names that no code but the tables' own has as a string."""
+    """Return the names that appear as string literals only in the config tables."""
     texts = [path.read_text() for path in sorted((ROOT / "cluster" / "fencepost").rglob("*.py")) if path not in TABLES]
     return {name for name in names if not any(f'"{name}"' in text for text in texts)}
 
 
-def test_every_config_that_claims_an_effect_is_read_somewhere() -> None:
+def test_every_effective_config_is_read_by_the_code() -> None:
     effective = [each for each in DEFINITIONS_OF_ALL.values() if each.basis is Basis.EFFECTIVE]
     in_other_units = {other for each in effective for other, _ in each.otherwise}
     of_groups = {each.name for each in effective if each.group_name is not None}
@@ -36,11 +36,11 @@ def test_every_config_that_claims_an_effect_is_read_somewhere() -> None:
     assert unread(each.name for each in effective if each.name not in others) == set()
 
 
-def test_a_config_that_nobody_reads_is_seen() -> None:
+def test_unread_config_is_detected() -> None:
     assert unread(["min.insync.replicas", "no.such.config"]) == {"no.such.config"}
 
 
-def test_every_config_of_a_broker_that_kafka_tells_is_in_the_table_and_says_what_it_does() -> None:
+def test_config_table_has_all_kafka_broker_configs_with_documentation() -> None:
     told = [name for name, each in DEFINITIONS.items() if not each.is_hidden and name not in OWN_NAMES]
     assert len(told) == 320
     assert [each.name for each in DEFINITIONS_OF_ALL.values() if not each.documentation] == []

@@ -1,7 +1,7 @@
-"""No module imports, over however many others, itself: not at run time, and not for the type checker either.
+"""The package has no import cycles, either at run time or for the type checker.
 
-Two files that name each other are one file with a noun missing: what one of them asks of the other, or an identity in
-place of an object. An import under TYPE_CHECKING hides such a circle from the interpreter, not from the reader.
+A cycle between two modules usually means that an interface is missing, or that an ID should be passed instead of an
+object. An import under TYPE_CHECKING hides the cycle from the interpreter, but not from the reader.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ def module_name(path: Path) -> str:
 
 
 def imported_modules(text: str, known: Mapping[str, object]) -> list[str]:
-    """Return the modules among `known` that a source imports anywhere, in functions and under conditions too."""
+    """Return the modules in `known` that `text` imports, including function-level and conditional imports."""
     found: list[str] = []
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, ast.Import):
             found += [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom) and node.module is not None:
             submodules = [f"{node.module}.{alias.name}" for alias in node.names]
-            # `from room import file` names the file; `from room import Face` names the room.
+            # `from package import module` refers to the module; `from package import Class` to the package.
             found += [name if name in known else node.module for name in submodules]
     return sorted({name for name in found if name in known})
 
 
 def first_circle(sources: Mapping[str, str]) -> list[str] | None:
-    """Return modules each of which imports the one before, the last being the first; None when there is no circle."""
+    """Return an import cycle, or None. Each module imports the previous one, and the last equals the first."""
     try:
         TopologicalSorter({name: imported_modules(text, sources) for name, text in sources.items()}).prepare()
     except CycleError as error:
@@ -44,7 +44,7 @@ def first_circle(sources: Mapping[str, str]) -> list[str] | None:
     return None
 
 
-def test_no_module_imports_itself_over_others() -> None:
+def test_package_has_no_import_cycles() -> None:
     paths = sorted((ROOT / "cluster" / "fencepost").rglob("*.py"))
     circle = first_circle({module_name(path): path.read_text() for path in paths})
     assert circle is None, "each imports the one before: " + " <- ".join(circle or [])
@@ -60,7 +60,7 @@ def test_no_module_imports_itself_over_others() -> None:
         "def late():\n    from room.host import Host",
     ],
 )
-def test_a_circle_is_seen_however_it_is_written(importing: str) -> None:
+def test_cycle_is_detected_for_every_form_of_import(importing: str) -> None:
     modules = {"room": "", "room.guest": importing, "room.host": "from room.guest import Guest"}
     assert first_circle(modules) is not None
     assert first_circle({**modules, "room.host": "from elsewhere import Guest"}) is None

@@ -1,4 +1,4 @@
-"""What the README and docs/ say of the code, held against the code."""
+"""The README and docs/ are consistent with the code."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ README = (ROOT / "README.md").read_text()
 LANGUAGE = (ROOT / "docs" / "scenarios.md").read_text()
 
 
-def test_the_page_about_kafka_says_what_the_code_says() -> None:
+def test_kafka_page_is_up_to_date() -> None:
     assert PAGE.read_text() == page(), "docs/kafka.md is out of date: python tests/tidy/generate_kafka_page.py"
 
 
@@ -40,7 +40,7 @@ def test_the_manual_lists_every_invariant_and_every_client_key() -> None:
     assert [key for key in keys if f"`{key}" not in LANGUAGE] == []
 
 
-def test_every_link_leads_to_a_file() -> None:
+def test_every_relative_link_resolves_to_a_file() -> None:
     pages = [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]
     links = [(page, link) for page in pages for link in re.findall(r"\]\(([^)#:]+)\)", page.read_text())]
     assert len(links) > len(pages)

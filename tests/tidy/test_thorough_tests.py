@@ -13,7 +13,7 @@ ENTRIES = yaml.safe_load((ROOT / "tests" / "thorough.yaml").read_text())
 
 
 @pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: entry["tests"])
-def test_an_entry_is_about_tests_that_exist(entry: dict[str, str]) -> None:
+def test_entry_refers_to_existing_tests(entry: dict[str, str]) -> None:
     path, _, test = entry["tests"].partition("::")
     files = list(ROOT.glob(f"{path}*"))
     assert files, path

@@ -1,4 +1,4 @@
-"""The rules that keep the code readable and its runs repeatable, as tests."""
+"""Coding rules that keep the source readable and simulation runs deterministic."""
 
 from __future__ import annotations
 
@@ -28,17 +28,17 @@ CORE = (
 
 
 def sources() -> list[Path]:
-    """Every Python file that a person wrote."""
+    """Return every Python file that is not generated."""
     found = [*(ROOT / "cluster" / "fencepost").rglob("*.py"), *(ROOT / "tests").rglob("*.py")]
     return sorted(path for path in found if "rpc" not in path.relative_to(ROOT).parts)
 
 
-def test_a_file_opens_with_what_lives_in_it() -> None:
+def test_every_module_has_a_docstring() -> None:
     texts = {path: path.read_text() for path in sources()}
     assert [path for path, text in texts.items() if text and not ast.get_docstring(ast.parse(text))] == []
 
 
-def test_a_file_has_a_noun_of_the_domain_for_a_name() -> None:
+def test_no_module_or_package_has_a_generic_name() -> None:
     parts = {path: path.with_suffix("").relative_to(ROOT).parts for path in sources()}
     assert [path for path, names in parts.items() if BANNED_NAMES & {*names}] == []
 
@@ -52,7 +52,7 @@ def test_the_core_is_plain_synchronous_code(room: str) -> None:
 
 
 def test_nothing_iterates_over_a_set() -> None:
-    """The order of a set depends on the process: it would make two runs of one seed differ."""
+    """Set order varies between processes, so two runs with the same seed would differ."""
     for path in sources():
         for node in ast.walk(ast.parse(path.read_text())):
             if isinstance(node, ast.For | ast.comprehension):
@@ -73,7 +73,7 @@ def test_packages_import_downwards_only() -> None:
 
 
 def test_no_two_test_files_have_the_same_name() -> None:
-    """Pytest imports them by their bare names, and takes the second for the first."""
+    """pytest imports test files by base name, so two files with the same name collide."""
     names = Counter(path.name for path in (ROOT / "tests").rglob("*.py"))
     own = ("conftest.py", "__main__.py", "__init__.py")
     assert [name for name, count in names.items() if count > 1 and name not in own] == []

@@ -1,4 +1,4 @@
-"""The course as files: what a teacher's own exercise becomes, the notes, and mistakes."""
+"""`fencepost export`: custom exercises, teacher's notes, and invalid arguments."""
 
 from __future__ import annotations
 
@@ -28,13 +28,13 @@ lesson:
 
 
 def export(*arguments: object) -> tuple[int, str]:
-    """Run `fencepost export`; return its exit code and what it said."""
+    """Run `fencepost export` and return its exit code and stderr."""
     command = [sys.executable, "-m", "fencepost", "export", *map(str, arguments)]
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120)
     return done.returncode, done.stderr
 
 
-def test_an_exercise_of_ones_own_comes_with_its_file_and_notes(tmp_path: Path) -> None:
+def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text(EXERCISE)
     site = tmp_path / "site"
     assert export(site, tmp_path / "own.yaml", "--only", "none", "--jobs", 1) == (0, "recorded own\n")
@@ -52,7 +52,7 @@ def test_an_exercise_of_ones_own_comes_with_its_file_and_notes(tmp_path: Path) -
         assert said in notes
 
 
-def test_mistakes_are_told_before_anything_runs(tmp_path: Path) -> None:
+def test_invalid_arguments_are_rejected_before_export(tmp_path: Path) -> None:
     site, bad, twin = tmp_path / "site", tmp_path / "bad.yaml", tmp_path / "leader-crash.yaml"
     bad.write_text("lab: v1\nduratoin: 2s\n")
     twin.write_text(known_scenario("leader-crash").path.read_text())

@@ -85,7 +85,7 @@ def test_a_fault_is_added_listed_and_healed(api, client, environment) -> None:
     api("POST", "wait", {"condition": "isr-full"})
 
 
-def test_what_does_not_pass_is_not_a_200(api, client) -> None:
+def test_unmet_wait_or_check_returns_409(api, client) -> None:
     api("POST", "mark")
     assert api("POST", "wait", {"condition": "isr(orders-0).size == 9", "timeout": "1ms"}, 409)["now"]
     assert api("POST", "checks", {"checks": ["no-lost-acks"]}, 409)["verdict"] == "inconclusive"
@@ -119,12 +119,12 @@ def test_an_invalid_request_is_rejected(api, path: str, body: object, cause: str
     assert api("GET", "faults") == []
 
 
-def test_the_curl_example(environment) -> None:
+def test_curl_example_passes(environment) -> None:
     assert '"verdict":"as-expected"' in run(environment, "bash", "-ec", EXAMPLES["bash"])
 
 
 @pytest.mark.java
-def test_the_junit_example(environment, tmp_path: Path) -> None:
+def test_junit_example_passes(environment, tmp_path: Path) -> None:
     artifacts = ("org.junit.platform:junit-platform-console-standalone:1.11.4", "kafka-clients")
     *java, jars = java_command("kafka-junit", artifacts, "4.2.0")
     (tmp_path / "OrdersTest.java").write_text(EXAMPLES["java"])
@@ -133,7 +133,7 @@ def test_the_junit_example(environment, tmp_path: Path) -> None:
     assert "1 tests successful" in run(environment, *java, f"{jars}{os.pathsep}{tmp_path}", *launcher)
 
 
-def test_the_node_example(environment, tmp_path: Path) -> None:
+def test_node_example_passes(environment, tmp_path: Path) -> None:
     (tmp_path / "orders.test.mjs").write_text(EXAMPLES["js"])
     run(environment, "npm", "install", "--prefix", str(tmp_path), "--prefer-offline", "--no-audit", "kafkajs@2.2.4")
     assert "pass 1" in run(environment, "node", "--test", "orders.test.mjs", cwd=tmp_path)

@@ -84,14 +84,14 @@ steps:
 """
 VARIANT = "variants: {wait-for-all: {patch: {clients: {p1: {acks: all}}}, verdicts: {durable: holds}}}\n"
 TIMEOUT_MS = 180_000
-"""A machine that is busy with other tests takes long to start a browser and a run."""
+"""Generous, because starting a browser and a run is slow while other tests are running."""
 
 expect.set_options(timeout=TIMEOUT_MS)
 
 
 @contextmanager
 def served(here: Path, *arguments: str) -> Iterator[str]:
-    """The address that `fencepost ui` prints. Ctrl-C ends the server, also while a page watches."""
+    """Run `fencepost ui` and yield its URL. Ctrl-C must stop the server even while a page is connected."""
     command = [sys.executable, "-m", "fencepost", "ui", *arguments]
     with subprocess.Popen(command, cwd=here, stdout=subprocess.PIPE, text=True) as server:
         assert server.stdout is not None
@@ -104,7 +104,7 @@ def served(here: Path, *arguments: str) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """The page, opened on a run that loses records."""
+    """The URL of the UI, opened on a run that loses records."""
     here = tmp_path_factory.mktemp("page")
     (here / "loses.yaml").write_text(LOSES)
     with served(here, "loses.yaml", "--seed", "1") as printed:
@@ -131,7 +131,7 @@ def page(browser: Browser) -> Iterator[Page]:
 
 
 def visit(page: Page, url: str) -> None:
-    """Open a run and wait until all of it is drawn."""
+    """Open a run and wait until it is fully rendered."""
     page.goto("about:blank")
     page.goto(url)
     expect(page.locator("#status")).to_have_text(re.compile(r"seed \d+$"))
@@ -164,7 +164,7 @@ def download(page: Page, button: str, path: Path) -> Path:
     return path
 
 
-def test_a_learner_finds_the_lost_record_and_makes_it_survive(page: Page, address: str, tmp_path: Path) -> None:
+def test_lost_record_can_be_inspected_and_fixed_with_acks_all(page: Page, address: str, tmp_path: Path) -> None:
     visit(page, address)
     headline = page.locator("#headline")
     page.keyboard.press("Home")
@@ -204,7 +204,7 @@ def test_a_learner_finds_the_lost_record_and_makes_it_survive(page: Page, addres
     expect(page.locator(".checks")).to_contain_text("✓ durable")
 
 
-def test_every_step_back_undoes_a_step_forth(page: Page, address: str) -> None:
+def test_seeking_backward_and_forward_gives_same_state(page: Page, address: str) -> None:
     visit(page, address)
     forwards, backwards = page.evaluate("""async () => {
           const { partitionOf } = await import("/static/model/state.js"), { player } = session;
@@ -216,7 +216,7 @@ def test_every_step_back_undoes_a_step_forth(page: Page, address: str) -> None:
     assert len(set(forwards)) > 50
 
 
-def test_a_link_opens_the_moment(page: Page, address: str) -> None:
+def test_url_restores_playback_position(page: Page, address: str) -> None:
     visit(page, address)
     page.locator("#timeline .sign.cut").first.click()
     show(page, "Cluster")
@@ -227,7 +227,7 @@ def test_a_link_opens_the_moment(page: Page, address: str) -> None:
     expect(page.locator("#step")).to_contain_text("truncates")
 
 
-def test_the_axis_shows_a_small_loss_in_a_long_log_and_keys_hash_as_in_kafka(page: Page, address: str) -> None:
+def test_offset_axis_shows_small_loss_in_long_log_and_murmur2_matches_kafka(page: Page, address: str) -> None:
     visit(page, address)
     windows = "async (points) => (await import('/static/draw/offset-axis.js')).offsetWindows(points, 30)"
     shown = [
@@ -242,7 +242,7 @@ def test_the_axis_shows_a_small_loss_in_a_long_log_and_keys_hash_as_in_kafka(pag
 
 
 @pytest.mark.parametrize(("width", "scheme"), [(1280, "dark"), (800, "dark"), (400, "light")])
-def test_nothing_hangs_over_the_edge(
+def test_no_view_overflows_the_viewport(
     page: Page, address: str, tmp_path_factory: pytest.TempPathFactory, width: int, scheme: Any
 ) -> None:
     page.set_viewport_size({"width": width, "height": 900})
@@ -297,9 +297,7 @@ def take_lesson(page: Page) -> None:
     assert "#" not in page.url, "the next lesson must not open at this one's time"
 
 
-def test_a_lesson_asks_first_then_says_who_was_right_and_changes_one_thing(
-    page: Page, address: str, tmp_path: Path
-) -> None:
+def test_lesson_shows_prediction_then_result_then_variant(page: Page, address: str, tmp_path: Path) -> None:
     page.goto(own_scenario(address, tmp_path / "own.yaml", LOSES + LESSON + VARIANT) + "&predict=1")
     take_lesson(page)
     page.go_back()
@@ -324,7 +322,7 @@ def test_an_exercise_is_shown_without_its_solution(page: Page, address: str, tmp
         expect(page.locator("#grade")).to_contain_text(grade)
 
 
-def test_a_message_is_clicked_and_lost_in_a_second_future(page: Page, address: str, tmp_path: Path) -> None:
+def test_dropping_a_clicked_message_creates_a_what_if_run(page: Page, address: str, tmp_path: Path) -> None:
     visit(page, address)
     page.evaluate("""() => {
           const { delivered, zero } = session.player;
@@ -341,7 +339,7 @@ def test_a_message_is_clicked_and_lost_in_a_second_future(page: Page, address: s
     assert [step.verb for step in make_plan(read_document(text)).steps] == ["slow", "kill", "drop", "kill"]
 
 
-def test_every_word_is_explained_once_and_leads_to_a_lesson(page: Page, address: str) -> None:
+def test_glossary_terms_are_unique_and_link_to_lessons(page: Page, address: str) -> None:
     visit(page, address)
     terms = page.evaluate(
         "async () => (await import('/static/course/glossary.js')).GLOSSARY.map(t => [t.name, t.lesson])"
@@ -357,7 +355,7 @@ def test_every_word_is_explained_once_and_leads_to_a_lesson(page: Page, address:
     expect(page.locator("#term")).to_contain_text("lost record")
 
 
-def test_what_clients_call_things_stays_text(page: Page, tmp_path: Path) -> None:
+def test_markup_in_client_supplied_names_stays_text(page: Page, tmp_path: Path) -> None:
     odd = "<img src=x onerror=\"document.title='taken'\">'</script>\u2028&amp;"
     events = [
         NodeStarted(1, ("broker",)),
@@ -397,7 +395,7 @@ def test_a_report_plays_its_run_without_a_server(page: Page, tmp_path: Path) -> 
     expect(page.locator("iframe")).to_have_count(0)
 
 
-def test_the_course_is_read_from_a_folder(page: Page, tmp_path: Path) -> None:
+def test_exported_course_works_without_a_server(page: Page, tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text(LOSES + LESSON + VARIANT)
     command = [sys.executable, "-m", "fencepost", "export", "course", "own.yaml", "--only", "none"]
     subprocess.run(command, cwd=tmp_path, check=True, capture_output=True, timeout=120)
@@ -410,7 +408,7 @@ def test_the_course_is_read_from_a_folder(page: Page, tmp_path: Path) -> None:
 
 @contextmanager
 def started_by_hand() -> Iterator[None]:
-    """A cluster as `fencepost up` starts it: it traces nothing until a page looks."""
+    """Start a cluster with `fencepost up`, which does not trace until a page connects."""
     up = ["up", "-d", "--port", "0", "--profile", "fast", "--topic", "orders:1:3", "--rm", "--name", "by-hand"]
     subprocess.run([sys.executable, "-m", "fencepost", *up], check=True)
     try:
@@ -420,7 +418,7 @@ def started_by_hand() -> Iterator[None]:
 
 
 @pytest.mark.parametrize("cluster", [lambda: fencepost.Cluster(topics={"orders": 1}), started_by_hand])
-def test_a_running_cluster_is_broken_and_healed_by_a_click(
+def test_running_cluster_can_be_broken_and_healed_from_the_page(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cluster: Callable[[], Any]
 ) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
@@ -446,7 +444,7 @@ def test_a_running_cluster_is_broken_and_healed_by_a_click(
 
 
 @pytest.mark.thorough
-def test_a_developer_sees_their_own_clients_records_and_lag(
+def test_live_view_shows_external_clients_records_and_lag(
     page: Page, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))

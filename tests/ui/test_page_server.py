@@ -1,4 +1,4 @@
-"""What the page is told, and who may ask: runs as steps, the same past for another future, and guarded orders."""
+"""The web UI's server: streaming runs as steps, what-if runs, and access control."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def steps_of(messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [step for message in messages for step in message.get("steps", ())]
 
 
-def test_a_what_if_has_the_same_past_and_another_future(client: TestClient, scenario: Path) -> None:
+def test_what_if_run_matches_original_until_the_added_step(client: TestClient, scenario: Path) -> None:
     first = watched(client, scenario=str(scenario), seed="3")
     other = watched(client, scenario=str(scenario), seed="3", then="{at: 2.5s, pause: b1}")
     assert first[-1]["end"]["verdict"] == other[-1]["end"]["verdict"] == "as-expected"
@@ -66,7 +66,7 @@ def test_a_what_if_has_the_same_past_and_another_future(client: TestClient, scen
     assert "b1 is paused" in two[parted]["text"]
 
 
-def test_a_kept_run_is_told_as_it_was_when_it_ran(client: TestClient, scenario: Path, tmp_path: Path) -> None:
+def test_saved_run_streams_same_changes_as_original(client: TestClient, scenario: Path, tmp_path: Path) -> None:
     plan = make_plan(read_document(scenario.read_text()))
     kept = RunFolder(tmp_path / "run", has_variants=False)
     kept.add(plan, run_in_simulation(plan, 3, ""))
@@ -75,7 +75,7 @@ def test_a_kept_run_is_told_as_it_was_when_it_ran(client: TestClient, scenario: 
     assert changes[0] == changes[1]
 
 
-def test_a_connection_that_broke_goes_on_where_it_was(client: TestClient, scenario: Path) -> None:
+def test_stream_resumes_after_last_event_id(client: TestClient, scenario: Path) -> None:
     whole = watched(client, scenario=str(scenario), seed="3")
     headers = {"Last-Event-ID": "1", "X-Fencepost-Token": TOKEN}
     rest = client.get("/api/watch", params={"scenario": str(scenario), "seed": "3"}, headers=headers).text
@@ -83,7 +83,7 @@ def test_a_connection_that_broke_goes_on_where_it_was(client: TestClient, scenar
     assert rest.count("data: ") == len(whole) - 2
 
 
-def test_what_was_done_on_the_page_is_a_scenario_that_runs(client: TestClient, scenario: Path) -> None:
+def test_steps_added_on_page_are_saved_as_valid_scenario(client: TestClient, scenario: Path) -> None:
     source = {"token": TOKEN, "scenario": str(scenario), "seed": "3", "then": "{at: 2.5s, pause: b1}"}
     saved = client.get("/api/scenario", params=source)
     plan = make_plan(read_document(saved.text))
@@ -103,18 +103,20 @@ def test_what_was_done_on_the_page_is_a_scenario_that_runs(client: TestClient, s
         ("/api/library", {"X-Fencepost-Token": TOKEN, "Host": f"fencepost.example:{PORT}"}),
     ],
 )
-def test_others_are_refused(client: TestClient, path: str, headers: dict[str, str]) -> None:
+def test_request_with_wrong_host_origin_or_token_is_rejected(
+    client: TestClient, path: str, headers: dict[str, str]
+) -> None:
     assert client.get(path, headers=headers).status_code == 403
 
 
-def test_a_browser_runs_no_script_but_the_pages_own(client: TestClient) -> None:
+def test_content_security_policy_allows_only_own_scripts(client: TestClient) -> None:
     page = client.get("/")
     assert "default-src 'self'" in page.headers["content-security-policy"]
     assert "<script>" not in page.text
     assert page.headers["referrer-policy"] == "no-referrer"
 
 
-def test_mistakes_are_told_with_a_remedy(client: TestClient, tmp_path: Path) -> None:
+def test_invalid_request_reports_its_cause(client: TestClient, tmp_path: Path) -> None:
     assert "names nothing" in client.get("/api/watch", headers={"X-Fencepost-Token": TOKEN}).json()["cause"]
     assert "holds no run" in watched(client, run=str(tmp_path))[-1]["error"]["cause"]
     assert "no scenario is called" in watched(client, scenario="leader-crsh")[-1]["error"]["cause"]
@@ -123,7 +125,7 @@ def test_mistakes_are_told_with_a_remedy(client: TestClient, tmp_path: Path) -> 
     assert "There is no fault 'kil'" in order.json()["cause"]
 
 
-def test_a_saved_scenario_expects_what_its_changes_led_to(client: TestClient, tmp_path: Path) -> None:
+def test_saved_scenario_expects_the_observed_verdicts(client: TestClient, tmp_path: Path) -> None:
     (tmp_path / "s.yaml").write_text(SHORT.replace("no-lost-acks", "no-lost-acks, verdict: violated"))
     saved = client.get("/api/scenario", params={"token": TOKEN, "scenario": str(tmp_path / "s.yaml")}).text
     assert saved.startswith("# durable: ")

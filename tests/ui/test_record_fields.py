@@ -21,7 +21,7 @@ SCHEMAS = {
 
 
 @pytest.mark.live
-def test_the_registry_decides_the_format(tmp_path: Path) -> None:
+def test_field_is_decoded_with_format_from_registry(tmp_path: Path) -> None:
     with serve_registry(SchemaStore(), "127.0.0.1", 0) as url:
         for number, (name, schema) in enumerate(SCHEMAS.items(), 1):
             (tmp_path / name).write_text(schema)
@@ -32,13 +32,13 @@ def test_the_registry_decides_the_format(tmp_path: Path) -> None:
     assert unknown["hex"] == "0000000063ff" and "99" in unknown["note"]
 
 
-def test_null_binary_and_long_fields() -> None:
+def test_null_binary_and_long_fields_are_displayed() -> None:
     field = FieldDecoder("").field
     assert field(None) is None
     assert field(b"a\xff")["text"] == "a\\xff"
     assert "10,000 bytes" in field(b"x" * 10_000)["note"]
 
 
-def test_only_a_local_http_url_is_a_registry(tmp_path: Path) -> None:
+def test_registry_must_be_a_local_http_url(tmp_path: Path) -> None:
     with pytest.raises(LabError, match="on this machine"):
         FieldDecoder(tmp_path.as_uri())

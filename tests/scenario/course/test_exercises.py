@@ -1,4 +1,4 @@
-"""Every exercise is one: as it is written the task is not done, and its own solution does it.
+"""Every exercise is unsolved as written, and is solved by its own solution.
 
 A few seeds run here; `make lessons` runs fifty (LESSON_SEEDS sets how many).
 """
@@ -27,14 +27,14 @@ def exercise_of(path):
 
 
 @pytest.mark.parametrize("path", EXERCISES, ids=lambda path: path.stem)
-def test_an_exercise_begins_unsolved(path):
+def test_exercise_is_unsolved_as_written(path):
     document, exercise = exercise_of(path)
     assert is_decisive(exercise, figures_of(document, None, (), 1)) is not exercise.breaks
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("path", EXERCISES, ids=lambda path: path.stem)
-def test_the_solution_solves_it_within_the_rules(path, seed):
+def test_solution_passes_and_changes_only_allowed_parts(path, seed):
     document, exercise = exercise_of(path)
     answer = handed_in(document, exercise, solved(document, exercise))
     result = run_in_simulation(make_plan(answer), seed, "").result
@@ -51,7 +51,7 @@ def test_an_answer_copied_from_an_earlier_release_is_graded_by_the_current_check
     assert handed_in(document, exercise, older) == document
 
 
-def test_what_belongs_to_the_exercise_stays_as_it_is():
+def test_answer_that_changes_fixed_parts_is_rejected():
     document, exercise = exercise_of(EXERCISES[2])
     other = read_document(EXERCISES[2].read_text().replace("kill: leader(orders-0)", "stop: leader(orders-0)"))
     with pytest.raises(

@@ -43,7 +43,7 @@ def every_variant() -> list[object]:
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(("path", "number"), every_variant())
-def test_a_lesson_keeps_its_word(path: Path, number: int, seed: int) -> None:
+def test_lesson_verdicts_and_moments_hold(path: Path, number: int, seed: int) -> None:
     plan = plans_of(path)[number]
     run = run_in_simulation(plan, seed, "")
     assert run.result.verdict == "as-expected", [check for check in run.result.checks if not check.is_as_expected]
@@ -51,7 +51,7 @@ def test_a_lesson_keeps_its_word(path: Path, number: int, seed: int) -> None:
     assert [moment.failed for moment in locate_moments(plan, run.trace)] == expected
 
 
-def test_a_moment_that_is_false_or_never_happens_is_noticed() -> None:
+def test_false_moment_fails_and_unreached_moment_is_omitted() -> None:
     document = read_document(known_scenario("topics-and-offsets").path.read_text())
     document["lesson"]["moments"][2]["when"] = "consumed(second) > 100"
     plan = make_plan(document, overrides=("clients/p1/count=11",))
@@ -120,7 +120,7 @@ def test_no_lesson_uses_a_term_that_a_later_one_defines() -> None:
     assert premature == []
 
 
-def test_the_course_starts_with_the_basics_and_keeps_its_numbers() -> None:
+def test_course_starts_with_basics_and_lesson_numbers_are_stable() -> None:
     numbers = [entry.number for chapter in chapters() for entry in chapter.entries if entry.is_lesson]
     assert numbers == [*range(28, 36), *range(1, 28)]
     assert len(chapters()) == 8 and all(chapter.question for chapter in chapters())

@@ -1,4 +1,4 @@
-"""Seeds are tried on the workers of a Dask scheduler as on this machine, also when one of them dies."""
+"""Exploring on Dask workers gives the same results as exploring locally, even if a worker dies."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def hashes(rows: list[str]) -> dict[int, str]:
     return {row["seed"]: row["trace_hash"] for row in map(json.loads, rows)}
 
 
-def test_a_worker_dies_and_its_seeds_are_tried_by_the_other(scheduler: str, tmp_path: Path) -> None:
+def test_seeds_of_killed_worker_run_on_remaining_worker(scheduler: str, tmp_path: Path) -> None:
     with ExitStack() as stack, Client(scheduler, set_as_default=False) as client:
         worker = ["distributed.cli.dask_worker", scheduler, "--host", "127.0.0.1", "--nthreads", "1", "--no-nanny"]
         workers = [dask(stack, *worker, "--dashboard-address", "127.0.0.1:0") for _ in range(2)]
@@ -73,7 +73,7 @@ def test_a_worker_dies_and_its_seeds_are_tried_by_the_other(scheduler: str, tmp_
     assert hashes(here.splitlines()) == {seed: found[seed] for seed in (1, 2)}, told
 
 
-def test_a_scheduler_without_workers_is_refused(scheduler: str, tmp_path: Path) -> None:
+def test_scheduler_without_workers_is_rejected(scheduler: str, tmp_path: Path) -> None:
     _, told = explore(tmp_path, "--scheduler", scheduler).communicate(timeout=60)
     assert f"The scheduler at {scheduler} has no workers." in told
     assert "dask worker" in told

@@ -1,4 +1,4 @@
-"""Random schedules follow from the seed, can be planned, and stay within the budget."""
+"""Random schedules are determined by the seed, are valid, and stay within the loss budget."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ SCENARIO = Path(__file__).resolve().parents[3] / "scenarios" / "leader-crash-ack
 DOCUMENT = read_document(SCENARIO.read_text())
 
 
-def test_a_schedule_follows_from_its_seed() -> None:
+def test_schedule_is_determined_by_seed() -> None:
     schedules = [explored(DOCUMENT, seed)["steps"] for seed in range(20)]
     assert schedules == [explored(DOCUMENT, seed)["steps"] for seed in range(20)]
     assert len({str(schedule) for schedule in schedules}) == 20
 
 
-def test_every_kind_of_fault_is_drawn_and_every_schedule_is_sound() -> None:
+def test_all_fault_kinds_are_generated_and_schedules_are_valid() -> None:
     verbs = {step.verb for seed in range(300) for step in make_plan(explored(DOCUMENT, seed)).steps}
     assert verbs - {"", "heal"} == {
         "kill", "stop", "pause", "restart", "crash-loop", "power-off", "wipe",
@@ -31,7 +31,7 @@ def test_every_kind_of_fault_is_drawn_and_every_schedule_is_sound() -> None:
     }  # fmt: skip
 
 
-def test_what_leaves_no_room_for_faults_is_refused_with_the_reason() -> None:
+def test_scenario_too_short_or_without_topics_is_rejected() -> None:
     tiny = {"lab": "v1", "name": "tiny", "duration": "3s", "cluster": {"brokers": 3}}
     with pytest.raises(ScenarioError) as refused:
         explored(tiny, 1)
@@ -40,14 +40,14 @@ def test_what_leaves_no_room_for_faults_is_refused_with_the_reason() -> None:
     assert all(make_plan(explored(shortest, seed)).steps for seed in range(100))
 
 
-def test_a_run_knows_some_kinds_of_faults_only() -> None:
+def test_each_seed_uses_a_subset_of_fault_kinds() -> None:
     plan = make_plan(DOCUMENT)
     known = [ScheduleGenerator(plan, Random(seed), 40, 0).kinds for seed in range(100)]
     assert sum(len(kinds) for kinds in known) / len(known) < 10
     assert len(set(known)) > 90, "and hardly two runs the same"
 
 
-def test_faults_are_aimed_at_coordinators_when_there_is_something_to_coordinate() -> None:
+def test_faults_target_coordinators_only_if_workload_uses_them() -> None:
     copying = read_document((SCENARIO.parent / "exactly-once-under-kills.yaml").read_text())
     aimed = str([explored(copying, seed)["steps"] for seed in range(50)])
     assert "leader(__transaction_state-0)" in aimed
@@ -57,7 +57,7 @@ def test_faults_are_aimed_at_coordinators_when_there_is_something_to_coordinate(
     assert {"copied-exactly-once", "transactions-atomic", "aborted-never-read", "no-stuck-lso"} <= checks
 
 
-def test_brokers_lose_records_within_the_budget_only() -> None:
+def test_schedules_stay_within_unclean_shutdown_budget() -> None:
     for seed in range(300):
         steps = explored(DOCUMENT, seed)["steps"]
         verbs = [key for step in steps for key in step if step[key] not in ("controllers", "active-controller")]
@@ -83,12 +83,12 @@ def test_brokers_lose_records_within_the_budget_only() -> None:
         ("cluster/topics/orders/config/unclean.leader.election.enable=true", (False, False, 0)),
     ],
 )
-def test_promises_are_read_off_the_configuration(override: str, expected: tuple[bool, bool, int]) -> None:
+def test_guarantees_are_derived_from_configuration(override: str, expected: tuple[bool, bool, int]) -> None:
     promises = guarantees_of(make_plan(with_override(DOCUMENT, override)))
     assert (promises.no_lost_acks, promises.exactly_once_in_order, promises.losses_max) == expected
 
 
-def test_only_what_is_promised_is_expected() -> None:
+def test_checks_cover_only_guaranteed_properties() -> None:
     all_acks = [check.id for check in make_plan(explored(DOCUMENT, 1)).checks]
     one_ack = [check.id for check in make_plan(explored(with_override(DOCUMENT, "clients/p1/acks=1"), 1)).checks]
     assert "no-lost-acks" in all_acks
@@ -96,12 +96,10 @@ def test_only_what_is_promised_is_expected() -> None:
     assert set(one_ack) < set(all_acks)
 
 
-def test_exploring_goes_on_with_the_first_seed_that_nobody_tried(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_exploration_resumes_at_first_untried_seed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     seeds = ExploredSeeds(DOCUMENT)
-    for seed, first_untried in [(2, 1), (3, 1), (1, 4), (6, 4), (4, 5)]:  # they end in any order
+    for seed, first_untried in [(2, 1), (3, 1), (1, 4), (6, 4), (4, 5)]:  # seeds finish in any order
         seeds.add(seed)
         assert ExploredSeeds(DOCUMENT).first_untried == first_untried, "whenever it is interrupted"
     assert ExploredSeeds(with_override(DOCUMENT, "clients/p1/acks=1")).first_untried == 1, "another scenario"

@@ -63,7 +63,7 @@ def test_any_group_name_gives_valid_schedules(group: str) -> None:
         assert make_plan(one).steps
 
 
-def test_a_chain_ends_with_the_run() -> None:
+def test_chain_is_truncated_at_end_of_run() -> None:
     steps = StepList(4_000)
     first = steps.at(3_000, {"kill": "b1"})
     steps.when(steps.after(first, 1_000, {"kill": "b2"}), "isr-full")

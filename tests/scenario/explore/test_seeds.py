@@ -1,4 +1,4 @@
-"""One schedule on many seeds: every run counts, and what producers waited is told."""
+"""Running one schedule with many seeds: per-seed figures, producer latencies and the summary table."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ variants: {slower: {patch: {clients: {p1: {rate: 10/s}}}}}
 """
 
 
-def test_a_variant_runs_on_its_seed() -> None:
+def test_variant_runs_with_given_seed() -> None:
     one, other = (figures_of(read_document(SHORT), variant, (), 3) for variant in (None, "slower"))
     assert (one.verdict, one.seed, one.acked, other.acked) == ("as-expected", 3, 60, 30)
     assert 0 < one.p50_ms <= one.p99_ms
 
 
-def test_latencies_are_from_sending_to_the_acknowledgement() -> None:
+def test_latency_is_measured_from_send_to_acknowledgement() -> None:
     trace = [Traced(0, "p1", RecordSent("t", 0, str(number))) for number in range(101)]
     trace += [Traced(number * 1000, "p1", RecordAcknowledged("t", 0, str(number), number)) for number in range(101)]
     assert latencies_ms(trace) == (50.0, 99.0)
@@ -47,7 +47,7 @@ def test_the_table_counts_verdicts_and_shows_ranges() -> None:
 
 
 @pytest.mark.parametrize("name", ["=1+1", "+1", "-1", "@SUM(A1)", " =1"])
-def test_a_variant_name_is_no_formula_in_csv(name: str) -> None:
+def test_variant_name_is_escaped_against_csv_formulas(name: str) -> None:
     figures = [SeedFigures(name, -1, "as-expected", 1, 0, 0, 0, 0, 0.0, 1.0, 2.0)]
     assert seed_table.as_csv(figures).splitlines()[1].startswith(f"'{name},-1,")
 

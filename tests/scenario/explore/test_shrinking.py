@@ -1,4 +1,4 @@
-"""Shrinking keeps the failure and leaves out the rest; reductions are strictly smaller; the file can be replayed."""
+"""Shrinking keeps only what the failure needs, every reduction terminates, and the result can be replayed."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def first_by(is_alike: Callable[[Document], bool]) -> Callable[[Sequence[Documen
 
 
 def has_isolate_and_kill(document: Document) -> bool:
-    """Stand-in for a bug: it needs two of many faults, in a cluster of two brokers and more."""
+    """Stand in for a bug that needs an isolation and a kill in a cluster of at least two brokers."""
     verbs = {verb for step in document.get("steps", ()) for verb in step}
     return {"isolate", "kill"} <= verbs and document.get("cluster", {}).get("brokers", 3) >= 2
 
@@ -45,7 +45,7 @@ def a_schedule_with_both() -> Document:
     return next(one for one in chained if has_isolate_and_kill(one) and len(one["steps"]) >= 6)
 
 
-def test_only_what_the_failure_needs_is_left() -> None:
+def test_shrinking_keeps_only_what_the_failure_needs() -> None:
     small = shrink(a_schedule_with_both(), first_by(has_isolate_and_kill), tries_max=10_000)
     assert small.is_minimal
     assert len(small.document["steps"]) == 2
@@ -57,14 +57,14 @@ def test_only_what_the_failure_needs_is_left() -> None:
     assert check_schema(small.document)
 
 
-def test_how_many_are_tried_at_once_does_not_change_what_is_found() -> None:
+def test_batch_size_does_not_change_shrunk_scenario() -> None:
     document = a_schedule_with_both()
     alone = shrink(document, first_by(has_isolate_and_kill), tries_max=10_000)
     together = shrink(document, first_by(has_isolate_and_kill), tries_max=10_000, batch=7)
     assert alone.document == together.document
 
 
-def test_shrinking_ends_when_the_patience_does() -> None:
+def test_shrinking_stops_at_attempt_limit() -> None:
     small = shrink(a_schedule_with_both(), first_by(has_isolate_and_kill), tries_max=5)
     assert not small.is_minimal
     assert small.tried == 5
@@ -72,7 +72,7 @@ def test_shrinking_ends_when_the_patience_does() -> None:
 
 
 @pytest.mark.parametrize("reduction", REDUCTIONS, ids=lambda reduction: reduction.__name__)
-def test_every_reduction_finds_something_and_comes_to_an_end(reduction: Reduction) -> None:
+def test_every_reduction_applies_and_terminates(reduction: Reduction) -> None:
     schedule = a_schedule_with_both()
     late = [{**step, "at": "9500ms"} if "at" in step else step for step in schedule["steps"]]
     document: Document | None = {**schedule, "steps": late, "duration": "300s"}
@@ -86,11 +86,11 @@ def test_every_reduction_finds_something_and_comes_to_an_end(reduction: Reductio
     assert applied > 0
 
 
-def test_a_document_that_is_no_scenario_does_not_fail_alike() -> None:
+def test_invalid_scenario_does_not_reproduce_failure() -> None:
     assert not fails_alike({"lab": "v1", "name": "x", "steps": [{"id": "a"}]}, 1, Failure(checks=("durable",)))
 
 
-def test_failures_are_alike_by_their_error_or_a_common_check() -> None:
+def test_failures_match_on_same_error_or_common_check() -> None:
     assert Failure(checks=("a", "b")).is_like(Failure(checks=("b",)))
     assert not Failure(checks=("a",)).is_like(Failure(checks=("b",)))
     assert Failure(error="SimDeadlock").is_like(Failure(error="SimDeadlock"))
@@ -119,7 +119,7 @@ expect:
 """
 
 
-def test_a_real_loss_is_shrunk_to_a_file_that_loses_again(tmp_path: Path) -> None:
+def test_real_loss_shrinks_to_file_that_reproduces_it(tmp_path: Path) -> None:
     document = read_document(LOSING)
     trial = try_document(document, 1, "")
     assert trial.failure == Failure(checks=("durable",))
@@ -134,14 +134,14 @@ def test_a_real_loss_is_shrunk_to_a_file_that_loses_again(tmp_path: Path) -> Non
     assert replayed.trace_hash == again["found"]["trace-hash"]
 
 
-def test_a_broken_invariant_is_not_shrunk_to_another_one() -> None:
+def test_failure_name_identifies_the_violated_invariant() -> None:
     found = ["leader-completeness: b2 leads without 3", "leader-completeness: b3 leads without 9", "weak-isr: b1"]
     assert names_of("invariants", found) == ("invariants/leader-completeness", "invariants/weak-isr")
     assert names_of("contract", ["vanished: a was read at orders-0@1 and is gone"]) == ("contract/vanished",)
     assert names_of("durable", ["a was acknowledged"]) == ("durable",)
 
 
-def test_the_failure_of_a_kept_run_is_read_from_its_result() -> None:
+def test_failure_of_saved_run_is_read_from_its_result() -> None:
     checks = [
         {"id": "a", "outcome": "violated", "expected": "violated", "violations": []},
         {"id": "b", "outcome": "violated", "expected": "any", "violations": []},

@@ -1,4 +1,4 @@
-"""`fencepost import` uses the settings that the cluster really runs with, and reports those that it does not use."""
+"""`fencepost import` uses the cluster's effective settings, and reports the settings that it ignores."""
 
 import pytest
 import yaml
@@ -168,7 +168,7 @@ def test_service_with_a_profile_runs_only_if_it_is_active(imported, write, profi
         ("${UNSET} $UNSET ${UNSET:?x} ${", "${UNSET} $UNSET ${UNSET:?x} ${"),
     ],
 )
-def test_interpolation(text, expected):
+def test_compose_variables_are_interpolated(text, expected):
     assert interpolate(text, {"TWO": "2", "EMPTY": ""}) == expected
 
 

@@ -1,4 +1,4 @@
-"""`fencepost import` models the cluster that its input describes, or says why it cannot."""
+"""`fencepost import` models the cluster that its input describes, or reports why it cannot."""
 
 from collections import Counter
 from pathlib import Path
@@ -18,7 +18,7 @@ TOPICS = (SAMPLES / "topics.txt").read_text()
     [TOPICS, TOPICS.expandtabs(), TOPICS.replace(": ", ":"), f"$ kafka-topics --describe\nWARN ignored\n{TOPICS}"],
     ids=["tabs", "spaces", "compact", "pasted"],
 )
-def test_a_description_keeps_ids_placement_and_configs(imported, text):
+def test_topic_description_keeps_broker_ids_assignments_and_configs(imported, text):
     document, _ = imported(text)
     assert document["cluster"]["topics"]["orders"] == {
         "replicas": [["b101", "b102", "b103"], ["b102", "b103", "b101"]],
@@ -27,7 +27,7 @@ def test_a_description_keeps_ids_placement_and_configs(imported, text):
     assert list(document["variants"]) == ["lose-b101", "lose-b102", "lose-b103", "rolling-restart", "power-loss"]
 
 
-def test_zookeeper_era_properties(imported):
+def test_zookeeper_era_properties_are_translated(imported):
     document, notes = imported(SAMPLES / "server.properties", TOPICS)
     assert document["cluster"]["features"] == {"eligible.leader.replicas.version": 0}
     assert document["cluster"]["config"] == {
@@ -40,7 +40,7 @@ def test_zookeeper_era_properties(imported):
         assert notes.count(name) == 1
 
 
-def test_strimzi_pools_racks_and_topics(imported):
+def test_strimzi_pools_racks_and_topics_are_imported(imported):
     document, _ = imported(SAMPLES / "strimzi.yaml")
     cluster = document["cluster"]
     racks = {broker["id"]: broker["rack"] for broker in cluster["brokers"]}
@@ -50,7 +50,7 @@ def test_strimzi_pools_racks_and_topics(imported):
     assert "lose-rack-zone-b" in document["variants"]
 
 
-def test_compose_services(imported):
+def test_compose_services_are_imported(imported):
     document, notes = imported(SAMPLES / "compose.yaml")
     cluster = document["cluster"]
     assert (cluster["brokers"], cluster["controllers"], cluster["combined"]) == ([{"id": "b7"}, {"id": "b0"}], 1, True)
@@ -70,7 +70,7 @@ def test_one_node_of_a_dynamic_quorum_implies_the_others(imported):
     assert (len(cluster["brokers"]), cluster["controllers"], cluster["combined"]) == (3, 3, True)
 
 
-def test_client_properties(imported):
+def test_client_properties_are_applied_to_workloads(imported):
     producer = "acks=1\nlinger.ms=20\nsasl.password=hunter2\nhunter2\nvalue.serializer=x"
     consumer = "group.id=billing\nheartbeat.interval.ms=20000\nsession.timeout.ms=60000"
     clients = imported(TOPICS, producer, consumer)[0]["clients"]
@@ -101,7 +101,7 @@ def test_under_replicated_partitions_and_unknown_racks_are_reported(imported):
         ("kind: Kafka\nspec: {kafka: {replicas: many}}", "whole number"),
     ],
 )
-def test_input_that_would_give_a_wrong_answer_is_rejected(imported, text, cause):
+def test_incomplete_or_invalid_input_is_rejected(imported, text, cause):
     with pytest.raises(fencepost.LabError, match=cause) as raised:
         imported(text)
     assert raised.value.exit_code == 2
@@ -144,7 +144,7 @@ def test_a_crash_exposes_a_producer_with_acks_1(imported):
 
 
 @pytest.mark.live
-def test_a_running_cluster_with_a_login(imported, tmp_path):
+def test_running_cluster_is_imported_over_sasl(imported, tmp_path):
     config = {"min.insync.replicas": 2}
     with fencepost.Cluster(topics={"orders": 2}, racks=["east", "west"], config=config, security="sasl") as running:
         properties = running.client_properties["librdkafka"]

@@ -74,7 +74,7 @@ def test_a_workload_and_the_final_probe_are_not_counted_twice(history: History) 
     assert history.read("acked", "acked(p1)", "acked(app)", "batches(p1)") == [6, 1, 5, 1]
 
 
-def test_a_client_that_was_never_seen_has_no_numbers(history: History) -> None:
+def test_unseen_client_has_no_values(history: History) -> None:
     assert history.read("failed(ap)", "errors(ap)", "latency(ap, p99)", "lost", "failed(p1)") == [None] * 4 + [0]
 
 
@@ -119,7 +119,7 @@ def test_a_paused_leader_handles_a_request_after_its_retry(history: History, is_
     assert history.read("acked", "lost") == [5, 2]
 
 
-def test_a_loss_stays_when_its_offsets_are_reused_and_deleted(history: History) -> None:
+def test_loss_is_still_counted_after_offsets_are_reused_and_deleted(history: History) -> None:
     history.produce(0, 5)
     history.add("b2", events.BatchAppended(*ORDERS, "follower", 0, 1, 0))
     assert history.read("lost") == [0]
@@ -132,7 +132,7 @@ def test_a_loss_stays_when_its_offsets_are_reused_and_deleted(history: History) 
         assert history.read("lost", "log-start(orders-0)") == [3, start]
 
 
-def test_the_next_test_on_a_shared_cluster_starts_from_nothing(history: History) -> None:
+def test_counts_reset_for_next_test_on_shared_cluster(history: History) -> None:
     history.produce(0, 5)
     history.add("lab", events.PhaseBegan("test"))
     assert history.read("acked", "failed(app)", "lost", "metric(MessagesInPerSec)") == [0, None, None, 0]
@@ -140,7 +140,7 @@ def test_the_next_test_on_a_shared_cluster_starts_from_nothing(history: History)
     assert history.read("acked(app)", "lost") == [1, 0]
 
 
-def test_group_lag_follows_transactions_and_outlives_the_leader(history: History) -> None:
+def test_group_lag_counts_only_committed_transactions_and_survives_failover(history: History) -> None:
     history.produce(0, 10)
     history.add("b2", events.BatchAppended(*ORDERS, "follower", 0, 9, 0))
     history.add(
@@ -154,14 +154,14 @@ def test_group_lag_follows_transactions_and_outlives_the_leader(history: History
     assert history.read("lag(group:g)") == [None]
 
 
-def test_a_consumer_has_what_it_fetched(history: History) -> None:
+def test_consumer_values_are_derived_from_fetches_and_assignment(history: History) -> None:
     history.produce(0, 10)
     history.add("b1", clients.RecordsFetched("r", *ORDERS, 0, 3, 4, 0, 10, 10))
     history.add("b1", groups.GroupAssigned("g", 1, "m", ("orders-0", "other-0"), "r"))
     assert history.read("consumed(r)", "lag(r)", "assigned(r)") == [4, 6, 2]
 
 
-def test_the_stable_offset_waits_until_the_marker_is_committed(history: History) -> None:
+def test_last_stable_offset_advances_only_after_marker_is_committed(history: History) -> None:
     history.produce(0, 2)
     history.produce(2, 3, producer_id=7, transactional_id="t")
     history.add("b1", events.BatchAppended(*ORDERS, "leader", 5, 5, 0), TransactionEnded(*ORDERS, 5, 7, 0, True, 2))
@@ -183,7 +183,7 @@ def test_min_isr_follows_the_config_that_takes_precedence(history: History) -> N
         assert history.read("metric(UnderMinIsrPartitionCount)", "metric(UnderMinIsr, node=b1)") == [under, under]
 
 
-def test_latency_includes_failures_and_a_window_forgets(history: History) -> None:
+def test_latency_includes_failures_and_window_excludes_old_samples(history: History) -> None:
     history.add("p1", events.RecordSent(*ORDERS, "slow"))
     history.state.now_us += 3_000_000
     history.add("p1", events.RecordUnknown(*ORDERS, "slow", "timeout"))
@@ -195,14 +195,14 @@ def test_latency_includes_failures_and_a_window_forgets(history: History) -> Non
     assert parse_expression("latency(p1, max) > 2.9s", WORDS).is_true(Scope(history.state, {}))
 
 
-def test_a_stalled_producer_does_not_look_fast(history: History) -> None:
+def test_latency_includes_pending_records_of_stalled_producer(history: History) -> None:
     history.add("p1", events.RecordSent(*ORDERS, "v"), events.RecordAcknowledged(*ORDERS, "v", 0))
     history.add("p1", events.RecordSent(*ORDERS, "stuck"))
     history.state.now_us += 9_000_000
     assert history.read("latency(p1, p99)") == pytest.approx([9000], rel=0.04)
 
 
-def test_a_node_without_the_role_does_not_count_zero(history: History) -> None:
+def test_controller_metric_is_missing_on_broker_only_node(history: History) -> None:
     assert history.read("metric(UncleanLeaderElectionsPerSec, b1)", "metric(IsrShrinksPerSec, b1)") == [None, 0]
 
 
@@ -244,7 +244,7 @@ def test_a_condition_that_could_mislead_is_rejected(text: str, message: str) -> 
         parse_expression(text, WORDS)
 
 
-def test_ranges_agree_with_a_set_of_records() -> None:
+def test_acked_ranges_match_set_based_model() -> None:
     rng = Random(1)
     for _ in range(300):
         ranges, acked, log = AckedRanges(), set[tuple[int, int]](), EpochRuns(rng.randrange(4))

@@ -1,4 +1,4 @@
-"""Whoever writes a scenario by hand is told what is wrong in words, where, and on which line."""
+"""Validation errors state the problem, its path in the scenario and its line number."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def complaints(old: str, new: str) -> tuple[str, ...]:
         ("at: 2s", "when: lag(r1) > 3", "lag(r1): expected a partition, such as orders-0, or a client"),
     ],
 )
-def test_a_wrong_value_is_answered_with_what_to_write(old: str, new: str, complaint: str) -> None:
+def test_invalid_value_error_explains_what_to_write(old: str, new: str, complaint: str) -> None:
     told = complaints(old, new)
     assert len(told) == 1
     assert complaint in told[0]
@@ -79,18 +79,18 @@ def test_a_wrong_value_is_answered_with_what_to_write(old: str, new: str, compla
         ("kill: leader(orders-0)", "note: hm", "steps/crash: as: names a fault's targets"),
     ],
 )  # fmt: skip
-def test_a_step_that_can_never_fire_is_refused_before_anything_runs(old: str, new: str, complaint: str) -> None:
+def test_step_that_can_never_fire_is_rejected_at_planning(old: str, new: str, complaint: str) -> None:
     assert any(complaint in told for told in complaints(old, new))
 
 
-def test_a_mistake_in_a_variant_is_told_with_its_name() -> None:
+def test_error_in_variant_names_the_variant() -> None:
     assert complaints("{back: {", "{bak: {") == (
         "variant slow: a patch names 'bak', which does not exist; did you mean back?",
     )
     assert complaints("crash + 5s", "crash + 8s")[0].startswith("variant slow: steps/back: it cannot fire before 10.0s")
 
 
-def test_a_part_with_nothing_in_it_is_a_part_that_is_left_out() -> None:
+def test_empty_section_is_treated_as_omitted() -> None:
     (plan,) = make_all_plans(read_document("lab: v1\nname: bare\nclients:\nsteps:\nexpect:\n"))
     assert plan.steps == ()
 
@@ -110,5 +110,5 @@ def test_a_part_with_nothing_in_it_is_a_part_that_is_left_out() -> None:
         ("nowhere/at-all: wrong", None),
     ],
 )
-def test_a_complaint_leads_to_its_line(problem: str, line: int | None) -> None:
+def test_error_path_resolves_to_line_number(problem: str, line: int | None) -> None:
     assert line_of(SOUND, problem) == line

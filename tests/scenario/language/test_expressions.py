@@ -1,4 +1,4 @@
-"""Conditions over the trace: what they are worth, what changes them, and what is missing."""
+"""Condition expressions: their values, the events that change them, and the handling of missing values."""
 
 from __future__ import annotations
 
@@ -95,12 +95,12 @@ def is_true(text: str, *history: tuple[str, TraceEvent], **bindings: tuple[str, 
         "all-partitions-led",
     ],
 )
-def test_a_condition_that_holds(text: str) -> None:
+def test_true_condition_evaluates_to_true(text: str) -> None:
     assert is_true(text, side=("b2", "b3"), victim=("b1",))
 
 
 @pytest.mark.parametrize("text", ["isr-full", "leader(orders-0) == none", "hw(orders-0) > 8", "acked(p2)"])
-def test_a_condition_that_does_not_hold(text: str) -> None:
+def test_false_condition_evaluates_to_false(text: str) -> None:
     assert not is_true(text)
 
 
@@ -117,11 +117,11 @@ def test_a_condition_that_does_not_hold(text: str) -> None:
         "zombie-leader(orders-0)",
     ],
 )
-def test_nothing_is_true_of_what_is_missing(text: str) -> None:
+def test_condition_on_missing_value_is_false(text: str) -> None:
     assert not is_true(text, ("b1", NodeStarted(1, ("broker",))))
 
 
-def test_that_something_is_missing_can_be_asked() -> None:
+def test_missing_value_equals_only_none() -> None:
     nothing = ("b1", NodeStarted(1, ("broker",)))
     assert is_true("leader(orders-0) == none", nothing)
     assert is_true("active-controller == none", nothing)
@@ -129,25 +129,25 @@ def test_that_something_is_missing_can_be_asked() -> None:
     assert not is_true("leader(orders-0) == $victim", nothing), "two missing things are not equal"
 
 
-def test_a_dead_leader_leads_nobody_and_a_paused_one_still_does() -> None:
+def test_killed_leader_is_none_but_paused_leader_remains() -> None:
     assert is_true("leader(orders-0) == none", *FAILOVER, ("lab", NodeFaulted("b2", "killed")))
     assert is_true("leader(orders-0) == b2", *FAILOVER, ("lab", NodeFaulted("b2", "paused")))
 
 
-def test_an_active_controller_ends_by_resigning_or_by_dying() -> None:
+def test_controller_is_inactive_after_resignation_or_power_loss() -> None:
     assert is_true("active-controller == none", *FAILOVER, ("c1", ControllerResigned(4)))
     assert is_true("active-controller == none", *FAILOVER, ("lab", NodeFaulted("c1", "powered-off")))
     assert is_true("active-controller == c2", *FAILOVER, ("c2", ControllerActivated(5)), ("c1", ControllerResigned(4)))
 
 
-def test_a_view_that_is_replayed_after_a_restart_does_not_turn_the_clock_back() -> None:
+def test_metadata_replayed_after_restart_does_not_revert_cluster_state() -> None:
     replayed = (*FAILOVER, ("b1", NodeStarted(1, ("broker",))), metadata("b1", 1, 0, (1, 2, 3), 5))
     assert is_true("leader(orders-0) == b2", *replayed)
     assert is_true("view(b1).leader(orders-0) == b1", *replayed)
     assert not is_true("zombie-leader(orders-0)", *replayed), "a new process leads nothing yet"
 
 
-def test_a_restarted_replica_has_the_high_watermark_that_it_kept() -> None:
+def test_restarted_replica_reports_recovered_high_watermark() -> None:
     view = view_of(
         *FAILOVER, ("b2", NodeStarted(2, ("broker",))), ("b2", PartitionRoleChanged("orders", 0, "leader", 2, 8, 8))
     )
@@ -156,7 +156,7 @@ def test_a_restarted_replica_has_the_high_watermark_that_it_kept() -> None:
     assert (replica.log_end_offset, replica.high_watermark) == (8, 8), "without new records nothing moves it"
 
 
-def test_who_was_restarted_and_has_heard_nothing_is_behind() -> None:
+def test_started_node_is_behind_until_it_applies_latest_metadata() -> None:
     assert view_of(*FAILOVER).behind() == (), "b1 and the others never told that they started"
     started = (("c2", NodeStarted(102, ("controller",))), *FAILOVER)
     assert view_of(*started).behind() == ("c2",)
@@ -165,7 +165,7 @@ def test_who_was_restarted_and_has_heard_nothing_is_behind() -> None:
     assert view_of(*started, ("lab", NodeFaulted("c2", "killed"))).behind() == ()
 
 
-def test_nobody_is_slow_before_a_rate_can_be_taken() -> None:
+def test_rate_condition_is_false_until_first_window_is_complete() -> None:
     slow = parse_expression("rate(acked(p1)) < 10", WORDS)
     assert not slow.is_true(Scope(view_of(*FAILOVER), {}, now_us=6_900_000, began_us=5_000_000))
     assert slow.is_true(Scope(view_of(*FAILOVER), {}, now_us=7_000_000, began_us=5_000_000))
@@ -200,7 +200,7 @@ def test_an_expression_names_the_events_that_can_change_it() -> None:
         ("3 in isr(orders-0)", "compares names with a number"),
     ],
 )
-def test_a_mistake_is_named(text: str, complaint: str) -> None:
+def test_invalid_expression_is_rejected_with_reason(text: str, complaint: str) -> None:
     with pytest.raises(SelectorError, match=complaint):
         parse_expression(text, WORDS)
 
@@ -214,13 +214,13 @@ def test_a_mistake_is_named(text: str, complaint: str) -> None:
         "txn-state(pay) == Ongoing",
         "lso(orders-0) == 7",
         "lag(orders-0) == 8",
-        "lag(p2) == 4",  # 3, 4, 5 and 7: at 6 ends a transaction, which nobody is given
+        "lag(p2) == 4",  # offsets 3, 4, 5 and 7; offset 6 is a transaction marker, which consumers never receive
         "lag(p1) == none",
         "view(b1).role(orders-0) == leader",
         "coordinator(group:g1) == none",
     ],
 )
-def test_a_condition_on_groups_transactions_and_lags(text: str) -> None:
+def test_conditions_on_groups_transactions_and_lag_hold(text: str) -> None:
     history = (
         *FAILOVER,
         ("b2", ProduceAppended("t2", "orders", 0, 7, 1, 1, -1, producer_id=99, transactional_id="open")),
@@ -232,7 +232,7 @@ def test_a_condition_on_groups_transactions_and_lags(text: str) -> None:
     assert is_true(text, *history)
 
 
-def test_a_member_lags_on_its_own_partitions_and_a_group_behind_its_commits() -> None:
+def test_member_lag_covers_its_assignment_and_group_lag_uses_committed_offsets() -> None:
     two = [("b1", PartitionMetadataApplied("orders", number, 1, 0, 0, (1,), (1,), (), number + 1)) for number in (0, 1)]
     led = [("b1", PartitionRoleChanged("orders", number, "leader", 0, 10, 10)) for number in (0, 1)]
     read = ("p1", RecordConsumed("orders", 0, 6, "v6"))
@@ -245,7 +245,7 @@ def test_a_member_lags_on_its_own_partitions_and_a_group_behind_its_commits() ->
     assert is_true("lag(group:g1) == 15", *owned), "of orders-1, nothing is committed yet"
 
 
-def test_a_coordinator_leads_the_partition_that_the_groups_name_falls_into() -> None:
+def test_group_coordinator_is_leader_of_its_offsets_partition() -> None:
     offsets = "__consumer_offsets"
     facts = [
         ("c1", PartitionMetadataApplied(offsets, number, 3 if number == 42 else 1, 0, 0, (1, 2, 3), (1,), (), number))
@@ -255,6 +255,6 @@ def test_a_coordinator_leads_the_partition_that_the_groups_name_falls_into() -> 
 
 
 @pytest.mark.parametrize("text", ["coordinator(g1) == b1", "coordinator(grup:g1) == b1", "coordinator(group:) == b1"])
-def test_a_coordinator_is_one_of_a_group_or_of_a_transactional_id(text: str) -> None:
+def test_coordinator_requires_group_or_transactional_id(text: str) -> None:
     with pytest.raises(SelectorError, match=r"write coordinator\(group:NAME\)"):
         parse_expression(text, WORDS)

@@ -1,4 +1,4 @@
-"""A scenario is checked whole before anything runs, and every mistake is named with what was meant."""
+"""A scenario is fully validated before it runs, and each error names the mistake and suggests a correction."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def complaint(text: str) -> str:
     return str(raised.value)
 
 
-def test_the_sound_scenario_is_accepted() -> None:
+def test_valid_scenario_is_accepted() -> None:
     plan, acks_1 = make_all_plans(read_document(SOUND))
     assert [step.id for step in plan.steps] == ["crash", "back", "apart"]
     assert plan.steps[1].after is not None
@@ -52,7 +52,7 @@ def test_the_sound_scenario_is_accepted() -> None:
 
 
 @pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.stem)
-def test_every_shipped_scenario_is_sound_with_all_its_variants(path: Path) -> None:
+def test_bundled_scenarios_and_their_variants_are_valid(path: Path) -> None:
     document = read_document(path.read_text())
     assert len(make_all_plans(document)) == 1 + len(document.get("variants", {}))
 
@@ -112,12 +112,12 @@ def test_every_shipped_scenario_is_sound_with_all_its_variants(path: Path) -> No
         ("name: sound", "on: 3\nname: sound", "unknown key 'on'"),
     ],
 )
-def test_a_mistake_is_named_with_its_place(written: str, instead: str, expected: str) -> None:
+def test_invalid_scenario_is_rejected_with_specific_message(written: str, instead: str, expected: str) -> None:
     assert written in SOUND
     assert expected in complaint(SOUND.replace(written, instead))
 
 
-def test_yaml_keeps_what_was_written() -> None:
+def test_ambiguous_yaml_scalars_stay_strings() -> None:
     document = read_document("{version: 4.10, octal: 010, time: 1:30, word: off, acks: all, flag: true, number: 12}")
     assert document == {
         "version": "4.10",
@@ -130,7 +130,7 @@ def test_yaml_keeps_what_was_written() -> None:
     }
 
 
-def test_what_a_variant_changes_is_told_in_words_to_those_who_have_not_seen_the_file() -> None:
+def test_variant_patch_is_summarized_as_readable_text() -> None:
     patch = {
         "steps": {"crash": {"kill": None, "stop": "b1"}, "later": None},
         "clients": {"p1": {"acks": 1, "retry": {"backoff": "1s"}}},
@@ -142,7 +142,7 @@ def test_what_a_variant_changes_is_told_in_words_to_those_who_have_not_seen_the_
     )
 
 
-def test_what_a_variant_changes_is_told_as_overrides() -> None:
+def test_variant_patch_is_listed_as_equivalent_overrides() -> None:
     _, acks_1 = make_all_plans(read_document(SOUND))
     assert acks_1.changes == ("clients/p1/acks=1",)
     patch = {"steps": {"crash": {"kill": None, "stop": "b1"}}, "x": {"on": True, "list": ["a", 1], "none": {}}}
@@ -161,7 +161,7 @@ def test_a_patch_merges_deletes_by_null_and_finds_items_by_id() -> None:
     assert document["steps"] == [{"id": "a", "kill": "b1"}, {"id": "b", "at": "1s"}]
 
 
-def test_an_override_has_slashes_because_config_names_hold_dots() -> None:
+def test_override_path_uses_slashes_so_config_names_can_contain_dots() -> None:
     plan = make_plan(read_document(SOUND), None, ("cluster/topics/orders/config/min.insync.replicas=2",))
     assert plan.cluster.topics[0].configs == {"min.insync.replicas": "2"}
     assert with_override({"steps": [{"id": "a"}]}, "steps/a/at=3s") == {"steps": [{"id": "a", "at": "3s"}]}
@@ -169,6 +169,6 @@ def test_an_override_has_slashes_because_config_names_hold_dots() -> None:
         with_override({}, "seed")
 
 
-def test_a_feature_switches_its_config() -> None:
+def test_feature_version_sets_corresponding_config() -> None:
     text = SOUND.replace("brokers: 3", "brokers: 3\n  features: {eligible.leader.replicas.version: 0}")
     assert make_plan(read_document(text)).cluster.properties == {"eligible.leader.replicas.enable": "false"}

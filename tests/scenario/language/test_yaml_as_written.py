@@ -1,4 +1,4 @@
-"""YAML as its specification and its users have it, and refused at once when it is too much of it."""
+"""The YAML reader accepts standard YAML, and rejects malformed or oversized documents early."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from fencepost.scenario.language.validation_errors import line_of
         ('{"a": -1, "b": "1", "c": [true, null]}', {"a": -1, "b": "1", "c": [True, None]}),
     ],
 )
-def test_what_the_specification_allows_is_read(text: str, document: dict[str, Any]) -> None:
+def test_standard_yaml_features_are_accepted(text: str, document: dict[str, Any]) -> None:
     assert read_document(text) == document
 
 
@@ -42,13 +42,13 @@ BILLION = "a0: &a0 [x, x]\n" + "".join(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] 
     ],
     ids=["tab", "no-break-space", "twice", "itself", "aliases", "long", "nested", "bottomless"],
 )
-def test_what_cannot_be_read_is_refused_with_its_line(text: str, problem: str) -> None:
+def test_malformed_or_oversized_yaml_is_rejected_with_line_number(text: str, problem: str) -> None:
     with pytest.raises(ScenarioError) as refusal:
         read_document(text)
     assert problem in str(refusal.value)
 
 
-def test_complaints_about_many_steps_find_each_line() -> None:
+def test_line_numbers_resolve_for_thousands_of_errors() -> None:
     text = "steps:\n" + "".join(f"  - {{id: s{number}, kil: b1}}\n" for number in range(5_000))
     lines = [line_of(text, f"steps/s{number}: unknown key 'kil'") for number in range(5_000)]
     assert lines == list(range(2, 5_002))

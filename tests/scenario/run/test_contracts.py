@@ -59,7 +59,7 @@ steps:
 """
 
 
-def test_the_setting_is_read_off_the_plan_with_kafkas_precedence() -> None:
+def test_setting_is_derived_from_plan_with_kafka_precedence() -> None:
     setting = setting_of(make_plan(read_document(PLAN)))
     assert setting.topic("payments") == TopicSetting(3, 1, True, None, retention_ms=WEEK_MS)
     assert (setting.client("p1").acks, setting.client("p1").idempotence) == ("1", False)
@@ -115,12 +115,12 @@ def disk_faults(trace: list[Traced], partition: TopicPartition, until_us: int = 
     return timeline.count(timeline.unrepaired(timeline.logs[partition][0], until_us), until_us)
 
 
-def test_disk_faults_count_the_replicas_that_lost_power_or_bytes() -> None:
+def test_disk_faults_count_replicas_with_power_loss_or_damage() -> None:
     assert disk_faults(FAULTS, ORDERS) == DiskFault(power_losses=1, damaged_disks=1, damaged_voters=1)
     assert disk_faults(FAULTS, PAYMENTS) == DiskFault(damaged_disks=1, damaged_voters=1), "the same disk lost both"
 
 
-def test_disk_faults_are_counted_up_to_what_they_may_have_caused() -> None:
+def test_disk_faults_after_given_time_are_not_counted() -> None:
     assert disk_faults(FAULTS, ORDERS, 1_999_999) == DiskFault()
     assert disk_faults(FAULTS, ORDERS, 4_000_000) == DiskFault(power_losses=1)
 
@@ -139,7 +139,7 @@ def isr(offset: int, *members: int) -> tuple[str, TraceEvent]:
     ],
     ids=["in sync again", "not yet", "not found out yet", "told late"],
 )
-def test_a_replica_that_has_caught_up_no_longer_counts(between: list[tuple[str, TraceEvent]], count: int) -> None:
+def test_disk_fault_is_not_counted_after_replica_catches_up(between: list[tuple[str, TraceEvent]], count: int) -> None:
     dark = [("lab", NodeFaulted(name, "powered-off")) for name in ("b1", "b2")]
     trace = traced(knows(ORDERS, 1, 2), dark[0], *between, dark[1])
     assert disk_faults(trace, ORDERS).power_losses == count
@@ -154,7 +154,7 @@ LOST = traced(
 )
 
 
-def test_a_loss_that_nothing_permits_fails_the_run_beside_one_that_is_permitted() -> None:
+def test_unpermitted_loss_violates_contract_alongside_permitted_loss() -> None:
     without_steps = PLAN.partition("steps:")[0]
     checker = checked(LOST, setting_of(make_plan(read_document(without_steps))))
     judgements = checker.judgements
@@ -166,7 +166,7 @@ def test_a_loss_that_nothing_permits_fails_the_run_beside_one_that_is_permitted(
     assert story_of(checker, 0).text.startswith("story of orders-0@0 (b)"), "the bug is told first"
 
 
-def test_without_a_reading_back_the_contract_is_not_vaguely_green() -> None:
+def test_contract_is_unknown_without_read_back() -> None:
     assert check_contract((), is_read=False).outcome == "unknown"
     assert check_contract((), is_read=True).outcome == "holds"
 
@@ -177,7 +177,7 @@ def test_without_a_reading_back_the_contract_is_not_vaguely_green() -> None:
         ("leader-completeness", "nobody", 0, "violated"),
         ("leader-completeness", "b2", 2_000_000, "holds"),
         ("leader-completeness", "b2", 3_000_000, "violated"),  # too late to be the cause
-        ("leader-completeness", "b3", 2_000_000, "violated"),  # which is no replica
+        ("leader-completeness", "b3", 2_000_000, "violated"),  # b3 is not a replica
         ("one-leader-per-epoch", "b2", 2_000_000, "violated"),
         ("raft-one-vote-per-term", "b2", 2_000_000, "violated"),
     ],
@@ -192,7 +192,7 @@ def test_an_invariant_is_excused_only_by_a_loss_that_is_permitted(
 
 
 def judged(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
-    """What becomes of one violation of orders-0 after two and a half seconds."""
+    """Return the check result for one violation on orders-0 at 2.5 s."""
     panel = InvariantSet([INVARIANTS[one]() for one in WHITE_BOX], setting)
     for one in trace or traced(knows(ORDERS, 1, 2)):
         panel.on_event(one)
@@ -200,7 +200,7 @@ def judged(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
     return check_invariants(panel, 1_000_000)
 
 
-def test_a_mistake_of_old_excuses_its_own_harm_only() -> None:
+def test_legacy_switch_excuses_only_its_own_violations() -> None:
     for mistake in LEGACY:
         assert judged("one-leader-per-epoch", Setting(legacy=(mistake,)), []).outcome == "violated"
     assert judged("leader-completeness", Setting(legacy=("truncation",)), []).outcome == "holds"
@@ -209,11 +209,11 @@ def test_a_mistake_of_old_excuses_its_own_harm_only() -> None:
     assert judged("replication-quorum-superset", Setting(legacy=("truncation",)), []).outcome == "violated"
 
 
-def test_the_contract_knows_every_mistake_that_can_be_switched_on() -> None:
+def test_contract_covers_every_legacy_switch() -> None:
     assert set(LEGACY) == set(SWITCHES)
 
 
-def test_violations_that_are_not_described_are_counted() -> None:
+def test_violation_count_includes_violations_without_details() -> None:
     panel = InvariantSet([INVARIANTS[one]() for one in WHITE_BOX], Setting())
     for number in range(250):
         panel.by_name["leader-in-isr"].violated(Violation(number, "so"))

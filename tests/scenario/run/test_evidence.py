@@ -66,7 +66,7 @@ def test_a_check_with_nothing_to_observe_is_inconclusive() -> None:
     assert (result.verdict, result.topics[0].lost) == ("inconclusive", None)
 
 
-def test_built_in_invariants_that_do_not_apply_leave_the_verdict_alone() -> None:
+def test_inapplicable_built_in_invariants_do_not_affect_verdict() -> None:
     result = run(PRODUCER, "no-lost-acks")
     assert (result.verdict, result.checks[0].evidence) == (
         "as-expected",
@@ -185,7 +185,7 @@ def check_running(name: str, steps: list[Step], since_us: int = 0) -> CheckResul
     return evaluate_trace(make_plan(document("")).cluster, trace, [name], since_us=since_us).checks[0]
 
 
-def test_a_running_cluster_is_inconclusive_until_the_fate_of_a_record_is_known() -> None:
+def test_running_cluster_is_inconclusive_until_record_outcome_is_known() -> None:
     committed = [*produced(0, 1), commit("b1", 1)]
     assert check_running("no-lost-acks", committed).outcome == "holds"
     for unsettled in (produced(0, 1), [*committed, down("b1")]):
@@ -221,7 +221,7 @@ def test_retries_are_recognized_by_their_checksums(name: str, steps: list[Step],
         ("ba", True, 0, True),
     ],
 )
-def test_a_key_that_changed_partition_is_judged_by_its_consumer(
+def test_order_of_key_that_changed_partition_is_checked_per_consumer(
     order: str, is_final: bool, violations: int, is_doubted: bool
 ) -> None:
     records = {"a": (0, 0, "k1"), "b": (1, 0, "k1"), "c": (1, 1, "k2")}
@@ -293,7 +293,7 @@ steps: [{id: crash, when: consumed(w1) >= 2, kill: w1}]
 
 
 @pytest.mark.thorough
-def test_a_producer_that_stalls_for_good_fails_the_run() -> None:
+def test_permanently_stalled_producer_fails_the_run() -> None:
     """aiokafka expires a batch without a leader after it has taken sequence numbers (aio-libs/aiokafka#1017)."""
     text = """
 clients: {p1: {produce: orders, rate: 5/s, config: {enable.idempotence: true}}}

@@ -1,4 +1,4 @@
-"""Ctrl-C in the middle of faults or seeds: exit code 130, nothing is left behind, and nothing is forgotten."""
+"""An interrupted run or exploration exits with code 130, leaves no processes or data, and keeps its progress."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ SOON_S = 60.0  # generous, because the machine may be busy
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_an_interrupted_run_ends_every_process_and_says_130(tmp_path: Path, number: signal.Signals) -> None:
+def test_interrupted_run_stops_all_processes_and_exits_130(tmp_path: Path, number: signal.Signals) -> None:
     scenario = tmp_path / "broken.yaml"
     scenario.write_text(BROKEN)
     scratch = tmp_path / "scratch"
@@ -57,7 +57,7 @@ def test_an_interrupted_run_ends_every_process_and_says_130(tmp_path: Path, numb
     assert str(scratch) not in listed
 
 
-def test_an_interrupted_exploration_continues_where_it_was(tmp_path: Path) -> None:
+def test_interrupted_exploration_resumes_at_next_seed(tmp_path: Path) -> None:
     scenario = tmp_path / "short.yaml"
     scenario.write_text(BROKEN.replace("120s", "4s"))
     explore = [*COMMAND, "explore", str(scenario), "--json", "--jobs", "1"]
@@ -72,7 +72,7 @@ def test_an_interrupted_exploration_continues_where_it_was(tmp_path: Path) -> No
     )
     assert run.stdout is not None
     told = [run.stdout.readline() for _ in range(2)]
-    os.killpg(run.pid, signal.SIGINT)  # as a terminal does, to all processes of the command
+    os.killpg(run.pid, signal.SIGINT)  # signal the whole process group, as a terminal does
     more, talk = run.communicate(timeout=SOON_S)
     assert run.returncode == 130, talk
     assert "Traceback" not in talk
@@ -98,16 +98,16 @@ def test_a_killed_exploration_leaves_no_worker_behind(tmp_path: Path) -> None:
         assert run.stdout is not None
         run.stdout.readline()
         run.kill()
-        run.communicate(timeout=SOON_S)  # ends when the last process that holds the pipes has ended
+        run.communicate(timeout=SOON_S)  # returns once every process that inherited the pipes has exited
 
 
 def is_in_force(scratch: Path) -> bool:
-    """Whether b1 has met its full disk."""
+    """Whether b1 has logged a disk-full error."""
     logs = [log.read_text(errors="replace") for log in scratch.rglob("b1/node.log")]
     return any("no space left" in log.lower() for log in logs)
 
 
-def test_an_interrupted_simulation_says_130_and_nothing_of_what_it_left_half_done(tmp_path: Path) -> None:
+def test_interrupted_simulation_exits_130_without_error_output(tmp_path: Path) -> None:
     words = [*COMMAND, "learn", "1", "--answer", "a", "--no-report"]
     run = subprocess.Popen(words, env=PATHS, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=tmp_path)
     assert run.stderr is not None
@@ -118,8 +118,8 @@ def test_an_interrupted_simulation_says_130_and_nothing_of_what_it_left_half_don
     assert (run.returncode, talk) == (130, "")
 
 
-def test_ctrl_c_is_no_error_while_a_class_is_made() -> None:
-    """Python turns it into a RuntimeError there."""
+def test_ctrl_c_during_class_creation_exits_130() -> None:
+    """Python wraps a KeyboardInterrupt that is raised in `__set_name__` in a RuntimeError."""
     program = """
 import fencepost.cli
 
@@ -133,7 +133,7 @@ fencepost.cli.main()
     assert (run.returncode, run.stderr) == (130, b"")
 
 
-def test_ctrl_c_does_not_wait_for_the_tries_in_hand() -> None:
+def test_ctrl_c_does_not_wait_for_running_trials() -> None:
     program = """
 import signal, threading, time
 from fencepost.scenario.explore.process_pool import ProcessPool

@@ -1,4 +1,4 @@
-"""From what was seen to a verdict: scopes, missing moments, and runs that are never vaguely green."""
+"""Evaluating checks on a trace: scopes, steps that never fired, verdicts, record histories and the text report."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def leader(at: float, number: int, epoch: int) -> Traced:
 
 
 def judged(check: str, history: Sequence[Traced], *, end: float = 20, read_back: bool = True) -> CheckResult:
-    """Judge a check on a history that begins with faults at 0 s and heals at `end`."""
+    """Evaluate a check on a history whose fault phase starts at 0 s and whose heal phase starts at `end`."""
     one = planned(check)
     view = ClusterState({"b1": 1, "b2": 2, "b3": 3, "c1": 101}, ["b1", "b2", "b3"], ["c1"], ["p1"])
     watches = [Watch(one)] if one.expression is not None else []
@@ -118,7 +118,7 @@ ENDED = seconds(4, StepEnded("one", "healed"))
         ("always: leader(orders-0) == b1, between: [one + 1s, one.end]", [leader(0, 1, 0), FIRED, ENDED], "holds"),
     ],
 )
-def test_a_condition_is_judged_within_its_scope(check: str, history: Sequence[Traced], outcome: str) -> None:
+def test_condition_is_evaluated_within_its_scope(check: str, history: Sequence[Traced], outcome: str) -> None:
     assert judged(check, history).outcome == outcome
 
 
@@ -136,12 +136,12 @@ def test_a_condition_is_judged_within_its_scope(check: str, history: Sequence[Tr
         ("never: leader-epoch(orders-0) == 1", "first at 2.0s: leader-epoch(orders-0) was 1"),
     ],
 )
-def test_a_condition_that_failed_tells_the_values_that_were_seen(check: str, detail: str) -> None:
+def test_failed_condition_reports_observed_values(check: str, detail: str) -> None:
     history = [leader(-1, 1, 0), leader(2, 2, 1), seconds(2.5, FIRED.event), ENDED]
     assert judged(check, history).detail == detail
 
 
-def test_always_begins_when_the_names_in_it_are_bound() -> None:
+def test_always_starts_once_its_variables_are_bound() -> None:
     watch = Watch(planned("always: leader(orders-0) == $victim"))
     observer = Observer(
         ClusterState({"b1": 1}, ["b1"], []), InvariantSet([], Setting()), [], Scope(ClusterState({}, [], []), {})
@@ -152,7 +152,7 @@ def test_always_begins_when_the_names_in_it_are_bound() -> None:
     assert watch.first_false_us is not None
 
 
-def test_always_begins_when_there_is_the_number_that_it_is_about() -> None:
+def test_always_starts_once_its_value_exists() -> None:
     read = [seconds(3, RecordConsumed("orders", 0, offset, f"v{offset}"), "p1") for offset in range(2)]
     appended = seconds(2, BatchAppended("orders", 0, "leader", 0, 9, 0), "b1")
     committed = seconds(2, HighWatermarkAdvanced("orders", 0, "leader", 10, 0), "b1")
@@ -176,11 +176,11 @@ def acks(begin: float, end: float) -> list[Traced]:
     ],
     ids=["what was before does not count", "what is inside does"],
 )
-def test_a_rate_is_judged_on_windows_inside_its_scope(history: Sequence[Traced], outcome: str) -> None:
+def test_rate_is_evaluated_on_windows_inside_its_scope(history: Sequence[Traced], outcome: str) -> None:
     assert judged("always: rate(acked(p1)) == 0, between: [one, one.end]", history).outcome == outcome
 
 
-def test_a_rate_whose_time_is_too_short_to_take_one_is_unknown() -> None:
+def test_rate_is_unknown_if_scope_is_shorter_than_window() -> None:
     history = [FIRED, *acks(0, 5), seconds(2.5, StepEnded("one", "healed"))]
     for check in ("eventually: rate(acked(p1)) > 4", "always: rate(acked(p1)) > 4"):
         result = judged(f"{check}, between: [one, one.end]", history)
@@ -190,12 +190,12 @@ def test_a_rate_whose_time_is_too_short_to_take_one_is_unknown() -> None:
         )
 
 
-def test_a_rate_without_a_scope_is_first_taken_when_clients_have_run_for_as_long_as_it_takes() -> None:
+def test_unscoped_rate_is_first_evaluated_after_one_full_window() -> None:
     assert judged("always: rate(acked(p1)) > 4", acks(0, 20)).outcome == "holds"
     assert judged("always: rate(acked(p1)) > 4", acks(0, 15)).outcome == "violated"
 
 
-def test_a_rate_is_seen_though_no_event_says_so() -> None:
+def test_rate_is_sampled_between_events() -> None:
     assert judged("sometimes: rate(acked(p1)) > 4", acks(3, 5)).outcome == "holds"
     assert judged("sometimes: rate(acked(p1)) > 14", acks(3, 5)).outcome == "violated"
 
@@ -214,7 +214,7 @@ def of_invariant(check: str, invariant: Invariant, *, read_back: bool) -> str:
     )
 
 
-def test_an_invariant_that_needs_the_reading_back_knows_nothing_without_it() -> None:
+def test_invariant_that_needs_read_back_is_unknown_without_it() -> None:
     invariant = INVARIANTS["no-lost-acks"]()
     assert of_invariant("finally: no-lost-acks", invariant, read_back=True) == "holds"
     assert of_invariant("finally: no-lost-acks", invariant, read_back=False) == "unknown"
@@ -222,7 +222,7 @@ def test_an_invariant_that_needs_the_reading_back_knows_nothing_without_it() -> 
     assert of_invariant("finally: no-lost-acks", invariant, read_back=True) == "violated"
 
 
-def test_an_invariant_is_judged_within_its_scope() -> None:
+def test_invariant_is_evaluated_within_its_scope() -> None:
     invariant = INVARIANTS["one-leader-per-epoch"]()
     invariant.violated(Violation(5_000_000, "two leaders"))
     assert of_invariant("always: one-leader-per-epoch", invariant, read_back=True) == "violated"
@@ -238,7 +238,7 @@ def test_many_violations_outside_the_scope_hide_none_inside() -> None:
     )
 
 
-def test_a_violation_says_where_it_can_be_looked_up() -> None:
+def test_violation_reports_its_time_and_location() -> None:
     invariant = INVARIANTS["no-lost-acks"]()
     invariant.violated(Violation(3_500_000, "lost", TopicPartition("orders", 0), 7, "p1-000007"))
     moments = Observer(
@@ -265,11 +265,11 @@ def check_result(outcome: Outcome, expected: str) -> CheckResult:
         ([("unknown", "holds"), ("violated", "holds")], "different"),
     ],
 )
-def test_a_run_is_as_expected_different_or_inconclusive(outcomes: list[tuple[Outcome, str]], verdict: str) -> None:
+def test_verdict_combines_check_outcomes_and_expectations(outcomes: list[tuple[Outcome, str]], verdict: str) -> None:
     assert verdict_of(tuple(check_result(*pair) for pair in outcomes)) == verdict
 
 
-def test_the_story_of_a_lost_record_names_every_turn() -> None:
+def test_history_of_lost_record_lists_every_event() -> None:
     trace = [
         seconds(9.7, RecordSent("orders", 0, "p1-000486"), "p1"),
         seconds(9.72, BatchAppended("orders", 0, "leader", 486, 486, 3), "b1"),
@@ -294,7 +294,7 @@ def events(story: Story) -> str:
 
 
 def stored(epoch: int, *nodes: str) -> list[Traced]:
-    """Sent, appended by the first, copied by the others, acknowledged: orders-0@5 under an epoch."""
+    """Return the events of orders-0@5 in `epoch`: sent, appended by the first node, replicated, and acknowledged."""
     roles = ["leader", *(["follower"] * (len(nodes) - 1))]
     appends = [
         seconds(2, BatchAppended("orders", 0, role, 5, 5, epoch), node) for node, role in zip(nodes, roles, strict=True)
@@ -312,7 +312,7 @@ def stored(epoch: int, *nodes: str) -> list[Traced]:
         (["b1", "b3"], ["killed"], "b2", "replicated b3 2, acknowledged p1 3, fault b1 4, elected b2 5"),
     ],
 )
-def test_a_story_says_why_the_record_is_gone(holders: list[str], faults: list[str], leader: str, cause: str) -> None:
+def test_history_ends_with_cause_of_loss(holders: list[str], faults: list[str], leader: str, cause: str) -> None:
     trace = [
         *stored(0, *holders),
         *(seconds(4, NodeFaulted("b1", fault)) for fault in faults),
@@ -321,7 +321,7 @@ def test_a_story_says_why_the_record_is_gone(holders: list[str], faults: list[st
     assert events(tell_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith(cause)
 
 
-def test_a_record_that_gets_its_offset_again_from_the_next_leader_is_not_the_one_that_was_lost_before() -> None:
+def test_history_omits_earlier_append_of_retried_record_at_same_offset() -> None:
     first, *again = stored(1, "b2", "b3")
     trace = [
         first,
@@ -335,12 +335,12 @@ def test_a_record_that_gets_its_offset_again_from_the_next_leader_is_not_the_one
     assert events(story) == "sent p1 1, appended b2 2, replicated b3 2, acknowledged p1 3, elected b1 5"
 
 
-def test_a_record_that_is_still_there_has_no_cause_to_be_gone() -> None:
+def test_history_of_surviving_record_has_no_cause_of_loss() -> None:
     trace = [*stored(0, "b1", "b2"), seconds(5, PartitionRoleChanged("orders", 0, "leader", 1, 6, 0), "b2")]
     assert events(tell_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith("acknowledged p1 3")
 
 
-def test_the_story_of_a_record_stored_twice_tells_both_places() -> None:
+def test_history_of_duplicated_record_lists_both_offsets() -> None:
     again = seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 1), "b2")
     read = seconds(7, RecordConsumed("orders", 0, 5, "v", final=True), "reader")
     story = tell_story([*stored(0, "b1"), again, read, read], TopicPartition("orders", 0), [5, 7], "v", 0)
@@ -348,7 +348,7 @@ def test_the_story_of_a_record_stored_twice_tells_both_places() -> None:
     assert events(story) == "sent p1 1, appended b1 2, acknowledged p1 3, appended b2 6, consumed reader 7"
 
 
-def test_a_story_tells_what_was_broken_around_it_until_its_last_turn() -> None:
+def test_history_includes_only_faults_active_before_last_append() -> None:
     over = [seconds(0.1, StepFired("cut", "isolate", ("b3",))), seconds(0.2, StepEnded("cut", "healed"))]
     around = [*over, seconds(0.5, StepFired("lag", "slow", ("b2", "b1"))), seconds(0.9, StepFired("back", "start", ()))]
     turn = [seconds(4, StepEnded("lag", "healed")), seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 0), "b1")]
@@ -360,7 +360,7 @@ def test_a_story_tells_what_was_broken_around_it_until_its_last_turn() -> None:
     )
 
 
-def test_the_report_ends_with_the_command_that_replays() -> None:
+def test_report_ends_with_replay_command() -> None:
     checks = (check_result("violated", "violated"), check_result("holds", "violated"))
     lines = terminal_text(crash_result(checks)).splitlines()
     assert lines[0].startswith("DIFFERENT  crash [acks-1]  seed 42")
@@ -371,14 +371,14 @@ def test_the_report_ends_with_the_command_that_replays() -> None:
     assert lines[-1] == "  replay: fencepost run crash.yaml --seed 42"
 
 
-def test_a_check_that_accepts_anything_is_told_as_such() -> None:
+def test_report_marks_check_that_accepts_any_verdict() -> None:
     lines = terminal_text(crash_result((check_result("violated", "any"), check_result("holds", "any")))).splitlines()
     assert lines[0].startswith("AS EXPECTED")
     assert lines[4].startswith("  · ") and lines[4].endswith("→ violated; any verdict is accepted")
     assert lines[5].startswith("  · ") and lines[5].endswith("→ holds; any verdict is accepted")
 
 
-def test_a_run_that_is_meant_to_fail_says_so() -> None:
+def test_report_labels_expected_failure() -> None:
     lines = terminal_text(crash_result((check_result("violated", "violated"),))).splitlines()
     assert lines[0].startswith("FAIL-AS-EXPECTED")
 

@@ -1,4 +1,4 @@
-"""The Python face of the lab: what docs/scenarios.md shows works, in both worlds, and mistakes are named."""
+"""The Python API of the lab: the example in docs/scenarios.md runs on both backends, and invalid calls fail."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def play_readme(world: str) -> Run:
     return run
 
 
-def test_the_example_of_the_readme_runs_in_the_simulation() -> None:
+def test_documented_example_runs_in_simulation() -> None:
     run = play_readme("sim")
     assert [check.id for check in run.result.checks][:2] == ["durable", "one-leader"]
     fired = [traced.event.action for traced in run.trace if isinstance(traced.event, StepFired)]
@@ -39,11 +39,11 @@ def test_the_example_of_the_readme_runs_in_the_simulation() -> None:
 
 
 @pytest.mark.live
-def test_the_example_of_the_readme_runs_on_processes() -> None:
+def test_documented_example_runs_on_processes() -> None:
     assert play_readme("local").result.target == "local"
 
 
-def test_a_scenarios_steps_and_the_same_calls_do_the_same() -> None:
+def test_scenario_steps_and_equivalent_calls_give_same_events() -> None:
     head = """
 lab: v1
 name: both
@@ -77,7 +77,7 @@ steps:
     assert told[0] == told[1]
 
 
-def test_mistakes_are_named_as_in_a_scenario() -> None:
+def test_invalid_calls_raise_same_errors_as_scenario_files() -> None:
     async def story(lab: Lab) -> None:
         with pytest.raises(ScenarioError, match="did you mean leader"):
             await lab.kill("leeder(orders-0)")
@@ -103,7 +103,7 @@ def test_mistakes_are_named_as_in_a_scenario() -> None:
     assert tell(story).result.verdict == "as-expected"
 
 
-def test_what_a_story_leaves_broken_is_healed_and_what_it_raises_is_raised() -> None:
+def test_remaining_faults_are_healed_and_story_exception_propagates() -> None:
     async def careless(lab: Lab) -> None:
         await lab.kill("one(brokers)")
         await lab.pause("active-controller")
@@ -120,7 +120,7 @@ def test_what_a_story_leaves_broken_is_healed_and_what_it_raises_is_raised() -> 
         tell(broken)
 
 
-def test_a_wait_that_runs_out_of_time_makes_checks_that_hang_on_it_unknown() -> None:
+def test_check_scoped_to_timed_out_wait_is_unknown() -> None:
     async def story(lab: Lab) -> None:
         assert not await lab.wait("isr(orders-0).size == 7", timeout="1s", id="never")
         lab.check("scoped", eventually="isr-full", within="5s", of="never")
@@ -131,7 +131,7 @@ def test_a_wait_that_runs_out_of_time_makes_checks_that_hang_on_it_unknown() -> 
     assert (outcomes["scoped"], outcomes["recovered"]) == ("unknown", "holds")
 
 
-def test_a_condition_is_looked_at_when_a_program_asks_for_it_and_not_only_when_it_changes() -> None:
+def test_condition_is_evaluated_when_check_is_added() -> None:
     async def story(lab: Lab) -> None:
         await lab.sleep("1s")
         lab.check("led", sometimes="leader(orders-0) != none")
@@ -141,7 +141,7 @@ def test_a_condition_is_looked_at_when_a_program_asks_for_it_and_not_only_when_i
     assert (outcomes["led"], outcomes["never-so"]) == ("holds", "violated")
 
 
-def test_a_world_that_there_is_not_is_no_other_world() -> None:
+def test_unknown_backend_is_rejected() -> None:
     async def story(lab: Lab) -> None:
         await lab.sleep("1s")
 
@@ -149,7 +149,7 @@ def test_a_world_that_there_is_not_is_no_other_world() -> None:
         run_story(read_document("lab: v1\nname: nowhere\n"), story, on="mars")  # type: ignore[arg-type]
 
 
-def test_lost_connections_are_no_news_to_a_program_that_set_no_logging_up() -> None:
+def test_lost_connections_print_nothing_without_logging_config() -> None:
     program = (
         "from fencepost.scenario import read_document, run_story\n"
         "async def story(lab):\n"

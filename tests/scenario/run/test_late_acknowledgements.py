@@ -1,4 +1,4 @@
-"""A leader wakes up to an acknowledgement of what its follower has lost since: what it commits by that is not lost."""
+"""A resumed leader commits on a delayed fetch from a follower that has since lost those records. No record is lost."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fencepost.scenario import Lab
 
 
 async def lose_what_was_acknowledged(lab: Lab) -> None:
-    """Two are in sync; the leader sleeps while a fetch is on its way, and its follower leads and loses power."""
+    """With an ISR of two, pause the leader while a fetch is in flight. Its follower is elected, then loses power."""
     lab.check("durable", finally_="no-lost-acks")
     await lab.sleep("1s")
     await lab.kill("one(followers(orders-0))", as_="spare")
@@ -27,7 +27,7 @@ async def lose_what_was_acknowledged(lab: Lab) -> None:
     assert await lab.wait("isr(orders-0).size == 3", timeout="20s")
 
 
-def test_a_leader_commits_what_its_follower_acknowledged_and_lost_and_keeps_it() -> None:
+def test_resumed_leader_keeps_records_committed_on_stale_fetch() -> None:
     run = tell(lose_what_was_acknowledged)
     (woken,) = (one.time_us for one in events(run, NodeFaulted) if one.event.state == "resumed")
     (old,) = (one.event.target for one in events(run, NodeFaulted) if one.event.state == "paused")

@@ -1,4 +1,4 @@
-"""Every mistake that can be switched on is seen by a check, and the same schedule without it holds."""
+"""Every legacy switch causes a check violation that the same schedule does not cause without it."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SCENARIOS = Path(__file__).resolve().parents[3] / "scenarios" / "legacy"
 
 
 @pytest.mark.parametrize("path", sorted(SCENARIOS.glob("*.yaml")), ids=lambda path: path.stem)
-def test_the_mistake_does_harm_and_its_remedy_mends_it(path: Path) -> None:
+def test_legacy_switch_causes_violation_and_its_fix_removes_it(path: Path) -> None:
     command = [sys.executable, "-c", "from fencepost.cli import main; main()"]
     run = subprocess.run(
         [*command, "run", str(path), "--all-variants", "--json", "--no-report"],
@@ -33,7 +33,7 @@ def test_the_mistake_does_harm_and_its_remedy_mends_it(path: Path) -> None:
     assert with_mistake.count("violated") > without.count("violated")
 
 
-def test_each_switch_sets_a_config_to_what_is_not_its_default() -> None:
+def test_each_switch_sets_a_non_default_config() -> None:
     for name, switch in SWITCHES.items():
         assert legacy_properties({name: switch.word}) == {switch.config: switch.value}
         definition = DEFINITIONS[switch.config]
@@ -49,7 +49,7 @@ def test_each_switch_sets_a_config_to_what_is_not_its_default() -> None:
         ({"truncation": "epoch"}, "write high-watermark to disable this part of KIP-101"),
     ],
 )
-def test_what_is_no_switch_is_told(block: dict[str, str], complaint: str) -> None:
+def test_invalid_switch_is_rejected(block: dict[str, str], complaint: str) -> None:
     document = read_document("{lab: v1, name: x}")
     document["cluster"] = {"legacy": block}
     with pytest.raises(ScenarioError, match=complaint):

@@ -1,4 +1,4 @@
-"""The end of a run reads what it can through the current brokers, and stays out of the user's experiment."""
+"""The final read-back reads all available partitions from the current brokers, and does not affect user clients."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""A healed cluster is whole when every replica is back, whatever the metadata says of them meanwhile."""
+"""A healed cluster has recovered only when every replica is back, even if stale metadata lists it in the ISR."""
 
 from __future__ import annotations
 
@@ -23,8 +23,8 @@ expect:
 """
 
 
-def test_who_comes_back_within_its_old_session_is_waited_for() -> None:
-    """It is in sync by the metadata, and may not register before the session of its dead process is over."""
+def test_read_back_waits_for_broker_restarted_within_its_old_session() -> None:
+    """The broker is still in the ISR, but cannot register until the session of its previous process has expired."""
     run = run_in_simulation(make_plan(read_document(KILLED_AT_THE_LAST_MOMENT)), 1, "")
     (began_us,) = [one.time_us for one in run.trace if one.event == PhaseBegan("read-back")]
     ready_us = [one.time_us for one in run.trace if isinstance(one.event, NodeReady)]
@@ -52,8 +52,8 @@ steps:
 """
 
 
-def test_what_is_changed_while_all_is_read_back_is_known_to_everybody_in_the_end() -> None:
-    """A reassignment was asked for while the quorum was away: the next controller makes it when all is whole."""
+def test_metadata_change_during_read_back_reaches_all_nodes() -> None:
+    """A reassignment is requested while there is no quorum. The next controller applies it after recovery."""
     changes = 0
     for seed in range(12, 23):
         run = run_in_simulation(make_plan(read_document(ASKED_WHILE_NOBODY_LED)), seed, "")

@@ -1,4 +1,4 @@
-"""The commands as a script sees them: exit codes, one JSON object a line, talk on standard error."""
+"""The scenario commands as used from scripts: exit codes, JSON lines on stdout, and messages on stderr."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def short(tmp_path: Path) -> Path:
     return path
 
 
-def test_exit_codes_say_as_expected_different_and_inconclusive(short: Path) -> None:
+def test_exit_code_reflects_verdict(short: Path) -> None:
     run = fencepost("run", short, "--json", "--all-variants", "--seed", "3")
     rows = [json.loads(line) for line in run.stdout.splitlines()]
     assert [row["verdict"] for row in rows] == ["as-expected", "different", "inconclusive"], run.stdout + run.stderr
@@ -79,7 +79,7 @@ def test_the_printed_replay_command_gives_the_same_run(short: Path, tmp_path: Pa
     assert {"t", "node", "kind"} <= set(json.loads(events[0]))
 
 
-def test_a_bad_scenario_is_a_usage_error_with_its_mistakes(short: Path, tmp_path: Path) -> None:
+def test_invalid_scenario_is_usage_error_with_details(short: Path, tmp_path: Path) -> None:
     bad = tmp_path / "bad.yaml"
     bad.write_text(SHORT.replace("kill:", "kil:"))
     run = fencepost("run", bad)
@@ -99,13 +99,13 @@ def test_a_bad_scenario_is_a_usage_error_with_its_mistakes(short: Path, tmp_path
     assert "sound, with 2 variants" in check.stdout
 
 
-def test_a_variant_that_is_named_is_not_lost_among_all(short: Path) -> None:
+def test_variant_and_all_variants_are_mutually_exclusive(short: Path) -> None:
     refused = fencepost("run", short, "--variant", "wrong", "--all-variants")
     assert (refused.returncode, refused.stdout) == (2, "")
     assert "mutually exclusive" in refused.stderr
 
 
-def test_a_run_is_kept_under_its_name_time_and_seed(short: Path, tmp_path: Path) -> None:
+def test_run_is_saved_under_name_time_and_seed(short: Path, tmp_path: Path) -> None:
     here = {**os.environ, "PYTHONPATH": str(SCENARIOS.parent / "cluster")}
     words = [*COMMAND, "run", str(short), "--seed", "3"]
     run = subprocess.run(words, capture_output=True, text=True, check=True, cwd=tmp_path, env=here)
@@ -122,13 +122,13 @@ def test_a_run_is_kept_under_its_name_time_and_seed(short: Path, tmp_path: Path)
     assert fencepost("run", short, "--report", tmp_path, "--no-report").returncode == 2
 
 
-def test_power_loss_is_for_the_simulation() -> None:
+def test_power_loss_is_rejected_on_local_backend() -> None:
     run = fencepost("run", SCENARIOS / "power-loss-last-replica.yaml", "--on", "local")
     assert run.returncode == 2
     assert "is for sim only" in run.stderr
 
 
-def test_exploring_finds_nothing_replays_a_seed_and_continues(short: Path, tmp_path: Path) -> None:
+def test_explore_without_failures_can_replay_seed_and_continue(short: Path, tmp_path: Path) -> None:
     run = fencepost("explore", short, "--seeds", "2", "--jobs", "1", "--json", directory=tmp_path)
     assert run.returncode == 0, run.stdout + run.stderr
     rows = [json.loads(line) for line in run.stdout.splitlines()]
@@ -139,8 +139,8 @@ def test_exploring_finds_nothing_replays_a_seed_and_continues(short: Path, tmp_p
     assert [json.loads(line)["seed"] for line in more.stdout.splitlines()] == [3]
 
 
-def test_a_failure_that_exploring_finds_is_shrunk_to_a_file_that_fails_again(short: Path, tmp_path: Path) -> None:
-    """No record fits into this cluster, which the last phase of a run notices under any schedule."""
+def test_explore_shrinks_failure_to_file_that_reproduces_it(short: Path, tmp_path: Path) -> None:
+    """The cluster rejects every record as too large, so the last phase of a run fails under any schedule."""
     too_small = ("--set", "cluster/config={message.max.bytes: 20}")
     run = fencepost("explore", short, "--seeds", "3", "--jobs", "1", *too_small, directory=tmp_path)
     assert run.returncode == 1, run.stdout + run.stderr
@@ -156,13 +156,13 @@ def test_a_failure_that_exploring_finds_is_shrunk_to_a_file_that_fails_again(sho
     assert "not reproduced" in mended.stdout
 
 
-def test_a_cluster_without_topics_has_nothing_to_give_back(tmp_path: Path) -> None:
+def test_cluster_without_topics_passes(tmp_path: Path) -> None:
     path = tmp_path / "bare.yaml"
     path.write_text("{lab: v1, name: bare, duration: 1s, cluster: {controllers: 1, brokers: 1, profile: fast}}")
     assert fencepost("run", path).returncode == 0
 
 
-def test_a_kept_run_is_replayed_bit_for_bit(short: Path, tmp_path: Path) -> None:
+def test_saved_run_replays_identically(short: Path, tmp_path: Path) -> None:
     fencepost("run", short, "--report", tmp_path / "kept")
     again = fencepost("replay", tmp_path / "kept", "--json")
     assert (again.returncode, json.loads(again.stdout)["reproduced"]) == (0, True)
@@ -173,9 +173,7 @@ def test_a_kept_run_is_replayed_bit_for_bit(short: Path, tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("path", sorted(SCENARIOS.glob("*.yaml")), ids=lambda path: path.stem)
-def test_every_scenario_gives_its_stated_verdicts_and_the_same_trace_in_two_unlike_processes(
-    path: Path, tmp_path: Path
-) -> None:
+def test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environments(path: Path, tmp_path: Path) -> None:
     command = [*COMMAND, "run", str(path), "--all-variants", "--seed", "7", "--json", "--no-report"]
     elsewhere = {
         "PATH": os.environ["PATH"],
@@ -197,14 +195,14 @@ def test_every_scenario_gives_its_stated_verdicts_and_the_same_trace_in_two_unli
 @pytest.mark.parametrize(
     "content", ["[]", "{}", '{"target": "sim", "seed": "x", "trace_hash": "", "verdict": "", "checks": []}']
 )
-def test_a_kept_run_that_cannot_be_read_is_refused_with_a_reason(content: str, tmp_path: Path) -> None:
+def test_replay_rejects_malformed_result_file(content: str, tmp_path: Path) -> None:
     (tmp_path / "result.json").write_text(content)
     replay = fencepost("replay", tmp_path)
     assert replay.returncode == 2
     assert "its result.json is not a run result" in replay.stderr and "Traceback" not in replay.stderr
 
 
-def test_a_report_that_cannot_be_kept_is_refused_before_anything_runs(short: Path, tmp_path: Path) -> None:
+def test_unwritable_report_path_is_rejected_before_run(short: Path, tmp_path: Path) -> None:
     (tmp_path / "file").write_text("in the way")
     asked = fencepost("run", short, "--report", tmp_path / "file")
     assert (asked.returncode, asked.stdout) == (2, "") and "Traceback" not in asked.stderr

@@ -1,4 +1,4 @@
-"""A saved run has the same content whether it was folded in the background, afterwards, or compressed."""
+"""A saved run has the same content whether its report is built during or after the run, and when compressed."""
 
 import base64
 import gzip
@@ -62,7 +62,7 @@ def unpacked(report):
     return replace(report, packed=""), head, [frame for batch in batches for frame in batch["steps"]], end
 
 
-def test_the_background_fold_gives_the_same_report(finished, record):
+def test_report_built_in_background_matches_report_built_afterwards(finished, record):
     plan, run, messages = finished
     replay = record()[1].replay.result()
     early = boil_down(run.result, plan.document, run.trace, replay=replay)
@@ -158,7 +158,7 @@ def test_a_damaged_gzip_file_is_rejected(tmp_path, content):
         list(file_lines(path))
 
 
-def test_a_restarted_broker_is_no_leader_until_it_serves():
+def test_restarted_broker_does_not_count_as_leader_until_it_serves():
     changes = [
         "cluster/profile=kafka",
         "duration=15s",

@@ -1,4 +1,4 @@
-"""Steps fire when they should, mean whom they should, and are undone."""
+"""Steps fire at the right time, select the right targets, and are undone."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Script = Callable[[ScriptedTarget, Simulation], Awaitable[None]]
 
 
 class Played:
-    """What a schedule did, by the trace, with times in milliseconds after its beginning."""
+    """The actions and trace of a schedule, with times in milliseconds since its start."""
 
     def __init__(self, target: ScriptedTarget, observer: Observer, bindings: dict[str, tuple[str, ...]]) -> None:
         self.target = target
@@ -53,7 +53,7 @@ class Played:
 
 
 def play(steps: str, script: Script, *, heal: bool = False, seed: int = 1) -> Played:
-    """Run steps in virtual time against a target whose events the script makes up."""
+    """Run steps in virtual time against a target whose events the script emits."""
 
     async def main(simulation: Simulation) -> Played:
         plan = make_plan(read_document(HEAD + "steps:\n" + steps))
@@ -83,7 +83,7 @@ def play(steps: str, script: Script, *, heal: bool = False, seed: int = 1) -> Pl
 
 
 async def pass_seconds(simulation: Simulation, seconds: float) -> None:
-    """Let virtual time pass."""
+    """Advance virtual time."""
     future = simulation.loop.create_future()
     simulation.loop.call_later(seconds, future.set_result, None)
     await future
@@ -93,7 +93,7 @@ async def ten_seconds(target: ScriptedTarget, simulation: Simulation) -> None:
     await pass_seconds(simulation, 10)
 
 
-def test_at_counts_from_the_beginning_and_after_from_another_step() -> None:
+def test_at_is_relative_to_start_and_after_to_another_step() -> None:
     played = play(
         """
   - {id: crash, at: 2s, kill: leader(orders-0), as: victim}
@@ -118,7 +118,7 @@ def test_for_undoes_a_fault_and_end_waits_for_it() -> None:
     assert played.target.done == [(1000, "pause", "b2"), (3000, "resume", "b2"), (4000, "stop", "b3")]
 
 
-def test_when_waits_for_the_trace_to_say_so() -> None:
+def test_when_fires_once_its_condition_is_true() -> None:
     async def script(target: ScriptedTarget, simulation: Simulation) -> None:
         await pass_seconds(simulation, 4)
         target.elect(2, 1, [2, 3])
@@ -135,7 +135,7 @@ def test_when_waits_for_the_trace_to_say_so() -> None:
     assert played.fired() == [("crash", 1000, ("b1",)), ("elected", 4000, ()), ("again", 4000, ("b2",))]
 
 
-def test_a_when_that_runs_out_of_time_does_not_fire_and_neither_do_its_followers() -> None:
+def test_timed_out_when_skips_step_and_its_dependents() -> None:
     played = play(
         """
   - {id: never, at: 1s, kill: b1}
@@ -149,7 +149,7 @@ def test_a_when_that_runs_out_of_time_does_not_fire_and_neither_do_its_followers
     assert played.target.done == [(1000, "kill", "b1")]
 
 
-def test_a_step_that_means_nobody_waits_for_somebody() -> None:
+def test_step_waits_until_its_selector_matches() -> None:
     async def script(target: ScriptedTarget, simulation: Simulation) -> None:
         target.elect(-1, 1, [])
         await pass_seconds(simulation, 3)
@@ -160,7 +160,7 @@ def test_a_step_that_means_nobody_waits_for_somebody() -> None:
     assert played.target.done == [(3000, "kill", "b3")]
 
 
-def test_a_partition_cuts_what_shares_no_side_and_remembers_its_sides() -> None:
+def test_partition_cuts_links_between_sides_and_binds_their_names() -> None:
     async def script(target: ScriptedTarget, simulation: Simulation) -> None:
         await pass_seconds(simulation, 2)
         (rules,) = target.rules.values()
@@ -190,7 +190,7 @@ def test_a_partition_cuts_what_shares_no_side_and_remembers_its_sides() -> None:
     assert played.ended() == [("split", 3000, "healed")]
 
 
-def test_a_side_is_drawn_once() -> None:
+def test_random_side_of_partition_is_selected_once() -> None:
     for seed in range(8):
         played = play(
             "  - {id: split, at: 1s, partition: {cut: [one(brokers)], main: [rest]}, as: side}\n",
@@ -220,7 +220,7 @@ def test_isolated_nodes_cannot_reach_one_another_either() -> None:
     play("  - {id: alone, at: 1s, isolate: followers(orders-0)}\n", script)
 
 
-def test_slow_is_about_one_direction_and_the_named_apis() -> None:
+def test_link_faults_apply_to_given_direction_and_apis() -> None:
     async def script(target: ScriptedTarget, simulation: Simulation) -> None:
         await pass_seconds(simulation, 2)
         assert [(rule.source, rule.target, rule.latency_ms, rule.apis) for rule in target.rules["lag"]] == [
@@ -239,7 +239,7 @@ def test_slow_is_about_one_direction_and_the_named_apis() -> None:
     )
 
 
-def test_heal_names_a_step_or_all() -> None:
+def test_heal_undoes_named_step_or_all_steps() -> None:
     async def script(target: ScriptedTarget, simulation: Simulation) -> None:
         await pass_seconds(simulation, 5)
         assert list(target.rules) == ["two"]
@@ -260,7 +260,7 @@ def test_heal_names_a_step_or_all() -> None:
     assert played.target.done[-1] == (6000, "start_node", "b3")
 
 
-def test_at_the_end_everything_is_mended_whatever_broke_it() -> None:
+def test_heal_all_undoes_every_kind_of_fault() -> None:
     played = play(
         """
   - {id: one, at: 1s, kill: b1}
@@ -274,7 +274,7 @@ def test_at_the_end_everything_is_mended_whatever_broke_it() -> None:
     assert [verb for _, verb, _ in played.target.done] == ["kill", "pause", "start_node", "resume"]
 
 
-def test_what_is_down_already_is_not_killed_again() -> None:
+def test_dead_node_is_not_killed_again() -> None:
     played = play("  - {id: one, at: 1s, kill: b1}\n  - {id: two, at: 2s, kill: brokers}\n", ten_seconds)
     assert [name for _, _, name in played.target.done] == ["b1", "b2", "b3"]
 
@@ -297,7 +297,7 @@ def test_a_node_stays_down_until_the_last_fault_that_keeps_it_down_ends() -> Non
     ]  # fmt: skip
 
 
-def test_every_fires_again_and_again_each_time_with_an_undo_of_its_own() -> None:
+def test_every_repeats_step_and_undoes_each_firing() -> None:
     played = play(
         "  - {id: beat, after: first, every: {period: 2s, count: 3}, pause: b2, for: 500ms}\n"
         "  - {id: first, at: 1s, note: begin}\n"
@@ -311,7 +311,7 @@ def test_every_fires_again_and_again_each_time_with_an_undo_of_its_own() -> None
     assert (1500, "kill", "b3") in played.target.done, "the end of the first"
 
 
-def test_every_alone_begins_after_one_period_and_jitter_moves_it() -> None:
+def test_every_alone_first_fires_after_one_period_with_jitter() -> None:
     played = play("  - {id: beat, every: {period: 2s, jitter: 500ms}, restart: b2}\n", ten_seconds)
     times_ms = [time_ms for step, time_ms, _ in played.fired()]
     assert len(times_ms) in (4, 5)
@@ -319,7 +319,7 @@ def test_every_alone_begins_after_one_period_and_jitter_moves_it() -> None:
     assert any(time_ms % 2000 for time_ms in times_ms)
 
 
-def test_a_heal_of_a_repeated_step_undoes_all_its_blows() -> None:
+def test_heal_of_repeated_step_undoes_all_firings() -> None:
     played = play(
         "  - {id: beat, every: {period: 1s, count: 3}, slow: b1 -> b2, latency: 5ms}\n"
         "  - {id: mend, at: 5s, heal: beat}\n",

@@ -1,4 +1,4 @@
-"""Scenarios in which clients log in: real authentication and authorisation, in virtual time."""
+"""Scenarios with real authentication and authorization, in virtual time."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ expect:
 """
 
 
-def test_a_user_is_refused_what_others_may_do() -> None:
+def test_revoked_permission_affects_only_that_user() -> None:
     result = run_in_simulation(make_plan(read_document(SECURED)), 1, "").result
     assert result.verdict == "as-expected", [check for check in result.checks if not check.is_as_expected]
 
@@ -51,7 +51,7 @@ expect:
 """
 
 
-def test_an_expired_certificate_shuts_out_whoever_connects_anew_and_nobody_else() -> None:
+def test_expired_certificate_rejects_only_new_connections() -> None:
     plan = make_plan(read_document(EXPIRED))
     result = run_in_simulation(plan, 1, "").result
     assert result.verdict == "as-expected", [check for check in result.checks if not check.is_as_expected]
@@ -61,7 +61,7 @@ def test_an_expired_certificate_shuts_out_whoever_connects_anew_and_nobody_else(
     ]
 
 
-def test_only_certificates_expire() -> None:
+def test_expire_certificate_requires_tls() -> None:
     with pytest.raises(ScenarioError, match="no certificates: give it security: both"):
         make_plan(read_document(EXPIRED.replace("security: both", "security: sasl")))
 
@@ -84,22 +84,22 @@ def test_a_strict_cluster_allows_only_what_was_granted() -> None:
         ("{user: p1}", "either a topic or a group"),
     ],
 )
-def test_a_permission_is_about_a_client_and_one_resource(wrong: str, complaint: str) -> None:
+def test_permission_requires_known_client_and_one_resource(wrong: str, complaint: str) -> None:
     with pytest.raises(ScenarioError, match=complaint):
         make_plan(read_document(SECURED.replace(DENIED, wrong, 1)))
 
 
-def test_only_users_can_be_refused() -> None:
+def test_revoke_requires_sasl() -> None:
     with pytest.raises(ScenarioError, match="this cluster has no users: give it security: sasl"):
         make_plan(read_document(SECURED.replace(", security: sasl", "")))
 
 
-def test_the_administrators_name_is_taken() -> None:
+def test_client_name_admin_is_reserved() -> None:
     with pytest.raises(ScenarioError, match="clients/admin: this name is reserved for the administrator"):
         make_plan(read_document(SECURED.replace("p2: {", "admin: {").replace("acked(p2)", "acked(admin)")))
 
 
-def test_a_cluster_that_others_started_is_given_no_users() -> None:
+def test_security_setting_is_rejected_for_external_cluster() -> None:
     plan = make_plan(read_document(SECURED))
     assert complaints(plan, "kafka") == []
     assert complaints(plan, "kafka", is_attached=True) == [
@@ -107,5 +107,5 @@ def test_a_cluster_that_others_started_is_given_no_users() -> None:
     ]
 
 
-def test_a_cluster_without_users_is_asked_for_nothing_so_that_its_runs_stay_what_they_were() -> None:
+def test_cluster_without_users_gets_no_user_requests() -> None:
     assert set_users_requests({}, True, bytes) == []

@@ -1,6 +1,6 @@
-"""A run that ended without some of its steps says so: nobody shall believe in a fault that never happened.
+"""A run reports the steps that did not fire, so that a fault that never happened is not mistaken for a tested one.
 
-Nor in what such a run proves: it is inconclusive, unless what it lacks only marks a moment, or is optional.
+Such a run is inconclusive, unless those steps are optional or only mark a point in time.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ steps:
 """
 
 
-def test_steps_that_did_not_fire_are_told_with_the_reason() -> None:
+def test_unfired_steps_are_reported_with_reason() -> None:
     document = read_document(SCENARIO)
     run = run_in("sim", make_plan(document), 1, "replay")
     assert run.result.unfired == (
@@ -45,14 +45,14 @@ def test_steps_that_did_not_fire_are_told_with_the_reason() -> None:
     assert re.search(r"slow b\d, b\d → b\d", page), "a link's two ends are told apart"
 
 
-def test_a_run_ends_without_a_step_that_was_refused() -> None:
+def test_rejected_step_makes_run_inconclusive() -> None:
     steps = "steps: [{id: move, at: 1s, reassign: {partition: orders-0, to: [b1, b1]}}]\n"
     result = run_in("sim", make_plan(read_document(SCENARIO.partition("steps:")[0] + steps)), 1, "replay").result
     assert result.unfired == ("step move was refused: INVALID_REPLICA_ASSIGNMENT",)
     assert result.verdict == "inconclusive"
 
 
-def test_a_repeated_step_has_fired_though_nobody_was_there_for_it_the_first_time() -> None:
+def test_repeated_step_counts_as_fired_if_first_firing_had_no_target() -> None:
     steps = """steps:
   - {id: gone, at: 2s, clock: b2, bump: 1ms, as: victim}
   - {id: again, at: 500ms, every: {period: 1s, count: 3}, isolate: $victim, timeout: 100ms, for: 500ms}
@@ -63,7 +63,7 @@ expect:
     assert (result.unfired, result.verdict) == ((), "as-expected")
 
 
-def test_a_step_waits_for_the_name_that_a_later_one_binds() -> None:
+def test_step_waits_for_variable_bound_by_later_step() -> None:
     steps = """steps:
   - {id: back, at: 1s, start: $victim}
   - {id: gone, at: 2s, kill: b2, as: victim}
@@ -73,14 +73,14 @@ def test_a_step_waits_for_the_name_that_a_later_one_binds() -> None:
     assert (run.result.unfired, fired) == ((), ["gone", "back"])
 
 
-def test_a_run_that_was_not_read_back_does_not_say_that_nothing_was_lost() -> None:
+def test_loss_is_reported_as_unknown_without_read_back() -> None:
     document = read_document(SCENARIO.replace("steps:", "steps:\n  - {id: gone, at: 2s, remove-broker: 'b1,b2,b3'}"))
     run = run_in("sim", make_plan(document), 1, "replay")
     assert not run.result.is_read_back
     assert "lost acked ? (not read)" in terminal_text(run.result)
 
 
-def test_a_run_counts_without_what_marks_a_moment_or_is_optional() -> None:
+def test_unfired_optional_or_marker_steps_do_not_affect_verdict() -> None:
     optional = SCENARIO.replace("leader(orders-0)}\n", "leader(orders-0), optional: true}\n", 1)
     optional = optional.replace("kill: elr(orders-0)", "kill: elr(orders-0), optional: true")
     result = run_in("sim", make_plan(read_document(optional)), 1, "replay").result
@@ -103,7 +103,7 @@ def test_a_run_counts_without_what_marks_a_moment_or_is_optional() -> None:
         ("finally", "holds", "any", "holds"),
     ],
 )
-def test_without_a_fault_a_breach_is_one_and_what_else_differs_is_unknown(
+def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violations(
     kind: str, outcome: Outcome, expected: str, told: Outcome
 ) -> None:
     check = CheckResult("it", kind, "lost == 0", outcome, expected, "seen")

@@ -65,7 +65,7 @@ def test_conditions_without_evidence_are_unknown():
         ("never: zombie-leader(t-0), optional: true", "as-expected"),
     ],
 )
-def test_a_check_that_the_backend_cannot_observe(check, verdict):
+def test_verdict_of_check_that_backend_cannot_observe(check, verdict):
     planned = plan("", "finally: brokers.size == 1", check)
     evaluation = Evaluation(planned.cluster, setting_of(planned), planned.checks, sees_inside=False)
     evaluation.observer.on_event(Traced(0, "lab", PhaseBegan("faults")))
@@ -74,7 +74,7 @@ def test_a_check_that_the_backend_cannot_observe(check, verdict):
 
 @pytest.mark.thorough
 @pytest.mark.parametrize("config", ["retention.ms: 1000", "cleanup.policy: compact, min.cleanable.dirty.ratio: 0.01"])
-def test_chained_and_parallel_copies_into_a_topic_that_is_cleaned(config):
+def test_chained_and_parallel_copies_into_cleaned_topic_are_exactly_once(config):
     clients = "p1: {produce: t, rate: 4/s, keys: 2}, "
     clients += "t1: {transact: t, to: u}, t2: {transact: t, to: v}, t3: {transact: u, to: w}"
     topics = "t: &keyed {config: {cleanup.policy: compact}}, u: *keyed, v: {}, "

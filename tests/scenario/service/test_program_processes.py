@@ -51,7 +51,7 @@ def test_stop_reaches_the_child_of_a_wrapper_script(tmp_path, setup, grace_s, lo
 
     async def main():
         instance.launch(Launch(command, os.environ))
-        with fifo.open() as held:  # opens when the child is ready, and ends when it is gone
+        with fifo.open() as held:  # open() returns when the child is ready, and read() when it has exited
             await instance.stop()
             assert held.read() == ""
 

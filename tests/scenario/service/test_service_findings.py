@@ -1,4 +1,4 @@
-"""Verdicts and causes for constructed histories: each anomaly is found, and its harmless twin is not."""
+"""Verdicts and causes for constructed histories: each anomaly is found, and a similar harmless history passes."""
 
 import random
 import zlib
@@ -92,7 +92,7 @@ def test_the_cause_of_a_loss_follows_the_evidence(events, code):
         [TxnOffsetCommitted("g", 1, "in", 0, 3, 7, "t", "app"), TxnOffsetResolved("g", "in", 0, 3, 7, False)],
     ],
 )
-def test_late_is_not_lost(events):
+def test_uncommitted_input_without_output_is_not_lost(events):
     assert check(ledger_of([0, 1]), [FETCH, *events]) == []
 
 
@@ -100,7 +100,7 @@ def test_without_commits_a_skipped_record_is_lost():
     assert check(ledger_of([0, 2]), [FETCH]) == [("lost", 1, "fail", "unknown")]
 
 
-def test_at_most_once_allows_loss_and_a_filter_is_no_loss():
+def test_at_most_once_allows_loss_and_filtered_input_is_not_lost():
     assert check(ledger_of([0, 2]), [FETCH, COMMIT], guarantee="at-most-once") == [("lost", 1, "allowed", "unknown")]
     assert check(ledger_of([0, 2], yields=(1, 0)), [FETCH, COMMIT]) == []
 
@@ -118,7 +118,7 @@ def test_a_copy_does_not_replace_the_second_output_of_an_input():
         ([], "at-most-once", "fail", "retry"),
     ],
 )
-def test_duplicates_are_weighed_by_cause_and_guarantee(between, guarantee, severity, code):
+def test_duplicate_severity_depends_on_cause_and_guarantee(between, guarantee, severity, code):
     events = [FETCH, appended(0), *between, appended(1), COMMIT]
     assert check(ledger_of([0, 0, 1, 2]), events, guarantee=guarantee) == [("duplicated", 1, severity, code)]
 
@@ -155,7 +155,7 @@ def test_output_without_committed_input_is_a_phantom():
         ([b"x"], [REJECTED], []),
     ],
 )
-def test_a_producer_is_checked_by_the_trace(values, events, kinds):
+def test_producer_only_service_is_checked_against_trace(values, events, kinds):
     outputs = [Record(None, value, (), "out", 0, offset) for offset, value in enumerate(values)]
     found = producer_findings(Verify(output=["out"]), outputs, activity_of(events), lambda record: record.value, 99)
     assert [finding.kind for finding in found] == kinds
@@ -186,7 +186,7 @@ def test_only_input_from_before_the_first_fetch_may_be_skipped():
     assert check(ledger, events) == [("lost", 1, "fail", "unknown")]
 
 
-def test_order_needs_two_records_of_a_key_in_one_partition():
+def test_order_check_needs_two_records_of_a_key_in_one_partition():
     ledger = ledger_of([0])
     comparison = Comparison(Verify(input="in", output=["out"]), ledger, activity_of([]))
     assert "share a key" in comparison.order_doubt()

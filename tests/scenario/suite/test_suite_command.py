@@ -62,7 +62,7 @@ def test_the_guide_scenario_runs(shell, tmp_path):
     assert [check["outcome"] for check in checks if check["id"] == "billing"] == ["holds"]
 
 
-def test_nothing_is_executed_without_consent(shell, tmp_path):
+def test_program_is_not_executed_without_allow_exec(shell, tmp_path):
     (tmp_path / "s.yaml").write_text(
         "{lab: v1, name: s, cluster: {topics: {t: {}}}, clients: {app: {run: [touch, executed]}}}"
     )
@@ -100,7 +100,7 @@ def test_the_filter_of_an_avro_service_is_learned(shell, tmp_path):
     assert json.loads(done.stdout)["schedules"][0]["profile"]["yields"] == [1, 0, 1]
 
 
-def test_a_protobuf_service_is_fed_and_its_output_decoded(shell, tmp_path):
+def test_protobuf_input_is_generated_and_output_decoded(shell, tmp_path):
     (tmp_path / "orders.json").write_text(json.dumps([{"order_number": "1", "amount": each} for each in (5, 0, 7)]))
     options = '--schema "$SERVICES/billing.proto" --message Order --sample orders.json --id field:order_number'
     done = shell(f'{TEST} --json {options} --only baseline -- python "$SERVICES/protobuf_billing.py"')
@@ -113,7 +113,7 @@ def test_a_service_that_keeps_its_own_offsets_is_killed_too(shell):
     assert ("duplicated", "reprocessed") in causes(done, "sigkill-working")
 
 
-def test_output_in_a_secondary_topic_alone_is_no_pass(shell):
+def test_output_only_in_secondary_topic_is_inconclusive(shell):
     done = shell('fencepost test --input orders --output paid,invoices --json -- python "$SERVICES/copier.py"', 3)
     assert "nothing reached paid" in json.loads(done.stdout)["schedules"][0]["summary"]
 

@@ -54,7 +54,7 @@ def test_a_schedule_file_cannot_supply_commands(tmp_path):
     assert "theirs" not in str(load_suite(tmp_path)[0].bind(service_of(input="in", output=["out"])))
 
 
-def test_a_plan_has_no_consent_by_default(suite):
+def test_plan_does_not_allow_exec_by_default(suite):
     with pytest.raises(ScenarioError, match="--allow-exec"):
         run_in("local", make_plan(suite["baseline"].document), 1, "")
 
@@ -77,7 +77,7 @@ def test_selection_keeps_the_baseline_and_rejects_a_misspelling(suite):
         ({"output": ["a b"]}, "a b"),
     ],
 )
-def test_bad_options_are_named(suite, verify, message):
+def test_invalid_option_is_named_in_error(suite, verify, message):
     with pytest.raises(LabError, match=message):
         service_of([suite["baseline"]], **verify)
 
@@ -135,7 +135,7 @@ def test_the_service_starts_only_after_the_first_topics_exist(suite):
     assert steps.has_begun()
 
 
-def test_a_rolling_restart_is_not_cut_short(suite):
+def test_schedule_is_not_over_until_rolling_restart_ends(suite):
     document = suite["baseline"].bind(service_of(output=["out"]), Profile())
     steps = StepProgress(
         make_plan({**document, "steps": [{"id": "r", "at": "1s", "rolling-restart": "brokers"}]}).steps
@@ -146,7 +146,7 @@ def test_a_rolling_restart_is_not_cut_short(suite):
     assert steps.is_over()
 
 
-def test_a_heal_is_not_cut_short(suite):
+def test_schedule_is_not_over_until_heal_completes(suite):
     plan = make_plan(suite["write-errors"].document)
     steps = StepProgress(plan.steps)
     for step in plan.steps:
@@ -172,7 +172,7 @@ def test_output_fits_80_columns(suite, capsys, monkeypatch):
     assert max(map(len, printed.splitlines())) <= 80
 
 
-def test_runs_that_would_share_state_take_turns():
+def test_runs_that_share_state_are_sequential():
     assert choose_jobs(service_of(output=["out"]), Profile(shared_resources=("port 8080",)))[0] == 1
     assert choose_jobs(service_of(input="in", results=["cat", "ids"]), Profile())[0] == 1
     assert choose_jobs(service_of(input="in", results=["cat", "{dir}/ids"]), Profile())[1] == ""

@@ -1,4 +1,4 @@
-"""Scenarios over compacted topics: the shipped one with its variants, its seed twice, and what clients write."""
+"""Scenarios with compacted topics: the bundled scenario's variants, determinism, and keyed records."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def run_of(number: int, seed: int) -> Run:
 
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize("number", range(4), ids=["as-written", "delete", "compact-and-delete", "brief-tombstones"])
-def test_the_shipped_scenario_keeps_its_word(number: int, seed: int) -> None:
+def test_bundled_scenario_has_expected_verdicts(number: int, seed: int) -> None:
     assert len(plans()) == 4
     result = run_of(number, seed).result
     wrong = [f"{check.id} {check.outcome}: {check.detail}" for check in result.checks if not check.is_as_expected]
@@ -53,7 +53,7 @@ def test_the_shipped_scenario_keeps_its_word(number: int, seed: int) -> None:
     assert bugs == [], "what a variant loses, its configuration permits"
 
 
-def test_leaders_die_in_the_middle_of_compacting() -> None:
+def test_leaders_are_killed_during_compaction() -> None:
     trace = run_of(0, 1).trace
     begun: dict[str, int] = {}
     killed_after_us: list[int] = []
@@ -69,7 +69,7 @@ def test_leaders_die_in_the_middle_of_compacting() -> None:
     assert [traced.event.step for traced in trace if isinstance(traced.event, StepFired)].count("leader-dies") == 1
 
 
-def test_producers_overwrite_the_same_keys_and_consumers_know_tombstones_by_name() -> None:
+def test_producers_share_keys_and_consumers_identify_tombstones() -> None:
     trace = run_of(0, 1).trace
     sent = {traced.event.value: traced for traced in trace if isinstance(traced.event, RecordSent)}
     keys = [{one.event.key for one in sent.values() if one.node == name} for name in ("p1", "p2")]  # type: ignore[attr-defined]
@@ -86,7 +86,7 @@ def _told(event: object) -> tuple[str, bool]:
     return event.key, event.tombstone
 
 
-def test_some_keys_are_written_often_and_some_rarely() -> None:
+def test_key_distribution_is_skewed() -> None:
     keys = RecordSource("p1", Client(produce="prices", keys=40, tombstones="25%"), 1)  # type: ignore[arg-type]
     drawn = [keys.next(40).event for _ in range(4000)]
     counts = Counter(key.partition for key in drawn)
@@ -96,7 +96,7 @@ def test_some_keys_are_written_often_and_some_rarely() -> None:
 
 
 @pytest.mark.parametrize(("key", "tombstone"), [("", False), ("k007", False), ("k007", True)])
-def test_what_is_written_is_what_is_shown(key: str, tombstone: bool) -> None:
+def test_key_and_tombstone_round_trip_to_consumed_event(key: str, tombstone: bool) -> None:
     sent = outgoing("prices", 3, "p1-000001", key, None if tombstone else b"p1-000001")
     written = {"key": None, "headers": (), **sent.arguments}
     assert (written["value"] is None) is tombstone

@@ -1,4 +1,4 @@
-"""Workloads with transactions keep up, go on when a client breaks, and say what became of records that are cut off."""
+"""Transactional workloads keep up with their input, recover from client failures, and report every record's outcome."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def scenario(duration: str, latency: str) -> str:
     return SCENARIO.replace("DURATION", duration).replace("LATENCY", latency)
 
 
-def test_round_trips_of_a_fifth_of_a_second_do_not_leave_a_copier_behind() -> None:
+def test_copier_keeps_up_on_high_latency_network() -> None:
     run = run_in_simulation(make_plan(read_document(scenario("15s", "40ms"))), 1, "")
     assert run.result.verdict == "as-expected", run.result.checks
 
@@ -39,7 +39,7 @@ def test_round_trips_of_a_fifth_of_a_second_do_not_leave_a_copier_behind() -> No
 @pytest.mark.parametrize(
     "client", ["transact: orders, to: copies", "produce: copies, transactional-id: t1, transaction: 30s"]
 )
-def test_who_is_cut_off_in_a_transaction_does_not_know_what_became_of_it(
+def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
     client: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(runner, "FINISH_S", 0.01)
@@ -53,7 +53,7 @@ def test_who_is_cut_off_in_a_transaction_does_not_know_what_became_of_it(
     assert sent == told
 
 
-def test_what_a_plain_producer_stored_twice_is_copied_twice_and_nobody_is_blamed() -> None:
+def test_duplicates_in_input_are_copied_without_violation() -> None:
     text = scenario("8s", "1ms").replace(", config: {enable.idempotence: true}", "")
     text += "steps: [{id: deaf, at: 2s, lose-reply: brokers, apis: [Produce], rate: 50%, for: 1s}]\n"
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
@@ -71,7 +71,7 @@ def test_what_a_plain_producer_stored_twice_is_copied_twice_and_nobody_is_blamed
         pytest.param("at: 4s, isolate: t1, for: 6s", id="it is cut off when the writers stop"),
     ],
 )
-def test_a_copier_leaves_nothing_out(fault: str) -> None:
+def test_copier_skips_no_record_under_network_faults(fault: str) -> None:
     text = scenario("8s", "1ms").replace("60/s", "4/s") + f"steps: [{{id: fault, {fault}}}]\n"
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     assert run.result.verdict == "as-expected", run.result.checks
@@ -86,8 +86,8 @@ expect:
 """
 
 
-def test_a_transactional_producer_that_breaks_is_replaced_by_another_of_its_id() -> None:
-    """aiokafka gives a producer up for good when a connection closes on which it looks for its coordinator."""
+def test_failed_transactional_producer_is_replaced_with_same_transactional_id() -> None:
+    """An aiokafka producer fails permanently if a connection closes during its FindCoordinator request."""
     client = "produce: copies, transactional-id: t1, transaction: 300ms"
     text = scenario("8s", "1ms").replace("transact: orders, to: copies", client).partition("expect:")[0] + BREAKING
     run = run_in_simulation(make_plan(read_document(text)), 1, "")

@@ -1,4 +1,4 @@
-"""Consumers in a group: what a scenario may ask of them, and what their deaths leave undone or do twice."""
+"""Consumers in a group: their scenario keys, and the records that they skip or reprocess after a crash."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def worked_on(run: Run) -> Counter[str]:
     return Counter(event.value for event in events if isinstance(event, RecordConsumed))
 
 
-def test_a_commit_after_the_work_repeats_and_skips_nothing() -> None:
+def test_commit_after_processing_repeats_records_but_skips_none() -> None:
     run = played("after")
     counts = worked_on(run)
     assert len(counts) == 60
@@ -42,7 +42,7 @@ def test_a_commit_after_the_work_repeats_and_skips_nothing() -> None:
     assert len(placed) > 2 and all(event.by_group for event in placed), "one life after the other, placed by the group"
 
 
-def test_a_commit_before_the_work_skips_and_repeats_nothing() -> None:
+def test_commit_before_processing_skips_records_but_repeats_none() -> None:
     counts = worked_on(played("before"))
     assert max(counts.values()) == 1
     assert len(counts) < 60
@@ -60,7 +60,7 @@ def test_a_commit_before_the_work_skips_and_repeats_nothing() -> None:
         ("{consume: orders, group: g1, commit: never}", "clients/worker/commit"),
     ],
 )
-def test_what_would_do_nothing_is_refused(client: str, complaint: str) -> None:
+def test_inapplicable_client_keys_are_rejected(client: str, complaint: str) -> None:
     lines = SCENARIO.splitlines()
     text = "\n".join(f"  worker: {client}" if line.startswith("  worker:") else line for line in lines)
     with pytest.raises(ScenarioError, match=complaint):

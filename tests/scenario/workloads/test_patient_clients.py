@@ -1,4 +1,4 @@
-"""Clients whose patience ends: members that poll too rarely, producers that give a transaction up, and an operator."""
+"""Client timeouts (max.poll.interval.ms, delivery.timeout.ms) and the abort-transaction step."""
 
 from __future__ import annotations
 
@@ -30,18 +30,18 @@ steps:
 
 
 @pytest.mark.parametrize(("records", "committed"), [("10", set()), ("2", {2, 4, 6, 8, 10})])
-def test_a_member_that_works_longer_than_it_may_commits_nothing(records: str, committed: set[int]) -> None:
+def test_member_exceeding_max_poll_interval_commits_nothing(records: str, committed: set[int]) -> None:
     run = run_in_simulation(make_plan(read_document(GROUP.replace("RECORDS", records))), 1, "")
     found = {traced.event.offset for traced in run.trace if isinstance(traced.event, OffsetCommitted)}
     assert found == committed
 
 
-def test_an_operator_who_finds_no_open_transaction_is_told_so() -> None:
+def test_abort_transaction_without_open_transaction_is_inconclusive() -> None:
     run = run_in_simulation(make_plan(read_document(PRODUCER.replace("CONFIG", "acks: all"))), 1, "")
     assert run.result.verdict == "inconclusive"
     assert any("orders-0 has no open transaction" in step for step in run.result.unfired)
 
 
-def test_only_a_transactional_producer_can_give_up() -> None:
+def test_delivery_timeout_is_rejected_for_non_transactional_producer() -> None:
     with pytest.raises(ScenarioError, match=r"delivery\.timeout\.ms: not a config of this client"):
         make_plan(read_document(PRODUCER.replace("CONFIG", "config: {delivery.timeout.ms: 5000}")))

@@ -122,7 +122,7 @@ def test_a_consumer_with_a_rack_fetches_from_the_follower_there() -> None:
 @pytest.mark.parametrize(
     ("keys", "error"), [("timestamp: 2h", "InvalidTimestampError"), ("size: 2MB", "MessageSizeTooLargeError")]
 )
-def test_a_rejected_record_has_failed(keys: str, error: str) -> None:
+def test_rejected_record_is_reported_as_failed(keys: str, error: str) -> None:
     run = passing(f"clients: {{p1: {{produce: orders, count: 2, {keys}}}}}")
     assert [event.error for event in events(run, RecordFailed)] == [error] * 2
 

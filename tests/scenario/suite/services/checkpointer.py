@@ -1,4 +1,4 @@
-"""Archives orders in a file, and keeps its position in another. Its mistake: only SIGTERM saves the position."""
+"""Archives orders in one file and its position in another. Deliberate bug: only SIGTERM saves the position."""
 
 import json
 import os
