@@ -189,3 +189,9 @@ def test_result_reports_ignored_configs_unless_they_have_their_default() -> None
     )
     ignored = [text.partition(" is ignored")[0] for text in result.warnings]
     assert ignored == ["replica.fetch.min.bytes=1000", "segment.jitter.ms=5"]
+
+
+@pytest.mark.parametrize(("verb", "is_noted"), [("pause", True), ("kill", False)])
+def test_result_notes_failover_from_a_silent_controller(verb: str, is_noted: bool) -> None:
+    result = run(f"steps: [{{id: gone, at: 1s, {verb}: active-controller}}]", duration="6s", nodes="controllers: 3")
+    assert ("silent controller" in differences(result)) == is_noted
