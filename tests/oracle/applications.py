@@ -84,7 +84,7 @@ class Shop:
         else:
             partition, value = self._count // 2 % await client.partition_count(), f"{self.name}-{self._count}".encode()
             self._count += 1
-        send = Send(len(self._facts.sends), self._session, design.acks, partition, value)
+        send = Send(len(self._facts.sends), self._session, design.acks, partition, value, design.transactional)
         self._facts.sends.append(send)
         outcome = await client.send(partition, value, [("serial", b"%d" % send.serial)])
         outcome.add_done_callback(lambda _: self._on_outcome(send, outcome))

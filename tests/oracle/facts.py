@@ -16,6 +16,7 @@ class Send:
     acks: str
     partition: int
     value: bytes
+    is_transactional: bool
     offset: int | None = None
     is_acknowledged: bool = False
 

@@ -11,9 +11,12 @@ from tests.oracle.designs import ConsumerDesign, Design, ProducerDesign, draw
 from tests.oracle.sweep import try_design
 from tests.oracle.truth import truth_of
 
+REGRESSION_SEEDS = (128, 156, 176, 231, 232, 298)
+THOROUGH_SEEDS = (*range(13, 41), *REGRESSION_SEEDS)
+
 
 @pytest.mark.parametrize(
-    "seed", [*range(1, 13), *(pytest.param(seed, marks=pytest.mark.thorough) for seed in range(13, 41))]
+    "seed", [*range(1, 13), *(pytest.param(seed, marks=pytest.mark.thorough) for seed in THOROUGH_SEEDS)]
 )
 def test_result_agrees_with_oracle(seed):
     trial = try_design(draw(seed))

@@ -9,7 +9,10 @@ class Truth:
     """Records are (partition, offset, value). `lost` and `reordered` hold sends, and the others records."""
 
     log: dict
-    """Every record that the final log holds or held before a deletion: stored, blocked, aborted or removed."""
+    """Every record that the final log holds or held before a deletion: stored, blocked, aborted or removed.
+
+    A record whose transaction did not commit is aborted even if the log has lost it since.
+    """
     group: dict
     """Every committed record: processed, repeated, pending, skipped or before_subscription."""
     lost: list
@@ -30,6 +33,10 @@ def truth_of(design, facts):
             log[record], serials[record] = outcome, entry.serial
             if is_committed:
                 committed.append(record)
+    on_disk = set(serials.values())
+    for send in facts.sends:
+        if send.is_transactional and send.offset is not None and not (send.is_acknowledged or send.serial in on_disk):
+            log[send.partition, send.offset, send.value] = "aborted"
     kept = {serials[record] for record in committed} | {serials[one] for one in log if log[one] == "blocked"}
     lost = [send for send in facts.sends if send.is_acknowledged and send.serial not in kept]
     copies = defaultdict(list)

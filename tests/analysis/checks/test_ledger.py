@@ -6,7 +6,7 @@ from tests.scenario.run.test_evidence import document
 
 from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.report import terminal_text
-from fencepost.base.trace import clients, groups
+from fencepost.base.trace import clients, groups, transactions
 from fencepost.base.trace.events import DiskFailed, LogStartMoved, Traced
 from fencepost.base.trace.faults import OffsetsReset
 from fencepost.scenario import ScenarioError, make_plan
@@ -21,11 +21,11 @@ def evaluate(name, steps, **scope):
     return evaluate_trace(make_plan(document("")).cluster, trace, [check])
 
 
-def write(first, end, client="shop", *, acks=1, node="b1", epoch=0):
-    batch = client, "orders", 0, first, end - first, epoch, acks, first + 100 * epoch + 1
+def write(first, end, client="shop", *, acks=1, node="b1", epoch=0, checksum=0, **appended):
+    batch = client, "orders", 0, first, end - first, epoch, acks, checksum or first + 100 * epoch + 1
     return [
         append(node, "leader", first, end - 1, epoch),
-        (node, clients.ProduceAppended(*batch)),
+        (node, clients.ProduceAppended(*batch, **appended)),
         (node, clients.ProduceCompleted(*batch, responded=acks != 0)),
     ]
 
@@ -81,6 +81,13 @@ def test_outcomes_add_up_after_a_truncation_and_a_deletion():
     [
         ([fetch(8, 10)], "group-skip", "seek"),
         ([fetch(4, 10), committed(10)], "group-skip", "committed-offset"),
+        ([fetch(4, 10), *processed(*range(5, 10)), committed(10)], "group-skip", "unknown"),
+        ([fetch(4, 6), committed(6), *join(6, "m2"), fetch(6, 8, 2), *processed(6)], "group-skip", "committed-offset"),
+        (
+            [fetch(4, 6), *processed(4), *join(4, "m2"), fetch(6, 8, 2), fetch(4, 8, 2), *processed(4)],
+            "group-repeat",
+            "committed-offset",
+        ),
         ([("lab", OffsetsReset("billing", "orders", 0, 8))], "group-skip", "operator-reset"),
         ([EXPIRED, *join(-1, "m2"), lookup(-1, 10, 2)], "group-skip", "offset-expired"),
         ([EXPIRED, *join(-1, "m2"), lookup(-2, 0, 2), fetch(0, 4, 2), *processed(0)], "group-repeat", "offset-expired"),
@@ -104,6 +111,47 @@ def test_reports_decide_whether_a_replaced_member_finished_its_records(reports, 
     check = evaluate("worked-at-least-once", steps).checks[0]
     assert check.outcome == outcome
     assert ("cluster.processed(" in check.detail) == (not reports)
+
+
+FAILOVER = [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, 0)]
+
+
+@pytest.mark.parametrize(
+    ("late", "outcome"),
+    [
+        (write(0, 1, checksum=7), "holds"),
+        (write(0, 1, checksum=8, first_timestamp=5), "violated"),
+        (write(0, 1, "feeder", checksum=7), "violated"),
+    ],
+    ids=["resent", "same timestamp", "other client"],
+)
+def test_former_leader_does_not_acknowledge_a_batch_that_was_resent(late, outcome):
+    retry = [*write(0, 1, node="b2", epoch=1, checksum=7, first_timestamp=5), commit("b2", 1, 1)]
+    assert evaluate("no-lost-acks", [*FAILOVER, *retry, *late]).checks[0].outcome == outcome
+
+
+def transaction(state):
+    return "b2", transactions.TransactionStateChanged("shop", state, 0, 0)
+
+
+def marker(offset, *, is_commit):
+    ended = transactions.TransactionEnded("orders", 0, offset, 0, 0, is_commit, offset)
+    return [append("b2", "leader", offset, offset, 1), ("b2", ended), commit("b2", offset + 1, 1)]
+
+
+@pytest.mark.parametrize(
+    ("steps", "lost"),
+    [
+        ([*marker(0, is_commit=True), transaction("Empty"), transaction("Ongoing")], 0),
+        ([*marker(0, is_commit=False), transaction("Ongoing")], 2),
+    ],
+    ids=["producer starts over", "producer commits"],
+)
+def test_replayed_marker_does_not_decide_a_later_transaction(steps, lost):
+    written = [transaction("Ongoing"), *write(0, 2, transactional_id="shop", producer_id=0), commit("b1", 2)]
+    ended = [transaction("PrepareCommit"), *marker(1, is_commit=True)]
+    (records,) = evaluate("no-lost-acks", [*written, *FAILOVER, *steps, *ended]).records
+    assert (records.lost, records.aborted) == (lost, 2 - lost)
 
 
 def test_pass_without_reports_claims_only_delivery():

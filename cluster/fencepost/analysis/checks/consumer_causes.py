@@ -208,7 +208,10 @@ class ConsumerCauses:
         commit_us = event.time_us if isinstance(event, Commit) else event.cause_us
         commit = f"{committer} committed offset {event.offset} {self._losses.at(commit_us)}"
         if not self._is_built_in(cursor):
-            return contract.UNPROCESSED_COMMIT.because(commit)
+            # A seek over a prefetched record looks the same as a record that the application dropped.
+            skipped, resumed = cursor.latest_delivery(finding.offset), cursor.latest_delivery(finding.again_at)
+            is_one_read = skipped is not None and resumed is not None and skipped.move is resumed.move
+            return (contract.PASSED_OVER if is_one_read else contract.UNPROCESSED_COMMIT).because(commit)
         members = [one for one in self._setting.clients.values() if one.group == cursor.group]
         # A workload abandons records only when it ends, so that another must resume before anything is processed.
         resumptions = [one for one in self._reads.moves(cursor) if finding.offset < one.offset <= finding.again_at]

@@ -111,6 +111,9 @@ RESUMED = Permission(
 UNPROCESSED_COMMIT = Permission(
     "committed-offset", "the group committed an offset past records that it had not processed", _SEMANTICS
 )
+PASSED_OVER = Permission(
+    "unknown", "the application fetched a record, and processed only later ones; the cause is unknown", _SEMANTICS
+)
 SEEK = Permission("seek", "the consumer moved its own position", "Kafka documentation, KafkaConsumer.seek")
 PROCESSED_TWICE = Permission(
     "unknown", "the application reported a record twice that it had fetched once; the cause is unknown", _SEMANTICS

@@ -114,8 +114,8 @@ class Cursor:
     last_fetch: range = range(0)
     fetched_us: int = 0
     position: int = -1
-    fetch_ends: dict[str, int] = field(default_factory=dict)
-    """Where each client ID's latest fetch ended."""
+    client_fetches: dict[str, range] = field(default_factory=dict)
+    """Each client ID's latest fetch."""
     positions: dict[PartitionLog, Position] = field(default_factory=dict)
     first_move: Move | None = None
     start: int | None = None

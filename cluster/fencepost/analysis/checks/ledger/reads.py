@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from fencepost.analysis.checks.ledger.connections import Connection, Connections
@@ -40,6 +40,8 @@ class _Stream:
     cursor: Cursor
     position: int
     fetched_us: int
+    bypassed: Offer | None = None
+    """The lookup that the latest fetch did not follow. That fetch may have been in flight during a rebalance."""
 
 
 class Reads:
@@ -135,15 +137,19 @@ class Reads:
         stream = self._streams.get((connection, key))
         if stream is not None and stream.position == first and not self._may_have_moved(stream, client):
             cursor = stream.cursor
-            stream.position, stream.fetched_us = end, time_us
+            stream.position, stream.fetched_us, stream.bypassed = end, time_us, None
         else:
-            cursor = self._reposition(connection, log, first, time_us)
-            self._streams[connection, key] = _Stream(cursor, end, time_us)
+            if stream is not None:
+                self._restore_offer(stream, client, first)
+            cursor, offer = self._reposition(connection, log, first, time_us)
+            own = cursor.client_fetches.get(client)
+            is_bypassed = offer is not None and not offer.leads_to(first) and own is not None and first <= own.stop
+            self._streams[connection, key] = _Stream(cursor, end, time_us, offer if is_bypassed else None)
         self._listings.pop((connection, key), None)
         for origin, offsets in log.origins(event.leader_epoch, first, end):
             cursor.deliver(origin, offsets.start, offsets.stop, time_us, client)
         cursor.connection, cursor.last_fetch, cursor.position = connection, range(first, end), end
-        cursor.positions[log], cursor.fetch_ends[client] = Position(end, time_us), end
+        cursor.positions[log], cursor.client_fetches[client] = Position(end, time_us), cursor.last_fetch
         cursor.is_active, cursor.fetched_us, cursor.vanished_us = True, time_us, None
 
     def _may_have_moved(self, stream: _Stream, client: str) -> bool:
@@ -155,8 +161,21 @@ class Reads:
         is_former_owner = offer is not None and not offer.leads_to(stream.position)
         return cursor.is_resuming and not is_former_owner
 
-    def _reposition(self, connection: Connection, log: PartitionLog, offset: int, time_us: int) -> Cursor:
-        """Return the cursor of a fetch that does not simply continue a group's previous one, and record its move."""
+    def _restore_offer(self, stream: _Stream, client: str, offset: int) -> None:
+        """If a consumer follows a lookup one fetch late, it discarded that fetch and did not seek."""
+        cursor, offer = stream.cursor, stream.bypassed
+        if offer is not None and offer.leads_to(offset):
+            self._offers[client, cursor.key].setdefault(cursor, offer)
+            if cursor.moves and (cursor.moves[-1].time_us, cursor.moves[-1].cause) == (stream.fetched_us, "seek"):
+                cursor.moves[-1] = replace(cursor.moves[-1], cause="refetch")
+
+    def _reposition(
+        self, connection: Connection, log: PartitionLog, offset: int, time_us: int
+    ) -> tuple[Cursor, Offer | None]:
+        """Record the move of a fetch that does not simply continue a group's previous one.
+
+        Returns its cursor, and the lookup that preceded it.
+        """
         key, client = log.key, connection.client
         listing = next((one for one in reversed(self._listings[connection, key]) if one.offset == offset), None)
         stream = self._streams.get((connection, key))
@@ -168,7 +187,10 @@ class Reads:
             cursor.replaced_us = time_us
         is_continued = offset == (stream.position if stream and stream.cursor is cursor else cursor.position)
         is_former_owner = cursor.owner is not None and cursor.owner.connection.client != client
-        is_known = offset == (cursor.fetch_ends.get(client) if is_former_owner else cursor.position) and not is_resumed
+        own = cursor.client_fetches.get(client)
+        # A member that was cut off continues its latest fetch, or repeats it if the response did not arrive.
+        expected = (() if own is None else (own.start, own.stop)) if is_former_owner else (cursor.position,)
+        is_known = offset in expected and not is_resumed
         if not (is_continued or is_known) or (
             is_resumed and (cursor.is_resuming or cursor.connection is not connection)
         ):
@@ -180,7 +202,7 @@ class Reads:
         self._offers[client, key].pop(cursor, None)
         cursor.clients[client] = None
         cursor.is_resuming = cursor.has_new_owner = False
-        return cursor
+        return cursor, offer
 
     def _attribute(self, connection: Connection, log: PartitionLog, offset: int, *, is_seek: bool) -> Cursor:
         key, client = log.key, connection.client

@@ -10,6 +10,7 @@ from typing import Any
 
 from fencepost.analysis.checks.ledger.connections import Connection, Connections
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.model.observed_clients import is_same_attempt
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS, PROBE
@@ -62,11 +63,15 @@ class Rejection:
 
 @dataclass(frozen=True, slots=True)
 class Marker:
-    """The end of a transaction in one partition."""
+    """The end of a transaction in one partition.
+
+    `is_replayed`: a coordinator that had lost the start of the next transaction wrote it again.
+    """
 
     time_us: int
     leader: Leadership
     event: TransactionEnded
+    is_replayed: bool
 
 
 class Writes:
@@ -84,6 +89,8 @@ class Writes:
         self._transactional: defaultdict[Leadership, list[Batch]] = defaultdict(list)
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
         self._transactions: defaultdict[int, int] = defaultdict(int)
+        self._ongoing: set[int] = set()
+        self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         self._self_reported: set[tuple[str, str]] = set()
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ProduceAppended.kind: self._on_appended,
@@ -129,12 +136,20 @@ class Writes:
         if not batch.event.transactional_id:
             return True
         marker = self.marker(batch)
+        if not batch.survives:
+            # A coordinator that lost the transaction writes no marker for it. Its producer ends it by starting over.
+            restarts_us = self._initialized_us[batch.event.transactional_id]
+            later = bisect_right(restarts_us, batch.appended_us)
+            if later < len(restarts_us) and (marker is None or restarts_us[later] < marker.time_us):
+                return False
         return None if marker is None else marker.event.is_commit
 
     def marker(self, batch: Batch) -> Marker | None:
         """Return the first marker that any leader wrote for a batch's producer after the batch."""
         markers = self._markers[batch.log, batch.event.producer_id]
         index = bisect_right(markers, batch.appended_us - 1, key=lambda one: one.time_us)
+        while index < len(markers) and markers[index].is_replayed and not batch.survives:
+            index += 1
         return markers[index] if index < len(markers) else None
 
     def is_visible(self, batch: Batch) -> bool | None:
@@ -170,16 +185,41 @@ class Writes:
         elif event.is_acknowledged:
             for batch in reversed(self.at(partition_key(event.topic, event.partition), event.base_offset)):
                 if batch.event.leader_epoch == event.leader_epoch:
-                    batch.acknowledged_us = batch.acknowledged_us or traced.time_us
+                    if event.duplicate or not self._was_resent(batch):
+                        batch.acknowledged_us = batch.acknowledged_us or traced.time_us
                     return
             self.unmatched.append((traced.time_us, event))
 
+    def _was_resent(self, batch: Batch) -> bool:
+        """Whether a later leader has appended a batch's retry, so that its client no longer awaits a response."""
+        leaders = batch.log.leaders
+        if not leaders or batch.leader is leaders[-1]:
+            return False
+        later = (one for leader in leaders if leader is not batch.leader for one in self._by_leader[leader])
+        return any(one.event.leader_epoch > batch.event.leader_epoch and _is_retry(batch, one) for one in later)
+
     def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
         if leading := self._timeline.leading(traced.node, event.topic, event.partition):
-            self._markers[leading[0], event.producer_id].append(Marker(traced.time_us, leading[1], event))
+            marker = Marker(traced.time_us, leading[1], event, is_replayed=event.producer_id in self._ongoing)
+            self._markers[leading[0], event.producer_id].append(marker)
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
-        self._transactions[event.producer_id] += event.state in ("PrepareCommit", "PrepareAbort")
+        if event.state in ("PrepareCommit", "PrepareAbort"):
+            self._transactions[event.producer_id] += 1
+            self._ongoing.discard(event.producer_id)
+        elif event.state == "Ongoing":
+            self._ongoing.add(event.producer_id)
+        elif event.state == "Empty":
+            self._initialized_us[event.transactional_id].append(traced.time_us)
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
         self._self_reported.add((traced.node, event.topic))
+
+
+def _is_retry(batch: Batch, again: Batch) -> bool:
+    """Whether `again` resends all of a batch. A wrong match would hide a loss, so equal timestamps are not enough."""
+    one, other = batch.event, again.event
+    if (one.client, batch.connection.host) != (other.client, again.connection.host) or other.count < one.count:
+        return False
+    is_comparable = one.first_record >= 0 and other.first_record >= 0
+    return 0 != one.checksum == other.checksum or (is_comparable and is_same_attempt(one, other))
