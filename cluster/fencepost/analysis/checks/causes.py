@@ -253,7 +253,12 @@ class Causes:
                 and one.arrived_us <= overtaker.appended_us
                 for one in self._writes.rejections
             )
-            or any(not one.survives for one in self._evidence.observed if one.connection is late.connection)
+            or any(
+                one.connection is late.connection
+                or (may_be_retry(one, late) and is_same_attempt(one.event, late.event))
+                for one in self._evidence.observed
+                if not one.survives
+            )
         )
 
 
