@@ -11,6 +11,7 @@ class Truth:
     log: dict
     """Every record that the final log holds or held before a deletion: stored, blocked, aborted or removed.
 
+    A record that was aborted after its commit had returned is lost.
     A record whose transaction did not commit is aborted even if the log has lost it since.
     """
     group: dict
@@ -39,6 +40,8 @@ def truth_of(design, facts):
             log[send.partition, send.offset, send.value] = "aborted"
     kept = {serials[record] for record in committed} | {serials[one] for one in log if log[one] == "blocked"}
     lost = [send for send in facts.sends if send.is_acknowledged and send.serial not in kept]
+    lost_serials = {send.serial for send in lost}
+    log |= {record: "lost" for record, serial in serials.items() if serial in lost_serials}  # its commit marker is gone
     copies = defaultdict(list)
     for record in committed:
         copies[record[2]].append(record)
