@@ -1,4 +1,4 @@
-"""For how long each topic could not be written with acks=all, or could not be read.
+"""Measures how long each topic could not be written with acks=all, or could not be read.
 
 The cluster's state shows missing leaders, dead ISR members and ISRs below the minimum. It does not show every blocked
 link, so a period in which writes were waiting and none completed counts as unwritable too.
@@ -73,7 +73,7 @@ class Outages:
         self._closed: dict[str, list[Outage]] = {}
 
     def update(self, partition: TopicPartition, time_us: int, faults: ActiveFaults, *, is_down: bool) -> None:
-        """Record the state of a partition, and the faults that may be to blame for it."""
+        """Record the state of a partition, and the faults that may have caused it."""
         if is_down:
             self._open.setdefault(partition, (time_us, faults))
             return
@@ -99,7 +99,7 @@ class Availability:
         self._timeline = timeline
         self._unreadable, self._unwritable = Outages(HANDOVER_US), Outages(HANDOVER_US)
         self._stalled = Outages(STALL_US)
-        self._waiting: dict[TopicPartition, dict[str, str]] = {}  # the client of each unanswered record
+        self._waiting: dict[TopicPartition, dict[str, str]] = {}  # the client of each in-flight record
         self._faults = ActiveFaults()
         cluster_wide = (NodeFaulted, NodeStarted, NodeStopped, StepFired, StepEnded, BrokerConfigApplied)
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
@@ -130,7 +130,7 @@ class Availability:
         self._update(self._timeline.logs, traced.time_us)
 
     def _on_client_faulted(self, traced: Traced, event: ClientFaulted) -> None:
-        """The writes of a client that is down or paused are not waiting for a broker."""
+        """Discard the pending writes of a client that is down or paused, because they are not waiting for a broker."""
         for key, waiting in self._waiting.items():
             self._waiting[key] = {value: client for value, client in waiting.items() if client != event.client}
             self._stalled.update(key, traced.time_us, self._faults, is_down=bool(self._waiting[key]))
@@ -147,7 +147,7 @@ class Availability:
     def _on_write(self, traced: Traced, event: RecordSent | RecordAcknowledged | RecordFailed | RecordUnknown) -> None:
         client = self._timeline.model.setting.client(traced.node)
         if client.transactional or client.acks == "0":
-            return  # their acknowledgements say nothing about how long a broker took
+            return  # their acknowledgements do not reflect the broker's latency
         key = partition_key(event.topic, event.partition)
         waiting = self._waiting.setdefault(key, {})
         if not isinstance(event, RecordSent):

@@ -1,7 +1,12 @@
-"""Explain each anomaly that a client saw by an event of the trace that concerns that very record.
+"""Explain each anomaly that a client saw by a trace event that concerns the same record.
 
 A configuration alone permits nothing here: acks=1 explains a loss only if a new leader started without the record
-before it was committed, and retention only if the log start offset passed it.
+before it was committed, and retention only if the log start offset passed it. `Causes.explain` finds the batches that
+held the record, and looks for the event that affected them. An anomaly without such an event is reported as a bug.
+
+For example, b1 acknowledges offset 7 with acks=1 and is killed. b2 becomes leader with a log end offset of 7, and the
+record was never committed, so the loss is permitted. If b2 had the record and it is still missing at the end, that
+election does not explain it.
 """
 
 from __future__ import annotations
@@ -58,7 +63,7 @@ class Causes:
         return self._explainers.get(finding.anomaly, self._by_client)(finding)
 
     def _by_client(self, finding: Finding) -> Permission | None:
-        """Explain what needs no fault, such as a read_uncommitted consumer that sees an aborted record."""
+        """Explain anomalies that need no fault, such as a read_uncommitted consumer that sees an aborted record."""
         client = self._setting.client(finding.process)
         return permission(finding.anomaly, Circumstances(client, TopicSetting(), self._setting, DiskFault()))
 
@@ -166,7 +171,8 @@ class Causes:
                     if found := self._dropped(original, finding.offset) or self._dropped(copy, finding.again_at):
                         return found
                 elif one.producer_id >= 0 and original is not copy and one.checksum == other.checksum:
-                    # The broker should have recognized this retry, unless the batch took the producer's state with it.
+                    # The broker should have deduplicated this retry, unless the producer's state was deleted or had
+                    # expired.
                     deleted = self._losses.deleted(original, finding.offset, copy.appended_us)
                     return deleted or self._producer_expired(original, copy)
                 elif one.producer_id < 0 and self._is_resent(finding, original, copy):
@@ -177,7 +183,7 @@ class Causes:
         return None
 
     def _producer_expired(self, original: Batch, copy: Batch) -> Permission | None:
-        """Expiry goes by record timestamps, and spares a producer with an open transaction."""
+        """Explain a duplicate by producer ID expiry, which uses record timestamps and skips open transactions."""
         period = original.appended_us, copy.appended_us
         limit_ms = self._timeline.configs.lowest("producer.id.expiration.ms", copy.leader.node, *period)
         if copy.event.transactional_id or copy.event.age_ms < limit_ms:
@@ -212,7 +218,7 @@ class Causes:
         return timestamps[0] == timestamps[1] or is_same_attempt(original.event, copy.event)
 
     def _may_lack_response(self, original: Batch, copy: Batch) -> bool:
-        """A response that a broker has sent is lost only through a fault."""
+        """Whether the client may have missed the response. Once sent, a response can only be lost through a fault."""
         steps = (one for one in select(self._evidence.trace, StepFired) if one.time_us <= copy.appended_us)
         return original.acknowledged_us is None or any(
             isinstance(one.event, StepFired)
@@ -222,7 +228,7 @@ class Causes:
         )
 
     def _ends(self, step: StepFired, batch: Batch) -> bool:
-        """Whether a step ended a batch's client, whose successor has nothing to retry."""
+        """Whether a step terminated a batch's client. The restarted client has nothing to retry."""
         names = self._evidence.ledger.connections.names(batch.connection)
         return step.action in ("kill", "stop", "restart") and not set(step.targets).isdisjoint(names)
 
@@ -244,7 +250,7 @@ class Causes:
         return None
 
     def _was_retried(self, overtaker: Batch, late: Batch) -> bool:
-        """One connection preserves order, so overtaking takes a second connection or a failed request."""
+        """Whether a batch may be a retry. A connection preserves order, so that takes a reconnection or a failure."""
         key = late.event.client, late.event.topic, late.event.partition
         return (
             may_be_retry(overtaker, late)
@@ -263,7 +269,7 @@ class Causes:
 
 
 def _is_out_of_sequence(overtaker: Batch, late: Batch) -> bool:
-    """Whether a broker accepted an idempotent producer's batches in another order than that of their numbers."""
+    """Whether a broker accepted an idempotent producer's batches out of sequence order."""
     one, other = overtaker.event, late.event
     is_one_producer = (one.producer_id, one.producer_epoch) == (other.producer_id, other.producer_epoch)
     return is_one_producer and other.base_sequence < one.base_sequence

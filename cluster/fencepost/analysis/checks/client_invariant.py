@@ -10,13 +10,13 @@ from fencepost.analysis.checks.invariant import Invariant, Violation
 
 
 class ClientInvariant(Invariant):
-    """Demands that clients see none of its `anomalies`."""
+    """An invariant that holds if clients see none of its `anomalies`."""
 
     needs_insight = False
     anomalies: ClassVar[tuple[str, ...]]
 
     def concerns(self, finding: Finding) -> bool:
-        """Whether findings of one of the anomalies count; all do, by default."""
+        """Whether a finding counts as a violation. By default, all do."""
         return True
 
     def at_end(self, evidence: Evidence) -> None:

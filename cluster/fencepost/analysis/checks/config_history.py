@@ -16,7 +16,7 @@ _Resource = str | int
 
 
 class ConfigHistory:
-    """Every version of the dynamic configs, and when each node learned it."""
+    """Every version of the dynamic configs, and when each node applied it."""
 
     kinds = (NodeConfigured.kind, BrokerConfigApplied.kind, TopicConfigApplied.kind)
 
@@ -32,7 +32,7 @@ class ConfigHistory:
 
     @property
     def is_traced(self) -> bool:
-        """Whether nodes report their configs, as those of Apache Kafka do not."""
+        """Whether nodes report their configs. Apache Kafka's nodes do not."""
         return bool(self._static)
 
     def on_event(self, traced: Traced) -> None:
@@ -51,7 +51,7 @@ class ConfigHistory:
             self._offsets.append(event.metadata_offset)
 
     def during(self, topic: str, node: str, since_us: int, until_us: int) -> list[TopicSetting]:
-        """Return each configuration that a node may have used in a period. A node that is cut off keeps an old one."""
+        """Return each configuration that a node may have used in a period. An isolated node keeps an old one."""
         if node not in self._static:
             return [self._setting.topic(topic)]
         return [self._resolve(topic, node, version) for version in self._versions_during(node, since_us, until_us)]

@@ -1,7 +1,7 @@
 """Explain what a consumer skipped, repeated or read again by the event that moved its position.
 
-A user's consumer may move as it likes, so its moves are described. A built-in one moves only for a reason, so a move
-that nothing explains is a bug in the cluster or in the client library.
+A user's consumer may seek freely, so its moves are only described. A built-in consumer never seeks on its own, so an
+unexplained move is a bug in the cluster or in the client library.
 """
 
 from __future__ import annotations
@@ -169,7 +169,7 @@ class ConsumerCauses:
         resumed = self._resumed(cursor, move)
         if not self._is_built_in(cursor):
             return contract.SEEK.because(resumed)
-        if cursor.group and move.lookup in _RESET_POLICIES:  # aiokafka takes an error of OffsetFetch for no offset
+        if cursor.group and move.lookup in _RESET_POLICIES:  # aiokafka treats an OffsetFetch error as a missing offset
             return contract.SEEK.because(f"it looked up the {_RESET_POLICIES[move.lookup]} offset; {resumed}")
         return self._invalidated(replace(finding, time_us=move.time_us), move.previous)
 
@@ -232,7 +232,10 @@ class ConsumerCauses:
         return deleted or self._losses.rewritten(finding.partition, offset, finding.time_us)
 
     def _withheld(self, finding: Finding, cursor: Cursor, offset: int) -> Permission | None:
-        """Explain a skip. The loss of an earlier record at the offset does not, if the consumer fetched the new one."""
+        """Explain why a consumer skipped an offset.
+
+        The loss of an earlier record at that offset is no explanation if the consumer fetched the new one.
+        """
         batches = self._writes.at(finding.partition, offset)
         held = [one for one in batches if one.appended_us <= finding.time_us]
         if len(held) < len(batches) and all(self._writes.decision(one) is False for one in held):
@@ -255,7 +258,7 @@ class ConsumerCauses:
         return None
 
     def _by_legacy(self, finding: Finding) -> Permission | None:
-        """Without fencing, a consumer does not notice that a new leader's log differs."""
+        """Explain a finding by legacy consumer fencing, with which a consumer does not detect log truncation."""
         logs = self._evidence.ledger.timeline.logs.get(finding.partition, ())
         case = Circumstances(self._setting.client(finding.process), TopicSetting(), self._setting, DiskFault())
         return permission(finding.anomaly, case) if any(len(log.leaders) > 1 for log in logs) else None

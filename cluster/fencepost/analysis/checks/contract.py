@@ -12,21 +12,22 @@ from dataclasses import dataclass, replace
 from fencepost.analysis.model.setting import ClientSetting, Setting, TopicSetting
 
 COMMITTED_LOST = "committed-lost"
-"""What white-box invariants share: a record was committed, and a replica that should have it has it not."""
+"""The anomaly of broker invariants in which a committed record is missing from a replica that should have it."""
 
 ISR_UNCOVERED = "isr-uncovered"
-"""A leader does not wait for a replica that may be elected: committed records may come to be lost by that."""
+"""The anomaly in which a leader does not wait for an electable replica, which can lose committed records."""
 
 QUORUM_DAMAGED = "quorum-damaged"
-"""What Raft's invariants share: a voter has forgotten what it had promised or stored."""
+"""The anomaly of Raft invariants in which a voter has lost its vote, its term or its log entries."""
 
 
 @dataclass(frozen=True, slots=True)
 class DiskFault:
-    """How many of the nodes that a finding concerns had a disk fault.
+    """The number of nodes relevant to a finding that had a disk fault.
 
-    `power_losses`: replicas that lost what they had not synced. `damaged_disks`: further replicas whose disk lost or
-    changed what it had stored. `damaged_voters`: controllers whose disk did.
+    - `power_losses`: replicas that lost unsynced data.
+    - `damaged_disks`: other replicas whose disk lost or corrupted stored data.
+    - `damaged_voters`: controllers whose disk lost or corrupted stored data.
     """
 
     power_losses: int = 0
@@ -64,7 +65,7 @@ class Circumstances:
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One guarantee that a configuration does not give."""
+    """A condition under which the configuration permits some anomalies."""
 
     anomalies: tuple[str, ...]
     applies: Callable[[Circumstances], bool]
@@ -72,7 +73,7 @@ class Rule:
 
 
 ACKED_LOST = ("lost-write", "unseen", "inconsistent-offsets", "nonmonotonic-send")
-"""What follows when an acknowledged record is lost: it is gone, and its offset is given to another."""
+"""The anomalies that follow from losing an acknowledged record: it is missing, and its offset is reused."""
 
 ANY_LOST = (
     *ACKED_LOST,
@@ -85,14 +86,14 @@ ANY_LOST = (
     "int-nonmonotonic-poll",
     COMMITTED_LOST,
 )
-"""What follows when a committed record is lost: consumers had seen it, too."""
+"""The anomalies that follow from losing a committed record, which consumers may also have read."""
 
 MISSING = ("lost-write", "unseen", "vanished", "poll-skip", "int-poll-skip", "group-skip", "moved")
-"""What follows when a record is deleted: it is missing, and its offset is not reused."""
+"""The anomalies that follow from deleting a record: it is missing, but its offset is not reused."""
 
 
 def _copies_lost(case: Circumstances) -> int:
-    """How many replicas may have come back with less than they had acknowledged."""
+    """Count the replicas that may have restarted without some records that they had acknowledged."""
     unsynced = 0 if case.topic.flush_messages == 1 else case.disk_faults.power_losses
     return unsynced + case.disk_faults.damaged_disks
 

@@ -1,4 +1,4 @@
-"""Find the clients in a check's scope that left no evidence. A test's feeder does not vouch for its service."""
+"""Find the clients in a check's scope that left no evidence. One client's records prove nothing about another."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _GROUP_ERRORS = ("GROUP_AUTHORIZATION_FAILED", "INCONSISTENT_GROUP_PROTOCOL", "I
 
 
 def how_to_report(group: str) -> str:
-    """Return the line with which a test lets the checks decide about processing."""
+    """Return the advice on how a test can report processing to the checks."""
     return f'call cluster.processed(record, group="{shown(group)}") after each record'
 
 
@@ -74,7 +74,7 @@ def idle_groups(evidence: Evidence) -> Iterator[str]:
 
 
 def unreported(evidence: Evidence) -> str:
-    """Say that a check has seen only delivery, if a group in its scope does not report processing."""
+    """Return a caveat that only delivery was checked, if a group in scope does not report processing."""
     groups = (
         one.records.group for one in consumption_in_scope(evidence) if not (one.records.is_reported or one.is_built_in)
     )
@@ -83,7 +83,10 @@ def unreported(evidence: Evidence) -> str:
 
 
 def _producers_without(evidence: Evidence, what: str, counts: Callable[[Batch], bool]) -> Iterator[str]:
-    """Instances may share a client ID. So a topic is covered only by a record in it, or on the same connection."""
+    """Describe the producers that have no batch for which `counts` is true.
+
+    Instances may share a client ID, so a topic is covered only by a record in it or on the same connection.
+    """
     ledger = evidence.ledger
     attempts: defaultdict[tuple[str, str, str], set[Connection]] = defaultdict(set)
     covered: set[tuple[str, str, str]] = set()
@@ -109,7 +112,7 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[Batch], 
 
 
 def _locked_out(evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]) -> Iterator[str]:
-    """Describe each user client that got an error, and never got as far as a record."""
+    """Describe each user client that got an error and never wrote or read a record."""
     model = evidence.ledger.timeline.model
     for traced in select(evidence.trace, LoginFailed, RequestFailed):
         event = traced.event

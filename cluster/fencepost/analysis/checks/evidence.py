@@ -19,7 +19,7 @@ from fencepost.protocol.records import Record
 
 
 class ReplicaBatch(Protocol):
-    """A record batch as a replica's disk holds it."""
+    """A record batch as stored on a replica's disk."""
 
     @property
     def base_offset(self) -> int: ...
@@ -38,10 +38,10 @@ class ReplicaBatch(Protocol):
 
 
 class ReplicaLog(Protocol):
-    """A replica as its disk holds it; the batches are in the order of their offsets.
+    """A replica's log as stored on its disk, with the batches in offset order.
 
-    It claims to begin at `log_start_offset`, its files begin at `head_offset` (-1 without any). `has_gaps`: compaction
-    may have left offsets out.
+    `log_start_offset` is the recorded start offset, and `head_offset` the first offset of its segment files (-1 if
+    there are none). `has_gaps` is set if compaction may have removed offsets.
     """
 
     @property
@@ -92,10 +92,10 @@ class Evidence:
     """The batches of clients that only the brokers report."""
 
     records: Mapping[Batch, Sequence[Record]] = field(default_factory=dict)
-    """The contents of those among them that were found intact in `replicas`."""
+    """The records of the observed batches that were found intact in `replicas`."""
 
     topics: Sequence[TopicRecords] = ()
     groups: Sequence[GroupRecords] = ()
     consumption: Sequence[Consumption] = ()
     scope: CheckScope = field(default_factory=CheckScope)
-    """What the check that is being evaluated is limited to."""
+    """The scope of the check that is being evaluated."""

@@ -65,7 +65,7 @@ class PolledCauses:
             return contract.TOPIC_DELETED
         concurrent = [timeline.unrepaired(log, fault.time_us) for log in logs for fault in timeline.disk_events]
         faults = timeline.count(max(concurrent, key=len, default=[]), self._evidence.time_us)
-        # Earlier elections count too: a leader that is cut off still accepts records after it was replaced.
+        # Earlier elections count too, because an isolated leader still accepts records after it was replaced.
         had_election = not logs or any(one.state.leader_epoch > 0 for log in logs for one in log.versions)
         return self._by_operator(finding) or explain_in_history(
             finding, self._report, setting, faults, had_election=had_election

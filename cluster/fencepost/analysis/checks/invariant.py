@@ -44,11 +44,11 @@ class Invariant:
     """Whether it needs the trace of the nodes, which Apache Kafka does not provide."""
 
     needs_disks: ClassVar[bool] = False
-    """Whether it compares replicas as they lie on disks."""
+    """Whether it compares the replicas' logs on disk."""
 
     permitted_as: ClassVar[str] = ""
     scopes: ClassVar[tuple[str, ...]] = ()
-    """What a check can limit it to: topic, client or group."""
+    """The scopes to which a check can limit it: topic, client or group."""
 
     def __init__(self) -> None:
         self.setting = Setting()
@@ -59,21 +59,21 @@ class Invariant:
         """Why the evidence cannot rule out a violation."""
 
     def begin(self, setting: Setting, model: ClusterState) -> None:
-        """Learn what is configured, and the model that other invariants read too; called before the first event."""
+        """Receive the configs and the shared model. Called before the first event."""
         self.setting = setting
         self.model = model
 
     def on_event(self, traced: Traced) -> None:
-        """Take one event of `kinds` in."""
+        """Handle an event whose kind is in `kinds`."""
 
     def can_finish(self, evidence: Evidence) -> bool:
         """Whether the final state is known well enough for `at_end`."""
         return evidence.read_back or evidence.is_running or not self.needs_read_back
 
     def at_end(self, evidence: Evidence) -> None:
-        """Judge what can only be judged when all is over."""
+        """Run the checks that need the final state."""
 
     def violated(self, violation: Violation) -> None:
-        """Note a violation."""
+        """Record a violation."""
         self.count += violation.count
         self.violations.append(violation)

@@ -31,7 +31,7 @@ from fencepost.base.trace.selection import Trace
 
 
 class InvariantSet:
-    """Invariants by name. An event goes to the model first."""
+    """Holds the invariants by name, and dispatches each event to the model before the invariants."""
 
     def __init__(self, invariants: Iterable[Invariant], setting: Setting) -> None:
         self.setting = setting
@@ -46,7 +46,7 @@ class InvariantSet:
         self.history: HistoryReport = check_history([])
         self.evidence = Evidence(0)
         self.judgements: tuple[Judgement, ...] = ()
-        """What clients saw and why. `at_end` sets it, with `history` and `evidence`."""
+        """The anomalies that clients saw, with their causes. `at_end` sets this, `history` and `evidence`."""
         for kind, handler in (
             *self.timeline.handlers.items(),
             *self.ledger.handlers,
@@ -66,7 +66,7 @@ class InvariantSet:
             invariant.begin(self.setting, model)
 
     def add(self, invariant: Invariant, past: Iterable[Traced]) -> None:
-        """Add an invariant, and replay the past to it."""
+        """Add an invariant, and replay the past events to it."""
         then = ClusterState(setting=self.setting)
         invariant.begin(self.setting, then)
         for traced in past:
@@ -82,7 +82,7 @@ class InvariantSet:
             self.listeners.setdefault(kind, []).append(invariant.on_event)
 
     def on_event(self, traced: Traced) -> None:
-        """Take one event in."""
+        """Record an event, apply it to the model, and call its listeners."""
         self.trace.append(traced)
         self.model.apply(traced)
         for listener in self.listeners.get(traced.event.kind, ()):
@@ -128,7 +128,7 @@ class InvariantSet:
 
 
 def _is_left_to_ledger(finding: Finding) -> bool:
-    """Whether the brokers' trace decides better than the history: for groups, and for records of other clients."""
+    """Whether the ledger replaces this history finding, as it does for groups and for external clients' records."""
     is_of_other_client = not finding.process and finding.anomaly in ("duplicate", "moved")
     return is_of_other_client or finding.anomaly in ("group-skip", "group-repeat")
 

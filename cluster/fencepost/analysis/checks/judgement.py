@@ -33,7 +33,7 @@ _NOUNS: Mapping[str, tuple[str, str]] = {
 
 @dataclass(frozen=True, slots=True)
 class Judgement:
-    """Some findings of one anomaly with one answer: permitted for a reason, or a bug."""
+    """The findings of one anomaly that have the same explanation: permitted for one reason, or a bug."""
 
     anomaly: str
     count: int

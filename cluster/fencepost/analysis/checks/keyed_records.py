@@ -1,8 +1,8 @@
 """Track the keyed records of workloads: which is the latest of its key, and which compaction may have removed.
 
-A record may be gone when a later one of its key is in the log, or may be: offsets say what is later, and a record that
-was sent, did not fail and has no known place may lie anywhere that its producer's own order allows. A tombstone may be
-gone by itself when `delete.retention.ms` have passed since it was sent: the brokers begin to count later.
+A record may be gone if a later record with its key is, or may be, in the log. Offsets define the order. A record that
+was sent, did not fail and has no known offset may be at any offset that its producer's ordering allows. A tombstone may
+also be gone once `delete.retention.ms` has passed since it was sent (brokers start counting later).
 """
 
 from __future__ import annotations
@@ -22,16 +22,16 @@ from fencepost.base.trace.events import (
 )
 
 Place = tuple[str, int]
-"""Topic and number of a partition."""
+"""A topic and a partition number."""
 
 _US_PER_MS = 1000
 
 
 @dataclass(slots=True)
 class KeyedRecord:
-    """One record as it was sent. `number` is its place in the order of all sends; offsets are -1 until known.
+    """One sent record. `number` is its index among all sends. Offsets are -1 until they are known.
 
-    `offset` is where it was acknowledged, or first read; `last_offset` where it lies furthest, if it appears twice.
+    `offset` is where it was acknowledged or first read, and `last_offset` its highest offset if it is duplicated.
     """
 
     place: Place
@@ -48,9 +48,9 @@ class KeyedRecord:
 
 @dataclass(slots=True)
 class KeyHistory:
-    """All records of one key, in the order of sending; `last` is the one that lies furthest, of those that are known.
+    """All records of one key, in the order of sending. `last` is the one with the highest known offset.
 
-    `unplaced` are those that were sent, did not fail, and may lie anywhere.
+    `unplaced` are those that were sent, did not fail, and have no known offset.
     """
 
     records: list[KeyedRecord] = field(default_factory=list)
@@ -59,7 +59,7 @@ class KeyHistory:
 
 
 class KeyedRecords:
-    """Feed it every event of `kinds` in order."""
+    """An index of keyed records. Pass it every event of `kinds`, in order."""
 
     kinds = (
         RecordSent.kind,
@@ -77,14 +77,14 @@ class KeyedRecords:
         self._acknowledged: dict[Place, dict[int, KeyedRecord]] = {}
         self._clocks_lie = False
 
-    # --- questions ---------------------------------------------------------------------------------
+    # --- queries -----------------------------------------------------------------------------------
 
     def record(self, value: str) -> KeyedRecord | None:
-        """The record of that name, when one was sent with a key."""
+        """Return the keyed record with this name, or None."""
         return self._records.get(value)
 
     def history(self, place: Place, key: str) -> KeyHistory | None:
-        """What was sent with a key to a partition."""
+        """Return the records that were sent to a partition with a key."""
         return self._keys.get((place, key))
 
     def last_records(self, place: Place) -> Iterator[KeyedRecord]:
@@ -103,24 +103,24 @@ class KeyedRecords:
         return self._acknowledged.get(place, {})
 
     def may_be_gone(self, record: KeyedRecord, time_us: int) -> bool:
-        """Whether a record may be missing from what was read at a time, by all that is known now."""
+        """Whether a record may be missing from a read at `time_us`, given what is known so far."""
         known = self._keys[(record.place, record.key)]
         if known.last is not None and known.last.last_offset > record.offset:
             return True
         return not self.is_last(record) or (record.tombstone and self._is_old(record, time_us))
 
     def is_last(self, record: KeyedRecord) -> bool:
-        """Whether no record of the key that has an unknown place may lie behind a record."""
+        """Whether no record of the same key with an unknown offset can come after this one."""
         known = self._keys[(record.place, record.key)]
         return all(self._lies_before(other, record) for other in known.unplaced.values())
 
     def was_superseded(self, record: KeyedRecord, time_us: int) -> bool:
-        """Whether a later record of its key had been sent by a time; asked at the end, when all places are known."""
+        """Whether a later record of its key had been sent by `time_us`. Call it at the end, when offsets are known."""
         known = self._keys[(record.place, record.key)]
         return any(other.sent_us <= time_us and other.last_offset > record.offset for other in known.records)
 
     def _lies_before(self, other: KeyedRecord, record: KeyedRecord) -> bool:
-        """Whether a record of unknown place lies before another one, if anywhere: idempotent producers keep order."""
+        """Whether a record with an unknown offset must precede another, as it does for an idempotent producer."""
         is_ordered = self._setting.client(record.producer).idempotence and other.producer == record.producer
         return other is record or (is_ordered and other.number < record.number)
 
@@ -128,10 +128,9 @@ class KeyedRecords:
         retention_us = self._setting.topic(record.place[0]).delete_retention_ms * _US_PER_MS
         return self._clocks_lie or time_us - record.sent_us >= retention_us
 
-    # --- the fold ----------------------------------------------------------------------------------
+    # --- events ------------------------------------------------------------------------------------
 
     def on_event(self, traced: Traced) -> None:
-        """Take one event in."""
         event = traced.event
         if isinstance(event, RecordSent):
             if event.key:

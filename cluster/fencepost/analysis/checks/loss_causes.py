@@ -29,10 +29,10 @@ STRICT_CLIENT = ClientSetting(isolation="read_committed")
 """A client whose own configuration permits nothing."""
 
 _ELECTION_REQUEST_US = 60 * US_PER_SECOND
-"""How long after an ElectLeaders request an election is attributed to it: Kafka's default timeout for the request."""
+"""How long after an ElectLeaders request an election is attributed to it. This is Kafka's default request timeout."""
 
 _CLOCK_TOLERANCE_MS = 50
-"""Retention goes by the wall clock, the trace by a monotonic one."""
+"""Retention uses the wall clock, but the trace uses a monotonic clock."""
 
 
 def first_permission(candidates: Iterable[Permission | None]) -> Permission | None:
@@ -49,7 +49,7 @@ class LossCauses:
         self._start_us = start_us
 
     def at(self, time_us: int) -> str:
-        """Return `at 1.250s`."""
+        """Format a time, such as `at 1.250s`."""
         return f"at {(time_us - self._start_us) / US_PER_SECOND:.3f}s"
 
     def dropped(self, log: PartitionLog, origin: Leadership, offset: int, acks: int = -1) -> Permission | None:
@@ -111,7 +111,7 @@ class LossCauses:
         return self.rewritten(log.key, offset, time_us) or first_permission(pending)
 
     def _unsafe(self, log: PartitionLog, node: str, since_us: int, time_us: int, epochs: range) -> Permission | None:
-        """Explain why, at a time and with the elections of `epochs`, what `node` wrote at `since_us` was not safe."""
+        """Explain why a record that `node` wrote at `since_us` could be lost by `time_us`, in elections of `epochs`."""
         faults = self._timeline.unrepaired(log, time_us)
         topic = self._weakest(log, node, min(since_us, time_us), max(since_us, time_us))
         if topic.flush_messages == 1:

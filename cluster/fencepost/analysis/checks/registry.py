@@ -90,7 +90,7 @@ _WHITE_BOX: tuple[type[Invariant], ...] = (
 )
 
 WHITE_BOX = tuple(invariant.name for invariant in _WHITE_BOX)
-"""What the brokers' own design demands in every run; a violation is a bug unless the configuration permits the loss."""
+"""The broker invariants that every run checks. A violation is a bug unless the configuration permits the loss."""
 
 _NAMED: tuple[type[Invariant], ...] = (
     NoLostAcks,
@@ -121,7 +121,7 @@ _NAMED: tuple[type[Invariant], ...] = (
     CompactionKeepsTheLatest,
     ClientsRecover,
 )
-"""What a scenario asks for by name."""
+"""The invariants that a scenario requests by name."""
 
 INVARIANTS: Mapping[str, type[Invariant]] = {invariant.name: invariant for invariant in (*_WHITE_BOX, *_NAMED)}
 """Every invariant by its name."""

@@ -17,7 +17,7 @@ class CheckScope:
     group: str = ""
 
     def includes(self, topic: str = "", clients: Collection[str] = (), group: str = "") -> bool:
-        """Whether something is in scope. What is not known about it does not exclude it."""
+        """Whether something is in scope. An attribute that is not given does not exclude it."""
         is_other_topic = bool(self.topic and topic) and topic != self.topic
         is_other_client = bool(self.client and clients) and self.client not in clients
         is_other_group = bool(self.group and group) and group != self.group

@@ -36,7 +36,7 @@ class Subject:
     observations: Callable[[Evidence], Observations]
     persists: bool = False
     gaps: Callable[[Evidence], Iterable[str]] = lambda _: ()
-    """Says which clients in scope have no such item. One client's items are no evidence about another."""
+    """Describes the clients in scope that have no such item. One client's items are no evidence about another."""
     caveat: Callable[[Evidence], str] = lambda _: ""
 
     def count(self, evidence: Evidence, start_us: int | None = None, end_us: int | None = None) -> int:
@@ -46,7 +46,7 @@ class Subject:
         return sum(number for at, number in found if first_us <= at and (end_us is None or at <= end_us))
 
     def describe(self, count: int) -> str:
-        """Return `3,000 acknowledged records checked`."""
+        """Describe a count, such as `3,000 acknowledged records checked`."""
         return f"{count:,} {self.noun}{'' if count == 1 else 's'} checked"
 
 
@@ -100,7 +100,7 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
 
 
 def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
-    """Each record counts once, at the time of its first fetch."""
+    """Yield the records that groups consumed. Each counts once, at the time of its first fetch."""
     for one in coverage.consumption_in_scope(evidence):
         remaining = one.records.processed + one.records.repeated + one.records.delivered
         for time_us, count in one.times_us[:-1]:
@@ -110,7 +110,7 @@ def _consumed(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 
 def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
-    """Brokers report the fetches of all clients. Without their reports, those of the workloads count."""
+    """Return the fetched records, as the brokers report them or, without their trace, as the workloads do."""
     fetches = [
         (one.time_us, one.event) for one in select(evidence.trace, RecordsFetched) if type(one.event) is RecordsFetched
     ]
@@ -121,7 +121,7 @@ def _fetched(evidence: Evidence, only_committed: bool = False) -> Observations:
 
 
 def _fetched_by_consumers(evidence: Evidence) -> Observations:
-    """The read-back does not count: it reads a cluster that is at rest."""
+    """Return the fetched records, except those of the read-back, which reads an idle cluster."""
     phases = select(evidence.trace, PhaseBegan)
     end_us = next((one.time_us for one in phases if one.event == PhaseBegan("read-back")), evidence.time_us)
     return ((at, count) for at, count in _fetched(evidence) if at <= end_us)

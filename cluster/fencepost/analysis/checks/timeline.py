@@ -1,7 +1,7 @@
-"""What happened to each partition over time: its leaders and their logs, elections, deletions and disk faults.
+"""The history of each partition: its leaders and their logs, elections, deletions and disk faults.
 
 A record is identified by its offset and the leader that appended it. It leaves the log in one of three ways: a later
-leader starts without it, the log start offset passes it, or its topic is deleted. (Compaction is judged by key.)
+leader starts without it, the log start offset passes it, or its topic is deleted. (Compaction is checked by key.)
 """
 
 from __future__ import annotations
@@ -94,7 +94,7 @@ class DiskEvent:
 
     @property
     def is_latent(self) -> bool:
-        """Whether the harm can surface after the node has caught up again."""
+        """Whether the damage can surface after the node has caught up again."""
         return self.is_damage and self.action != "wipe"
 
 
@@ -140,7 +140,7 @@ class PartitionLog:
         held = offsets
         yield origin, held
         for later in self.leaders[self.leaders.index(origin) + 1 :]:
-            log = later.inherited  # it says nothing new about the offsets below its start
+            log = later.inherited  # its log has no information about offsets below its start
             held = held.below(log.start) | (offsets.within(log.start) - log.lacks(origin.epoch, offsets))
             yield later, held
 
@@ -177,7 +177,7 @@ class PartitionLog:
                     yield origin, offset
 
     def _is_dropped_after_commit(self, origin: Leadership, offset: int) -> bool:
-        """An uncommitted record may be dropped, return with a later leader, and be committed only then."""
+        """Whether a record was dropped after its commit. An earlier drop may be undone by a later leader."""
         is_committed = False
         for leader, has_it in self.possession(origin, offset):
             if is_committed and not has_it:
@@ -319,7 +319,7 @@ class Timeline:
             known[1].high_watermark = event.high_watermark
 
     def _on_log_start(self, traced: Traced, event: LogStartMoved) -> None:
-        if event.reason != "leader":  # a follower that adopts its leader's start decides nothing
+        if event.reason != "leader":  # a follower that adopts its leader's start offset deletes nothing new
             deletion = Deletion(traced.time_us, traced.node, event.log_start_offset, event.reason)
             self._log(event.topic, event.partition, traced.node).deletions.append(deletion)
 

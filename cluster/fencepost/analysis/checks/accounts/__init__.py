@@ -1,4 +1,4 @@
-"""Derive each record's outcome from the ledger, and report those that a check may object to as findings.
+"""Derive each record's outcome from the ledger, and report possible violations as findings.
 
     logs        the outcome in the log, for clients that only the brokers report
     workloads   the same for built-in workloads, which report each record themselves
@@ -6,5 +6,5 @@
     duplicates  which stored records are copies of each other
     order       which stored records were overtaken
 
-Where the evidence cannot decide a question, a doubt is recorded, which makes the check inconclusive.
+Where the evidence is insufficient, a doubt is recorded, which makes the check inconclusive.
 """

@@ -24,7 +24,7 @@ from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 
 _ASSIGNMENT_SPREAD_US = US_PER_SECOND
-"""How long after each other the members of a group may receive their parts of one assignment."""
+"""The maximum time between the members of a group receiving their parts of one assignment."""
 
 
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
@@ -106,7 +106,7 @@ def _passed(origin: Leadership, position: Position | None) -> int:
 
 
 class _Account:
-    """One group in one partition."""
+    """Computes the outcomes for one group in one partition."""
 
     def __init__(self, evidence: Evidence, cursor: Cursor) -> None:
         self._evidence = evidence
@@ -127,7 +127,7 @@ class _Account:
         """The readers with the same client ID, whose fetches may have been mistaken for this group's."""
 
     def settle(self) -> Consumption:
-        """Give each record its outcome."""
+        """Assign an outcome to each record, and return the totals."""
         cursor = self._cursor
         for log in self._ledger.timeline.logs.get(cursor.key, ()):
             if log.removal is None or log.removal.time_us >= max(self._evidence.since_us, self._subscribed_us(log)):
@@ -210,7 +210,7 @@ class _Account:
         return candidates - kept, Ranges()
 
     def _subscribed_us(self, log: PartitionLog) -> int:
-        """Return when the group subscribed: when it found its first position, unless the partition came later."""
+        """Return when the group subscribed: the time of its first position, unless the partition was created later."""
         cursor, members = self._cursor, self._ledger.reads.members
         key = cursor.group, cursor.key.topic
         if key in members.assigned_us:
@@ -227,7 +227,7 @@ class _Account:
         start = deleted if self._first_move is None else self._first_move.offset
         return _passed(origin, Position(start, subscribed_us))
 
-    # --- what has passed them ----------------------------------------------------------------------
+    # --- how far the group has moved ---------------------------------------------------------------
 
     def _position(self, log: PartitionLog) -> Position | None:
         position = self._cursor.positions.get(log)
@@ -245,7 +245,7 @@ class _Account:
         return 0
 
     def _removed_below(self, log: PartitionLog, origin: Leadership) -> int:
-        """Once a run stops its consumers, what is deleted says nothing about them."""
+        """Return the offset below which records were deleted. Deletions after the consumers stopped do not count."""
         end_us = self._ledger.reads.members.end_us or END_OF_LOG
         deletions = [one for one in filter(None, (*log.deletions, log.removal)) if one.time_us <= end_us]
         return max((_passed(origin, Position(one.below, one.time_us)) for one in deletions), default=0)
@@ -321,7 +321,7 @@ class _Account:
         self._evidence.findings.add(finding)
 
     def _doubt_processing(self) -> None:
-        """Record what may have separated delivery from processing."""
+        """Add a doubt for each event after which a delivered record may not have been processed exactly once."""
         cursor, reads = self._cursor, self._ledger.reads
         remedy = f"Brokers cannot see processing: {how_to_report(cursor.group)}"
         is_atomic = cursor.has_transactional_commit and not cursor.has_plain_commit

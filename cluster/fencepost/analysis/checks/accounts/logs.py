@@ -61,7 +61,7 @@ def batch_doubt(evidence: Evidence, reason: str, batch: Batch, *, is_pending: bo
 
 
 class LogAccounts:
-    """`versions` has what the read-back returned."""
+    """Computes the outcomes of records in their logs. `versions` has the results of the read-back."""
 
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
         self._evidence = evidence
@@ -151,7 +151,7 @@ class LogAccounts:
         return leader is not None and leader.leader_epoch == self._model.leader_epoch(key)
 
     def _uncertainty(self, batch: Batch) -> str:
-        """Return why a batch that is in the log may yet be lost, or nothing."""
+        """Return why a batch that is in the log may still be lost, or an empty string."""
         log, first = batch.log, batch.event.base_offset
         if not self._has_leader(log.key):
             return f"{log.key} has no leader, so it is not known yet which records survive"

@@ -24,7 +24,7 @@ from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 
 @dataclass(frozen=True, slots=True)
 class Overtaken:
-    """Some records of `batch` were sent before some of `overtaker`, and stored after them, barring a `doubt`."""
+    """Records of `batch` were sent before records of `overtaker` but stored after them. `doubt` says if uncertain."""
 
     batch: Batch
     offsets: range
@@ -212,7 +212,7 @@ def _of_one_producer(late: _Part, ahead: _Part) -> Iterator[Overtaken]:
 
 
 def _by_timestamp(parts: Sequence[_Part]) -> Iterator[Overtaken]:
-    """No broker sees an attempt that the network lost. After a reconnection, only a timestamp hints at its retry."""
+    """Detect possible retries by timestamp. After a reconnection, it is the only sign of a request lost in transit."""
     newest: dict[Connection, _Part] = {}
     seen: set[tuple[int, int]] = set()
     for part in parts:

@@ -25,7 +25,7 @@ _OUTCOMES: dict[str, LogOutcome] = {"unseen": "lost", "vanished": "lost", "remov
 def classify_missing(
     findings: Iterable[Finding], explain: Callable[[Finding], Permission | None], is_blocked: Callable[[Finding], bool]
 ) -> Iterator[Finding]:
-    """Yield a history's findings, with those about missing records that are not lost renamed or left out."""
+    """Yield a history's findings, reclassifying or dropping those about records that are missing but not lost."""
     for finding in findings:
         if finding.anomaly not in _MISSING:
             yield finding

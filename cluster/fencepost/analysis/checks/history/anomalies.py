@@ -33,17 +33,17 @@ ANOMALIES: Mapping[str, str] = {
 """Every anomaly and its definition."""
 
 UNREADABLE = ("removed", "blocked")
-"""What a missing record turns out to be if the cluster's trace shows that it is not lost."""
+"""The classifications of a missing record if the cluster's trace shows that it is not lost."""
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """One anomaly: which, where, when (microseconds) and whose record or consumer it concerns.
+    """One occurrence of an anomaly, with its position, its time in microseconds, and the affected client.
 
-    `process` is the client that was promised something: the sender of a lost value, the consumer that skipped.
-    `subscribed` says that a group protocol chose the consumer's partitions, `again_at` is the value's other offset
-    or, after a skip, where the group resumed.
-    `acknowledged`: the value's sender was told that it is stored.
+    - `process`: the client whose guarantee was broken, such as the sender of a lost value or the consumer that skipped.
+    - `subscribed`: a group protocol assigned the consumer's partitions.
+    - `again_at`: the value's other offset or, after a skip, the offset at which the group resumed.
+    - `acknowledged`: the value's sender received an acknowledgement.
     """
 
     anomaly: str
@@ -70,7 +70,7 @@ class Finding:
     """Other names of `process`: its machine, and its program."""
 
     is_pending: bool = False
-    """A client that is still running may yet refute it."""
+    """A client that is still running may still disprove it."""
 
     @property
     def partition(self) -> TopicPartition:
@@ -100,7 +100,6 @@ class Findings:
             self.add(finding)
 
     def add(self, finding: Finding) -> None:
-        """Record a finding."""
         assert finding.anomaly in ANOMALIES or finding.anomaly in UNREADABLE, finding.anomaly
         self.counts[finding.anomaly] = self.counts.get(finding.anomaly, 0) + finding.count
         self.kept.setdefault(finding.anomaly, []).append(finding)

@@ -44,7 +44,7 @@ def _finding(anomaly: str, members: Sequence[Operation]) -> Finding:
 def _edges(
     versions: Mapping[str, KeyVersions], nodes: list[Operation], numbers: Mapping[int, int]
 ) -> tuple[Edges, Edges, Edges]:
-    """Return edges of write order, of reads, and of reads of what lies behind a transaction's last record."""
+    """Return the write-order edges, the read edges, and the edges for reads beyond a transaction's last record."""
     overwrites: Edges = [[] for _ in nodes]
     reads: Edges = [[] for _ in nodes]
     bridged: Edges = [[] for _ in nodes]
@@ -63,7 +63,8 @@ def _edges(
             if not records:
                 continue
             senders, indexes = versions[key].senders, versions[key].indexes
-            # Of every value, not of the last alone: the way round by write order would make a g1c look permitted.
+            # Add an edge for every value, not just the last: a path through write order would make a g1c look
+            # permitted.
             writers = [numbers.get(senders[value].number, number) for _, value in records if value in senders]
             for writer in dict.fromkeys(writers):
                 if writer != number:

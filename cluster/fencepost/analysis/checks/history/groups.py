@@ -1,7 +1,7 @@
 """Find records that a consumer group skipped or processed twice.
 
-A group is judged between the first and the last place of a partition that any member was given. What lies behind is its
-lag. A record counts when it is in the log: it was read back at the end, or, without a final reading, acknowledged.
+A group is checked between the first and the last offset of a partition that any member received. Later records are lag.
+A record counts if it is in the log: it was read back at the end or, without a final read, acknowledged.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Versions = Mapping[str, KeyVersions]
 
 
 class _Given(Struct, gc=False):
-    """What a group was given at an offset last."""
+    """The latest delivery of an offset to a group."""
 
     value: Value
     member: str
@@ -54,7 +54,7 @@ def group_deliveries(versions: Versions, operations: list[Operation], setting: S
     for (group, key), known in given.items():
         for offset, later in _skipped(versions[key], known):
             value = versions[key].final_at.get(offset, versions[key].at[offset])
-            # The promise depends on the member that commits before it works, if there is one.
+            # Attribute the skip to a member that commits before processing, if there is one.
             process = hasty.get(group, later.member)
             message = f"{value} at {key}@{offset} was skipped by group {group}: no member processed it"
             findings.add(
@@ -73,7 +73,7 @@ def group_deliveries(versions: Versions, operations: list[Operation], setting: S
 
 
 def _skipped(versions: KeyVersions, given: Mapping[int, _Given]) -> list[tuple[int, _Given]]:
-    """The offsets between a group's first and last that no member was given, each with what was given next."""
+    """Return the offsets between a group's first and last that no member received, each with the next delivery."""
     worked = {one.value for one in given.values()}
     # After a loss, offsets are reused: having processed the old record at an offset says nothing about the new one.
     end = max(versions.final_at, default=max(given))

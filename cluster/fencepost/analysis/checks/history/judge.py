@@ -25,7 +25,7 @@ from fencepost.analysis.model.setting import Setting
 
 @dataclass(frozen=True, slots=True)
 class HistoryReport:
-    """What a history shows. Counts are of records; `has_final_reading` says whether `unseen` could be judged."""
+    """The findings and record counts of a history. `unseen` is only checked if it `has_final_reading`."""
 
     findings: Findings
     operations: int
@@ -41,7 +41,7 @@ class HistoryReport:
 
     @property
     def worst_realtime_lag_us(self) -> int:
-        """How stale a poll was at worst. Only `fencepost check` shows it."""
+        """The maximum staleness of any poll. Only `fencepost check` shows it."""
         return worst_realtime_lag_us(self.versions, self.history)
 
 
@@ -51,10 +51,11 @@ def check_history(
     read_us: int | None = None,
     compacted: Mapping[str, int] | None = None,
 ) -> HistoryReport:
-    """Look for every anomaly. `setting` says what need not be there, and which consumers are shown aborted records.
+    """Find all anomalies. `setting` determines which records may be absent, and which consumers see aborted ones.
 
-    `read_us`: when every key had been read back from its beginning to its end. Without it, a final reading
-    says nothing about what lies before its first record. `compacted`: how far each key was compacted, if known.
+    `read_us` is the time by which every key had been read back from start to end. Without it, a final read proves
+    nothing about offsets before its first record. `compacted` has the offset up to which each key was compacted, if
+    known.
     """
     history = list(operations)
     versions = version_orders(history, setting or Setting(), read_us, compacted)

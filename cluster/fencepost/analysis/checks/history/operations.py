@@ -15,8 +15,10 @@ from fencepost.base.json_text import JsonError, read_json
 from fencepost.base.plain_text import shown
 
 Value = str | int
-"""What a record holds: unique among the records of its key. A number and its text are the same value: one client may
-log what it counted, and another what it read."""
+"""A record's value, which is unique within its key.
+
+A number and its string are the same value, because a producer may log a counter and a consumer the text that it read.
+"""
 
 INVOKE = "invoke"
 OK = "ok"
@@ -25,7 +27,7 @@ UNKNOWN = "unknown"
 SETTING = "setting"
 
 _OUTCOMES = {OK: OK, FAIL: FAIL, UNKNOWN: UNKNOWN, "info": UNKNOWN}
-"""How an operation may end; Jepsen says `info` where we say `unknown`."""
+"""The outcomes of an operation. Jepsen's `info` is our `unknown`."""
 
 _OPERATIONS = ("send", "poll", "txn", "assign", "subscribe")
 
@@ -35,7 +37,7 @@ _FIELDS = dict.fromkeys(("time_us", "process", "type", "operation", "id", "send"
 
 
 class HistoryError(ValueError):
-    """A line is not what the format asks for. `line` counts from 1."""
+    """A line of a history is invalid. `line` is its 1-based number."""
 
     def __init__(self, line: int, problem: str) -> None:
         super().__init__(f"line {line}: {problem}")
@@ -44,14 +46,15 @@ class HistoryError(ValueError):
 
 
 class Operation(msgspec.Struct, gc=False):
-    """One operation from its invocation to its end. Times are microseconds on one clock.
+    """One operation, from invocation to completion. Times are microseconds on one clock.
 
-    `sends` are (key, value, offset), the offset -1 when the client was not told one. `polls` are (key, records), each
-    record (offset, value), in the order in which the consumer was given them. A key is a partition, such as
-    `orders-0`. `number` orders operations by invocation. `final` marks the reading back when all is over.
-
-    `record_keys` are the records' own keys, parallel to `sends`, or nothing; `tombstones` are those of the values that
-    only name a record: it has no value in the log.
+    - `number` orders operations by invocation.
+    - `sends` are (key, value, offset), with offset -1 if the client received none. A key is a partition, such as
+      `orders-0`.
+    - `polls` are (key, records), with each record as (offset, value), in the order of delivery.
+    - `final` marks the read-back at the end of the run.
+    - `record_keys` are the Kafka record keys, parallel to `sends`, or empty.
+    - `tombstones` are the values that only name a record, whose value in the log is null.
     """
 
     number: int
@@ -70,10 +73,10 @@ class Operation(msgspec.Struct, gc=False):
 
 
 class HistoryReader:
-    """Pairs every invocation with its end. Feed it lines in order, then ask for what never ended.
+    """Parses lines in order, and pairs each invocation with its completion.
 
-    `setting` holds the last line of type `setting`, when there was one: what the cluster and the clients were
-    configured with (`fencepost.analysis.checks.contract` reads it).
+    `setting` holds the line of type `setting`, if there is one. It has the configs of the cluster and the clients,
+    which `fencepost.analysis.checks.contract` uses.
     """
 
     def __init__(self) -> None:
@@ -84,7 +87,7 @@ class HistoryReader:
         self._number = 0
 
     def read(self, lines: Iterable[str]) -> Iterator[Operation]:
-        """Yield each operation when it ends; those without an end come last, as unknown. Raises HistoryError."""
+        """Yield each operation as it completes. Incomplete ones come last, as unknown. Raises HistoryError."""
         for line in lines:
             self.line += 1
             if line.isspace() or not line:
@@ -99,7 +102,7 @@ class HistoryReader:
 
     def _take(self, line: str) -> Operation | None:
         try:
-            # Of a partition that a poll has twice, the records would be lost; elsewhere the faster reader does.
+            # A duplicate partition key in a poll would silently drop records, so polls use the slower, strict parser.
             row = read_json(line) if _POLL.search(line) else json.loads(line)
         except ValueError as error:
             if line.strip() in ("{", "[") or line.lstrip().startswith("[{"):
@@ -161,7 +164,7 @@ class HistoryReader:
     # --- fields ------------------------------------------------------------------------------------
 
     def _check_fields(self, row: dict[str, Any]) -> None:
-        """Refuse what looks like a slip of the pen: it would count for nothing. Fields of other tools may be there."""
+        """Reject likely misspellings of field names, which would be ignored. Other tools' fields are allowed."""
         for name in [name for name in row if name not in _FIELDS]:
             near = get_close_matches(name, _FIELDS, n=1, cutoff=0.75)
             if near:
@@ -176,7 +179,7 @@ class HistoryReader:
     def _sent(
         self, operation: Operation, sends: tuple[tuple[str, Value, int], ...]
     ) -> tuple[tuple[str, Value, int], ...]:
-        """Return what was sent in the end, which must be what was begun with, when that was told."""
+        """Return a completion's sends, which must be among those of the invocation, if it listed any."""
         if operation.sends:
             begun = [(key, value) for key, value, _ in operation.sends]
             for key, value, _ in sends:
@@ -253,7 +256,7 @@ class HistoryReader:
 
 
 def _reason(line: str) -> str | None:
-    """Say in plain words why a line is no JSON."""
+    """Return a readable explanation of why a line is not valid JSON."""
     try:
         read_json(line)
     except JsonError as error:
@@ -262,7 +265,7 @@ def _reason(line: str) -> str | None:
 
 
 def _shown(value: object) -> str:
-    """Return a value as the file has it."""
+    """Format a value as JSON for an error message."""
     return shown(json.dumps(value, ensure_ascii=False))
 
 
@@ -286,7 +289,7 @@ class _Line(msgspec.Struct, omit_defaults=True, gc=False):
 
 
 def to_lines(operations: Sequence[Operation]) -> Iterator[str]:
-    """Write operations as lines that `HistoryReader` reads back: all events in the order of their times."""
+    """Serialize operations as lines for `HistoryReader`, with invocations and completions in time order."""
     numbered = sorted(operations, key=attrgetter("number"))
     unended = sorted((one for one in numbered if not one.is_open), key=attrgetter("ended_us"))[::-1]
     for one in sorted(numbered, key=attrgetter("invoked_us")):

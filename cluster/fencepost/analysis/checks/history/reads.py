@@ -1,4 +1,4 @@
-"""Check that consumers received records in order and without gaps, and measure how late."""
+"""Check that consumers received records in order and without gaps, and measure their lag."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ Versions = Mapping[str, KeyVersions]
 
 
 def poll_orders(versions: Versions, operations: list[Operation], findings: Findings) -> None:
-    """Find skips and steps back in what each consumer was given.
+    """Find skips and rewinds in the records that each consumer received.
 
-    A consumer's position is forgotten when it is assigned other partitions, and when a poll did not end well:
-    where it went on is not known then. Keys that a poll names as rebalanced are not judged inside it.
+    A consumer's position becomes unknown when it gets a new assignment, and when a poll does not succeed. Keys that a
+    poll lists as rebalanced are not checked within that poll.
     """
     judge = _Positions(versions, findings)
     for operation in operations:
@@ -29,7 +29,7 @@ def poll_orders(versions: Versions, operations: list[Operation], findings: Findi
 
 
 class _Positions:
-    """Where each consumer was last, as an index of each key."""
+    """Each consumer's last position, as an index in each key's version order."""
 
     def __init__(self, versions: Versions, findings: Findings) -> None:
         self._versions = versions
@@ -78,9 +78,9 @@ class _Positions:
 
 
 def worst_realtime_lag_us(versions: Versions, operations: list[Operation]) -> int:
-    """Return a lower bound of how old the newest record of a poll was when the poll began, at worst; 0 when none.
+    """Return a lower bound on the worst staleness of any poll, or 0 (Jepsen's `worst-realtime-lag`).
 
-    It counts from the moment at which a client first knew a record behind it (Jepsen's `worst-realtime-lag`).
+    Staleness is the time from when any client first saw a record after the poll's newest one until the poll began.
     """
     superseded = _superseded(versions, operations)
     worst = 0
@@ -97,7 +97,7 @@ def worst_realtime_lag_us(versions: Versions, operations: list[Operation]) -> in
 
 
 def _superseded(versions: Versions, operations: list[Operation]) -> dict[str, list[int | None]]:
-    """Return, for every index of every key, when a record behind it was first known; None when none ever was."""
+    """For each index of each key, return when a later record was first seen, or None if none was."""
     known: dict[str, list[int | None]] = {key: [None] * len(one.indexes) for key, one in versions.items()}
     for operation in operations:
         if operation.outcome != OK:

@@ -43,7 +43,7 @@ def history_of(trace: Iterable[Traced]) -> list[Operation]:
 def check_trace(
     trace: Sequence[Traced], setting: Setting, read_us: int | None = None, compacted: Mapping[str, int] | None = None
 ) -> HistoryReport:
-    """Judge what the clients of a run saw. Where clocks were made to lie, tombstones may go at any time."""
+    """Check the history of a run's clients. After a clock fault, tombstones may be removed at any time."""
     if any(isinstance(one.event, StepFired) and one.event.action == "clock" for one in select(trace, StepFired)):
         topics = {name: replace(topic, delete_retention_ms=0) for name, topic in setting.topics.items()}
         setting = replace(setting, topics=topics, default_topic=replace(setting.default_topic, delete_retention_ms=0))
@@ -69,7 +69,7 @@ class _Fold:
         }
 
     def finish(self) -> list[Operation]:
-        """Return everything; a send that was never answered stays open."""
+        """Return all operations. A send that got no response stays open."""
         self.handlers.clear()  # they refer to this object
         for node in list(self._polls):
             self._flush(node)
@@ -131,7 +131,7 @@ class _Fold:
 
 
 class _Poll:
-    """What one consumer was given at one moment."""
+    """The records that one consumer received at one instant."""
 
     __slots__ = ("final", "records", "time_us")
 

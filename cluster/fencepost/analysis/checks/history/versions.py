@@ -1,7 +1,7 @@
 """The version order of each key: the observed offsets, numbered without gaps, and their values.
 
-Built from acknowledged sends and from all polls (Jepsen's `version-orders`). An offset's place in the order is its
-**index**: control records and aborted ones leave gaps in offsets that are no lost values.
+It is built from acknowledged sends and from all polls (Jepsen's `version-orders`). An offset's position in the order is
+its index. Indexes are needed because control records and aborted records leave offset gaps that are not losses.
 """
 
 from __future__ import annotations
@@ -26,28 +26,28 @@ class KeyVersions:
         self.at: dict[int, Value] = {}
         """The first value seen at an offset."""
         self.others: dict[int, dict[Value, str]] = {}
-        """Further values that were seen at it, and the clients that saw them."""
+        """Other values that were seen at an offset, and the clients that saw them."""
         self.offsets: dict[Value, int] = {}
         """The first known offset of a value."""
         self.repeats: dict[Value, dict[int, None]] = {}
-        """All its offsets, when it has more than one."""
+        """All offsets of each value that has more than one."""
         self.senders: dict[Value, Operation] = {}
         self.read: dict[Value, None] = {}  # a large dict takes half the memory of a set
         self.proven: dict[Value, None] = {}
-        """Values that were read by a consumer of committed records."""
+        """Values that a read_committed consumer has read."""
         self.uncertain: set[Value] = set()
-        """Values of transactions that may have been aborted, for all that anybody was told."""
+        """Values of transactions with an unknown outcome, which may have been aborted."""
         self.read_finally: dict[Value, None] = {}
         self.final_at: dict[int, Value] = {}
-        """What the final reading gave, by offset."""
+        """The values that the final read returned, by offset."""
         self.final_from = -1
-        """The lowest offset of the final reading; -1 when there was none."""
+        """The lowest offset of the final read, or -1 if there was none."""
         self.indexes: dict[int, int] | range = {}
         self._sorted: list[int] = []
         self._compaction: _Compaction | None = None
 
     def see(self, offset: int, value: Value, process: str) -> None:
-        """A client was told that this value lies at this offset."""
+        """Record that a client observed this value at this offset."""
         first = self.at.setdefault(offset, value)
         if first != value:
             self.others.setdefault(offset, {}).setdefault(value, process)
@@ -56,7 +56,7 @@ class KeyVersions:
             self.repeats.setdefault(value, {known: None})[offset] = None
 
     def order(self, topic: TopicSetting, read_us: int | None, compacted_below: int | None) -> None:
-        """Number the offsets once all were seen. `compacted_below` is how far compaction ran, if that is known."""
+        """Assign indexes once all offsets are known. `compacted_below` is how far compaction ran, if that is known."""
         self._sorted = sorted(self.at)
         if topic.is_compacted if compacted_below is None else compacted_below > 0:
             self._compaction = _Compaction(self, topic, read_us, compacted_below)
@@ -70,11 +70,13 @@ class KeyVersions:
         return self._sorted
 
     def are_passed_over(self, start: int, end: int) -> bool:
-        """Whether a consumer may miss all places from `start` up to and without `end`; false for none.
+        """Whether a consumer may skip all indexes from `start` to `end`, exclusive. False for an empty range.
 
-        Lost values, which no consumer was given: those are judged by what their sender was promised. Values that were
-        not stored: consumers of uncommitted records are shown them, consumers of committed ones are not. Values that
-        compaction may have removed.
+        It may skip:
+
+        - lost values that no consumer received, which are checked against their sender's guarantee instead;
+        - values that were not committed, which only read_uncommitted consumers receive;
+        - values that compaction may have removed.
         """
         return start < end and not any(self._is_expected(self._sorted[index]) for index in range(start, end))
 
@@ -87,36 +89,36 @@ class KeyVersions:
         return any(one in self.read and not (self.may_have_failed(one) or self.may_be_compacted(one)) for one in values)
 
     def may_have_failed(self, value: Value) -> bool:
-        """Whether a value's sending failed, or its transaction may have been aborted: then it need not be there."""
+        """Whether a value may be absent, because its send failed or its transaction may have been aborted."""
         sender = self.senders.get(value)
         return value in self.uncertain or (sender is not None and sender.outcome == FAIL)
 
     def may_be_compacted(self, value: Value) -> bool:
-        """Whether compaction may have removed a value's record: a later one of its key is known, or may be there."""
+        """Whether compaction may have removed a value's record, because a later one with its key may exist."""
         return self._compaction is not None and self._compaction.may_remove(value, self.offsets.get(value, -1))
 
     def lies_at(self, offset: int, value: Value) -> bool:
-        """Whether a value that was seen at an offset is there at the end, or may have been until it was compacted."""
+        """Whether a value seen at an offset is still there at the end, or may have been until it was compacted."""
         if self.final_from < 0 or offset < self.final_from or self._compaction is not None:
             return True
         return self.final_at.get(offset) == value
 
     def first_index(self, value: Value) -> int:
-        """The place of a value's first offset; -1 when none is known."""
+        """Return the index of a value's first offset, or -1 if none is known."""
         offset = min(self.repeats[value]) if value in self.repeats else self.offsets.get(value)
         return -1 if offset is None else self.indexes[offset]
 
     def last_index(self, value: Value) -> int:
-        """The place of a value's last offset; -1 when none is known."""
+        """Return the index of a value's last offset, or -1 if none is known."""
         offset = max(self.repeats[value]) if value in self.repeats else self.offsets.get(value)
         return -1 if offset is None else self.indexes[offset]
 
 
 class _Compaction:
-    """Which records of a compacted partition are superseded, by their own keys.
+    """Determines which records of a compacted partition are superseded, by their record keys.
 
-    A tombstone may go, too, when `delete.retention.ms` have passed since it was sent: the brokers begin to count later.
-    Of a history whose end is not known (`read_us` is None), that time may have passed.
+    A tombstone may also be removed once `delete.retention.ms` has passed since it was sent (brokers start counting
+    later). If the end of the history is unknown (`read_us` is None), that time is assumed to have passed.
     """
 
     def __init__(self, versions: KeyVersions, topic: TopicSetting, read_us: int | None, below: int | None) -> None:
@@ -154,7 +156,7 @@ def version_orders(
     read_us: int | None = None,
     compacted: Mapping[str, int] | None = None,
 ) -> dict[str, KeyVersions]:
-    """Build the order of every key that operations name, keys in the order of their first appearance."""
+    """Build the version order of every key in the operations, in order of first appearance."""
     keys: dict[str, KeyVersions] = {}
     for operation in operations:
         for key, value, offset in operation.sends:
@@ -172,12 +174,12 @@ def version_orders(
     for key, versions in keys.items():
         versions.order(setting.topic_of(key), read_us, None if compacted is None else compacted.get(key, 0))
         if read_us is not None:
-            versions.final_from = 0  # every log was read from its beginning, wherever that lies
+            versions.final_from = 0  # every log was read from its start offset, whatever that is
     return keys
 
 
 def _see_unknown(keys: dict[str, KeyVersions], operation: Operation, setting: Setting) -> None:
-    """Place what was sent with an unknown end when a part of it proves that it was committed; else doubt it."""
+    """Resolve an unknown outcome: committed if read_committed returned any of its values, else uncertain."""
     if any(value in keys[key].proven for key, value, _ in operation.sends):
         for key, value, offset in operation.sends:
             if offset >= 0:

@@ -14,10 +14,10 @@ Versions = Mapping[str, KeyVersions]
 
 
 def lost_writes(versions: Versions, findings: Findings) -> None:
-    """Find values that no consumer ever read, below the highest that was read.
+    """Find values that no consumer ever read, below the highest offset that was read.
 
-    What a consumer has gone past it will not come back for, so no final reading is needed. A transaction whose outcome
-    is unknown counts as committed when any of its values was given to a reader of committed records.
+    A consumer does not return to offsets that it has passed, so no final read is needed. A transaction with an unknown
+    outcome counts as committed if a read_committed consumer received any of its values.
     """
     for key, known in versions.items():
         unread = list(filterfalse(known.read.__contains__, known.senders))
@@ -41,7 +41,7 @@ def _is_committed(versions: Versions, operation: Operation) -> bool:
 
 
 def unseen(versions: Versions, findings: Findings) -> None:
-    """Find acknowledged values that no consumer had read by the end. It asks for a history with a final reading."""
+    """Find acknowledged values that no consumer had read by the end. The history must have a final read."""
     for key, known in versions.items():
         for value in filterfalse(known.read.__contains__, known.senders):
             operation = known.senders[value]
@@ -55,7 +55,7 @@ def unseen(versions: Versions, findings: Findings) -> None:
 
 
 def vanished(versions: Versions, findings: Findings) -> None:
-    """Find values that a consumer read and that the final reading, which began below them, did not give again."""
+    """Find values that a consumer read but that are missing from the final read, although it started below them."""
     for key, known in versions.items():
         if known.final_from < 0:
             continue
@@ -66,7 +66,7 @@ def vanished(versions: Versions, findings: Findings) -> None:
             if known.may_be_compacted(value):
                 continue
             if known.may_have_failed(value):
-                continue  # an aborted record has to go; that a consumer read it is an aborted-read
+                continue  # an aborted record must be absent; reading it is reported as aborted-read
             sender = known.senders.get(value)
             process = "" if sender is None else sender.process
             time_us = 0 if sender is None else sender.ended_us
@@ -84,7 +84,7 @@ def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
             for value, process in others.items():
                 first = known.at[offset]
                 message = f"{key}@{offset} was {first}, and {process} was shown {value}"
-                # The promise that was broken was made to the sender of the value that did not stay.
+                # Attribute the anomaly to the sender of the value that was overwritten.
                 gone = first if value in known.read_finally else value
                 sender = known.senders.get(gone)
                 owner, time_us = (process, 0) if sender is None else (sender.process, sender.ended_us)
@@ -92,9 +92,10 @@ def inconsistent_offsets(versions: Versions, findings: Findings) -> None:
 
 
 def duplicates(versions: Versions, findings: Findings) -> None:
-    """Find values that lie at more than one offset, and those that were seen at several and lie at one of them.
+    """Find values that are stored at several offsets (duplicate), or were seen at several but remain at one (moved).
 
-    The latter were lost with a log, and sent again. Without a final reading, a value lies wherever it was seen.
+    A moved value was lost in a truncation and sent again. Without a final read, a value counts as stored at every
+    offset at which it was seen.
     """
     for key, known in versions.items():
         for value, offsets in known.repeats.items():
@@ -113,7 +114,7 @@ def duplicates(versions: Versions, findings: Findings) -> None:
 
 
 def aborted_reads(versions: Versions, operations: list[Operation], findings: Findings) -> None:
-    """Find polls that returned what had surely failed (Adya's G1a), and transactions that read what they sent."""
+    """Find polls that returned failed writes (Adya's G1a), and transactions that read their own writes."""
     any_failed = FAIL in map(attrgetter("outcome"), operations)
     for operation in filter(attrgetter("polls"), operations):
         if operation.outcome != OK or not (any_failed or operation.sends):
@@ -137,10 +138,10 @@ def aborted_reads(versions: Versions, operations: list[Operation], findings: Fin
 
 
 def send_orders(versions: Versions, operations: list[Operation], findings: Findings) -> None:
-    """Find sends of one client that lie in the log in another order than that of sending.
+    """Find sends of one client that are stored out of order.
 
-    The order of sending is that of the invocations: a producer may have many sends under way. A value whose sender was
-    not told where it lies may have been read; of one that lies at several places, the first counts.
+    The order of sending is the invocation order, because a producer may have many sends in flight. A value whose sender
+    received no offset may still be located by a read. For a value at several offsets, the first counts.
     """
     last: dict[tuple[str, str], int] = {}
     in_order = sorted((one for one in operations if one.sends and one.outcome != FAIL), key=attrgetter("number"))

@@ -12,7 +12,7 @@ from fencepost.base.trace.transactions import TransactionResolved
 
 
 def _reported_reads(evidence: Evidence) -> Observations:
-    """Consumers drop aborted records themselves, so only built-in workloads can give evidence."""
+    """Return the reads of built-in workloads, the only evidence, because clients filter aborted records themselves."""
     if not any(select(evidence.trace, TransactionResolved)):
         return ()
     reads = select(evidence.trace, RecordConsumed)
@@ -20,12 +20,12 @@ def _reported_reads(evidence: Evidence) -> Observations:
 
 
 class AbortedNeverRead(ClientInvariant):
-    """No consumer of committed records is given an aborted one, whenever it became known that it was."""
+    """No read_committed consumer receives an aborted record, even if the abort came later."""
 
     name = "aborted-never-read"
     subject = Subject("read_committed record", _reported_reads)
     anomalies = ("aborted-read",)
 
     def concerns(self, finding: Finding) -> bool:
-        """Other consumers may be given anything."""
+        """Count only read_committed consumers. Others may receive aborted records."""
         return self.setting.client(finding.process).isolation == "read_committed"

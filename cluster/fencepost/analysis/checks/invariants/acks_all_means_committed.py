@@ -1,7 +1,7 @@
 """acks-all-means-committed: with acks=all, a record is acknowledged only after it is committed.
 
-The leader answers when its high watermark has passed the record, that is when every replica in sync has it; an answer
-before is a promise that an election can break.
+The leader responds once its high watermark has passed the record, that is, once every in-sync replica has it. A record
+that is acknowledged earlier can be lost in an election.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ class AcksAllMeansCommitted(Invariant):
         self._highest: dict[tuple[str, int], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge one acknowledgement."""
+        """Track the high watermark, and check each acknowledgement against it."""
         event = traced.event
         assert isinstance(event, (RecordAcknowledged, HighWatermarkAdvanced, ProduceCompleted))
         key = (event.topic, event.partition)
-        # Not the current one: a response may still be on its way when an unclean election lowers the watermark.
+        # Use the highest high watermark so far: a response may be in flight when an unclean election lowers it.
         end = self._highest.get(key, 0)
         if isinstance(event, HighWatermarkAdvanced):
             if event.role == "leader":

@@ -1,6 +1,6 @@
 """clients-recover: every workload makes progress again after the faults are healed.
 
-A client library can stall for good although the cluster is healthy (for example aio-libs/aiokafka#1017).
+A client library can stall permanently although the cluster is healthy (for example aio-libs/aiokafka#1017).
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """commit-needs-min-isr: the high watermark does not advance while the ISR is below min.insync.replicas.
 
-KIP-966: the high watermark stands still below the minimum, or an eligible leader replica would lack what was
-committed without it. Judged on the ISR and the minimum that the leader itself knows.
+Under KIP-966, the high watermark must not advance below the minimum, or an eligible leader replica would lack records
+that were committed without it. The check uses the leader's own view of the ISR and of the minimum.
 """
 
 from __future__ import annotations
@@ -13,14 +13,13 @@ from fencepost.base.trace.events import HighWatermarkAdvanced, Traced
 
 
 class CommitNeedsMinIsr(Invariant):
-    """Count the ISR whenever a leader commits."""
+    """Check the ISR's size whenever a leader advances its high watermark."""
 
     name = "commit-needs-min-isr"
     subject = COMMITS
     kinds = (HighWatermarkAdvanced.kind,)
 
     def on_event(self, traced: Traced) -> None:
-        """Judge a leader that moves its high watermark."""
         event = traced.event
         assert isinstance(event, HighWatermarkAdvanced)
         if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):

@@ -1,8 +1,8 @@
 """commits-fenced-by-generation: a member of an earlier group generation cannot commit offsets.
 
-A member that was thought dead may come back with an offset that others have long passed: a coordinator refuses it by
-the generation that it names (Kafka: ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID). Judged for groups of the classic protocol,
-as of the moment when the coordinator was asked: the answer waits for replicas, and the group may move on meanwhile.
+An expired member may return with an offset that others have long passed. The coordinator rejects the commit by its
+generation (ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID). This applies to classic groups. A commit is evaluated as of its
+arrival, because the response waits for replication and the group can change meanwhile.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _Asked = tuple[str, str, int, int]
 
 
 class CommitsFencedByGeneration(Invariant):
-    """Remember in which generation each coordinator was asked to commit."""
+    """Record the group's generation at the arrival of each commit request."""
 
     name = "commits-fenced-by-generation"
     subject = each("offset commit", OffsetCommitted)
@@ -35,23 +35,23 @@ class CommitsFencedByGeneration(Invariant):
         self._asked: dict[str, dict[_Asked, dict[int, None]]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Follow what a coordinator knows; judge what it acknowledges."""
+        """Track each coordinator's generations, and check the commits that it acknowledges."""
         event = traced.event
         if isinstance(event, GroupStateChanged):
             generations = self._generations.setdefault(traced.node, {})
             if event.leader:
                 generations[event.group] = event.generation
-            else:  # it has no member, or it speaks the new protocol, where every member has an epoch of its own
+            else:  # the group is empty, or uses the KIP-848 protocol, in which each member has its own epoch
                 generations.pop(event.group, None)
         elif isinstance(event, OffsetCommitAsked):
             known = self._generations.get(traced.node, {}).get(event.group)
             if known is not None:
                 asked = (event.group, event.topic, event.partition, event.offset)
-                # The same may be asked again in the next generation, after a refusal.
+                # After a rejection, the same commit may be retried in the next generation.
                 self._asked.setdefault(traced.node, {}).setdefault(asked, {})[known] = None
         elif isinstance(event, OffsetCommitted):
             self._on_committed(traced, event)
-        else:  # what is coordinated here next begins with what the log says
+        else:  # the coordinator reloads its state from the log
             self._generations.pop(traced.node, None)
             self._asked.pop(traced.node, None)
 

@@ -41,7 +41,7 @@ def _commits_of_members(evidence: Evidence) -> Iterator[tuple[int, int]]:
 
 @dataclass(slots=True)
 class _Coordinator:
-    """What one broker knows. `epochs` has the members of each group; one that was removed has None."""
+    """One coordinator's state. `epochs` has each group's member epochs, with None for a removed member."""
 
     epochs: dict[str, dict[str, int | None]] = field(default_factory=dict)
     valid: Counter[_Commit] = field(default_factory=Counter)
@@ -85,7 +85,7 @@ class CommitsFencedByMemberEpoch(Invariant):
                 known.valid[_commit_of(event)] += 1
         elif isinstance(event, OffsetCommitted):
             self._on_committed(traced, event, known)
-        else:  # its log may lack some of what it knew
+        else:  # its log may lack some of its in-memory state
             del self._coordinators[traced.node]
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted, known: _Coordinator) -> None:

@@ -1,10 +1,12 @@
 """committed-offsets-kept: a group's committed offset changes only on request or by expiry.
 
-A client that asks for a committed offset gets the one that was acknowledged last, or one that a client asked to commit
-after it: a commit without an answer may have been carried out. A fetch that a coordinator of an earlier epoch answers
-without knowing that it was replaced is not judged: Kafka promises nothing there either, and the next commit or
-rebalance ends it. What such a coordinator acknowledges must be kept all the same. An offset that is committed in a
-transaction counts as acknowledged when the transaction is complete.
+OffsetFetch returns the last acknowledged offset, or one from a later commit request, because a commit without a
+response may still have succeeded. An offset that is committed in a transaction counts as acknowledged once the
+transaction completes.
+
+Responses from a stale coordinator that does not know that it was replaced are not checked. Kafka gives no guarantee
+there either, and the next commit or rebalance corrects it. Commits that such a coordinator acknowledges must still be
+kept.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ def _is_commit(event: OffsetCommitted | TxnOffsetResolved) -> bool:
 
 
 class _Kept:
-    """One committed offset: what it is, under which epoch that was said, and what it may have become since."""
+    """One committed offset: its acknowledged value and coordinator epoch, and later unconfirmed commits."""
 
     def __init__(self) -> None:
         self.acknowledged: int | None = None
@@ -44,7 +46,7 @@ class _Kept:
         self.asked: list[int] = []
 
     def settle(self, offset: int, epoch: int) -> None:
-        """It is this one: what was asked for before no longer counts. An answer that was overtaken changes nothing."""
+        """Set the acknowledged offset, and discard the commit requests up to the one that it confirms."""
         if offset in self.asked:
             del self.asked[: self.asked.index(offset) + 1]
             self.acknowledged, self.epoch = offset, epoch
@@ -73,7 +75,7 @@ class CommittedOffsetsKept(Invariant):
         self._marker_epochs: dict[int, int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Take a request, an acknowledgement or a fetch in."""
+        """Track commit requests and acknowledgements, and check each offset fetch."""
         event = traced.event
         if isinstance(event, GroupStateChanged):
             if event.state == _DELETED:
@@ -105,7 +107,7 @@ class CommittedOffsetsKept(Invariant):
                 self._of(resolved).settle(resolved.offset, epoch)
 
     def at_end(self, evidence: Evidence) -> None:
-        """A lost offset shows only when a client fetches it, so a loss in the offsets topic leaves a doubt."""
+        """Add a doubt if the offsets topic lost records, because a lost offset only shows when a client fetches it."""
         logs = (logs[-1] for key, logs in evidence.ledger.timeline.logs.items() if key.topic == _OFFSETS_TOPIC)
         for log in logs:
             if any(origin.appended_us(offset) >= evidence.since_us for origin, offset in log.dropped_commits()):

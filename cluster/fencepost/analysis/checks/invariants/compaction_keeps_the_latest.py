@@ -1,20 +1,24 @@
 """compaction-keeps-the-latest: compaction keeps the latest value of every key on every replica.
 
-Kafka promises of a compacted topic: a consumer that reads from the beginning sees at least the last record of every
-key, in the order in which they were written, at the offsets that they always had; a tombstone stays for
-`delete.retention.ms`, so only a consumer that is slower may miss it ("What guarantees does log compaction provide?" in
-Kafka's documentation).
+Kafka guarantees that a consumer that reads a compacted topic from the start sees at least the last record of every key,
+in write order and at its original offset. A tombstone stays for `delete.retention.ms`, so only a slower consumer may
+miss it ("What guarantees does log compaction provide?" in Kafka's documentation).
 
-What consumers were given, in the run and in the reading back: offsets rise; nothing is there that was not sent with
-that key; an idempotent producer's values of a key come in its order; and a record that was acknowledged is passed over
-only when a later one of its key had been sent, or when it is an old tombstone. Where a tombstone is gone, the values
-before it are gone, too: a key does not come back to life. What replicas hold in the end: below the high watermark all
-agree on the last value of every key, and none lacks it. A replica compacts nothing above the high watermark that it
-knows: what lies there may yet be cut off. Nor does it touch the segment that it writes to: what is appended while that
-is written again would be lost.
+For consumers, during the run and in the read-back:
 
-Records without keys are not judged, nor keys that no workload sent. Duplicates are for `no-duplicates`, and topics that
-delete by age or size are not spared: there, the last value of a key goes like any other.
+- Offsets increase, and every record was sent with the key that it has.
+- An idempotent producer's values for a key arrive in the order of sending.
+- An acknowledged record is skipped only if a later record with its key had been sent, or it is an expired tombstone.
+- If a tombstone is gone, the earlier values of its key are gone too, so a deleted key does not reappear.
+
+For replicas:
+
+- At the end, all have and agree on the last value of every key below the high watermark.
+- None compacts above its own high watermark, because those records may still be truncated.
+- None compacts its active segment, because appends during the rewrite would be lost.
+
+Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`. Topics
+with time-based or size-based retention are not exempt, although retention also deletes a key's last value.
 """
 
 from __future__ import annotations
@@ -30,14 +34,14 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import ConsumerPlaced, LogCompacted, RecordConsumed, RecordSent, Traced
 
 Latest = Mapping[str, tuple[int, str | None]]
-"""Of every key the offset and the value of its last record; no value when that is a tombstone."""
+"""The offset and value of each key's last record. The value is None for a tombstone."""
 
 
 @dataclass(slots=True)
 class _Reading:
-    """What one consumer was given of one partition: its last offset, None before the first, and each key's last record.
+    """One consumer's progress in one partition: its last offset (None before the first), and each key's last record.
 
-    `numbers` has the last of each producer, by its place in the order of sending.
+    `numbers` has the send number and value of the last record from each producer for each key.
     """
 
     position: int | None = None
@@ -47,7 +51,7 @@ class _Reading:
 
 @dataclass(frozen=True, slots=True)
 class _Missing:
-    """A record that a consumer has passed over; why it may is known later."""
+    """A record that a consumer skipped. Whether that was allowed is decided at the end."""
 
     record: KeyedRecord
     reader: str
@@ -55,7 +59,7 @@ class _Missing:
 
 
 class CompactionKeepsTheLatest(Invariant):
-    """Compare what consumers and disks show of every key with what was sent and acknowledged."""
+    """Compare each key's records, as consumed and as stored, with those that were sent and acknowledged."""
 
     name = "compaction-keeps-the-latest"
     subject = each("keyed record", RecordSent, where=lambda sent: bool(sent.key))
@@ -77,7 +81,7 @@ class CompactionKeepsTheLatest(Invariant):
         return self._known
 
     def on_event(self, traced: Traced) -> None:
-        """Take in what clients did; judge what they were given, and where a compaction ended."""
+        """Track clients' records, and check each consumed record and each completed compaction."""
         event = traced.event
         if isinstance(event, LogCompacted):
             self._on_compacted(traced, event)
@@ -91,7 +95,7 @@ class CompactionKeepsTheLatest(Invariant):
                 self._on_consumed(traced, event)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Judge the records that were passed over, now that all places are known, and what the disks hold."""
+        """Check the skipped records, now that all offsets are known, and the replicas' logs."""
         for place in self._records.places:
             readings = [(who, one) for (who, final, where), one in self._readings.items() if final and where == place]
             for reader, reading in readings or [("the final read", _Reading(-1))]:
@@ -108,13 +112,13 @@ class CompactionKeepsTheLatest(Invariant):
             if tuple(partition) in self._records.places:
                 self._compare(evidence, partition, by_node)
 
-    # --- what consumers were given -----------------------------------------------------------------
+    # --- consumers ---------------------------------------------------------------------------------
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
         place = (event.topic, event.partition)
         reading = self._readings.get((traced.node, event.final, place))
         if reading is None:
-            # Only the reading back surely begins at the beginning.
+            # Only the read-back is known to start at the beginning of the log.
             reading = self._readings[(traced.node, event.final, place)] = _Reading(-1 if event.final else None)
         if reading.position is not None and event.offset <= reading.position:
             message = f"{traced.node} received {_at(place, event.offset)} after @{reading.position}"
@@ -143,7 +147,7 @@ class CompactionKeepsTheLatest(Invariant):
             reading.numbers[(record.producer, record.key)] = (record.number, record.value)
 
     def _pass_over(self, place: Place, reading: _Reading, end: int, reader: str, time_us: int) -> None:
-        """A consumer was given nothing between its position and an offset."""
+        """Record the acknowledged records that a consumer skipped between its position and `end`."""
         if reading.position is None or end == reading.position + 1:
             return
         acknowledged = self._records.acknowledged(place)
@@ -153,7 +157,7 @@ class CompactionKeepsTheLatest(Invariant):
                 self._missing.append(_Missing(record, reader, time_us))
 
     def _look_for_revivals(self, place: Place, reading: _Reading, reader: str, time_us: int) -> None:
-        """Of a key whose tombstone has gone, the reading back shows nothing that lies before it."""
+        """Check that the read-back has no earlier value for a key whose tombstone has been removed."""
         for record in self._records.last_records(place):
             offset, value = reading.latest.get(record.key, (record.last_offset, ""))
             if record.tombstone and offset < record.last_offset and self._records.is_last(record):
@@ -173,7 +177,7 @@ class CompactionKeepsTheLatest(Invariant):
         )
         self._violated(missing.time_us, message, record.place, record.offset, record.value)
 
-    # --- what replicas did -------------------------------------------------------------------------
+    # --- replicas ----------------------------------------------------------------------------------
 
     def _on_compacted(self, traced: Traced, event: LogCompacted) -> None:
         place = (event.topic, event.partition)
@@ -205,7 +209,7 @@ class CompactionKeepsTheLatest(Invariant):
         (first, reference), *others = latest.items() or [("", {})]
         for node, found in others:
             for key in dict.fromkeys((*reference, *found)):
-                # One may have removed a tombstone that another one still has.
+                # One replica may have removed a tombstone that another still has.
                 if _value(reference, key) != _value(found, key):
                     message = f"of {key}, {first} has {_found(reference, key)}, {node} has {_found(found, key)}"
                     self._violated(evidence.time_us, f"{partition}: {message}", place, -1, "")
@@ -215,7 +219,7 @@ class CompactionKeepsTheLatest(Invariant):
 
 
 def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
-    """Aborted records do not count: each replica removes them when it next compacts."""
+    """Return each key's last record, ignoring aborted records, which each replica removes at its next compaction."""
     writes = evidence.ledger.writes
     found: dict[str, tuple[int, str | None]] = {}
     for batch in replica.batches:

@@ -1,8 +1,8 @@
 """consistent-read: a consumed record stays at its offset on every later leader.
 
-ConsistentRead of the KIP-966 specification. Judged when a replica begins to lead, of everything below the highest
-offset that any consumer had been given, against what was committed there: a record is known by its epoch. Whether two
-consumers were given two values at one offset is `single-value-per-offset`.
+ConsistentRead of the KIP-966 specification. When a replica becomes leader, its log is compared by leader epoch with the
+committed records, up to the highest offset that any consumer has received. `single-value-per-offset` checks that two
+consumers never receive different values at one offset.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class ConsistentRead(Invariant):
         self._consumed: dict[tuple[str, int], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Note what is consumed; judge a replica that begins to lead."""
+        """Track the consumed offsets, and check each new leader."""
         event = traced.event
         if isinstance(event, (RecordConsumed, RecordsFetched)):
             offset = event.offset if isinstance(event, RecordConsumed) else event.last_offset

@@ -1,7 +1,7 @@
 """consumers-below-high-watermark: consumers receive only committed records.
 
-A record above the high watermark exists on the leader only, and may be truncated; a consumer that saw it would have
-seen what never was. Judged against the highest watermark that any leader had announced by then.
+A record above the high watermark is not fully replicated and may be truncated, so consumers must not see it. The check
+uses the highest high watermark that any leader had reported at the time.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class ConsumersBelowHighWatermark(Invariant):
         self._high_watermarks: dict[TopicPartition, int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Follow the leaders' watermarks; compare what consumers get."""
+        """Track the leaders' high watermarks, and check each consumed offset against them."""
         event = traced.event
         if isinstance(event, RecordConsumed):
             self._check(traced, partition_key(event.topic, event.partition), traced.node, event.offset, event.value)

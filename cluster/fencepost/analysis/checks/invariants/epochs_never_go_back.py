@@ -1,8 +1,8 @@
 """epochs-never-go-back: leader epochs, partition epochs and metadata offsets never decrease on a node.
 
-The fencing of KIP-101, KIP-320 and KIP-497 rests on it. A restarted node reads the metadata again from the beginning,
-so views are compared within one life; the epoch under which a replica acts is compared across lives as long as its
-log says so, which is not traced: within one life too.
+The fencing of KIP-101, KIP-320 and KIP-497 depends on this. A restarted node replays the metadata log from the start,
+so metadata is compared only within one process lifetime. So is a replica's leader epoch, because the epoch stored in
+its log, which would allow a comparison across restarts, is not traced.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fencepost.base.trace.events import (
 
 
 class EpochsNeverGoBack(Invariant):
-    """Compare each node's epochs with its own last ones."""
+    """Compare each node's epochs with its previous ones."""
 
     name = "epochs-never-go-back"
     subject = METADATA
@@ -32,7 +32,7 @@ class EpochsNeverGoBack(Invariant):
         self._roles: dict[str, dict[tuple[str, int], int]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Take a view or a role in."""
+        """Check a metadata update or a role change."""
         event = traced.event
         if isinstance(event, PartitionMetadataApplied):
             self._on_view(traced, event)

@@ -1,6 +1,6 @@
 """every-send-answered: every send of a workload ends with an acknowledgement, an error or a timeout.
 
-Liveness of the KIP-966 specification, judged at the end of a run that became whole.
+Liveness in the KIP-966 specification. It is checked at the end of a run in which the cluster recovered.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fencepost.base.trace.faults import ClientFaulted
 
 
 class EverySendAnswered(Invariant):
-    """At the end no record is without an answer; "unknown" is one: the client gave up."""
+    """Every record has an outcome at the end. "unknown" counts as one: the client gave up."""
 
     name = "every-send-answered"
     subject = each("sent record", RecordSent)
@@ -33,7 +33,7 @@ class EverySendAnswered(Invariant):
         self._open: dict[tuple[str, str], Traced] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Open and close sends."""
+        """Track the sends that have no outcome yet."""
         event = traced.event
         if type(event) is ClientFaulted:
             if event.state in ("killed", "stopped"):  # a dead client learns no outcome
@@ -46,7 +46,7 @@ class EverySendAnswered(Invariant):
             self._open.pop((traced.node, event.value), None)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Name what is still open."""
+        """Report each send that still has no outcome."""
         for (node, value), sent in self._open.items():
             if node in evidence.stalled:
                 continue  # `clients-recover` reports it

@@ -1,8 +1,8 @@
 """high-watermark-monotonic-per-epoch: a high watermark never decreases within a leader epoch.
 
-A new leader may start below the old one's high watermark and catch up (Kafka allows that, clients see
-OFFSET_NOT_AVAILABLE), and a restarted process starts from its checkpoint; so a replica is compared with itself only,
-within one epoch and one life.
+A new leader may start below the old leader's high watermark and catch up (Kafka allows this; clients see
+OFFSET_NOT_AVAILABLE), and a restarted process starts from its checkpoint. So a replica is compared only with itself,
+within one epoch and one process lifetime.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from fencepost.base.trace.events import HighWatermarkAdvanced, NodeStarted, Topi
 
 
 class HighWatermarkMonotonic(Invariant):
-    """Each replica's high watermark rises within an epoch."""
+    """Each replica's high watermark never decreases within an epoch."""
 
     name = "high-watermark-monotonic-per-epoch"
     subject = COMMITS
@@ -25,7 +25,7 @@ class HighWatermarkMonotonic(Invariant):
         self._highest: dict[str, dict[TopicPartition, tuple[int, int]]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare with the same replica's last one."""
+        """Compare a high watermark with the same replica's previous one."""
         event = traced.event
         if isinstance(event, NodeStarted):
             self._highest.pop(traced.node, None)

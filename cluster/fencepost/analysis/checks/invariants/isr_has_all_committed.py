@@ -1,7 +1,8 @@
 """isr-has-all-committed: every in-sync replica has every committed record.
 
-StrongIsr of the 2018 specification of Kafka's replication: below a leader's high watermark the *controller's* ISR holds
-identical records. Judged whenever something is committed or another ISR becomes known, of members whose process runs.
+StrongIsr of the 2018 specification of Kafka's replication: below a leader's high watermark, the members of the
+*controller's* ISR have identical records. Running members are checked whenever the high watermark advances or the ISR
+changes.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ class IsrHasAllCommitted(Invariant):
         self._reported: dict[tuple[str, int, str], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge all members."""
+        """Check every running member's log."""
         event = traced.event
         if isinstance(event, HighWatermarkAdvanced):
             if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):

@@ -1,7 +1,7 @@
 """leader-candidate-completeness: every replica that may be elected holds every committed record.
 
-LeaderCandidateCompleteness of the KIP-966 specification: what `isr-has-all-committed` asks of the ISR holds for
-eligible leader replicas, too.
+LeaderCandidateCompleteness of the KIP-966 specification. It extends `isr-has-all-committed` from the ISR to the
+eligible leader replicas.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from fencepost.analysis.checks.invariants.isr_has_all_committed import IsrHasAll
 
 
 class LeaderCandidateCompleteness(IsrHasAllCommitted):
-    """The same of the ISR and of eligible leader replicas."""
+    """Compare the logs of the ISR and the ELR with the committed records."""
 
     name = "leader-candidate-completeness"
     with_elr = True

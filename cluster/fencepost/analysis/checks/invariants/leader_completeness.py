@@ -1,8 +1,8 @@
 """leader-completeness: a new leader has every committed record.
 
-LeaderCompleteness of the TLA+ specifications of KIP-966 and of Kafka's replication, judged when a replica takes the
-role, against the true high watermark. A leader of an epoch that the cluster has left already is not judged: nobody
-will be told anything by it.
+LeaderCompleteness of the TLA+ specifications of KIP-966 and of Kafka's replication. It is checked against the true high
+watermark when a replica becomes leader. A leader in an epoch that is already stale is not checked, because it cannot
+commit anything.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class LeaderCompleteness(Invariant):
     permitted_as = COMMITTED_LOST
 
     def on_event(self, traced: Traced) -> None:
-        """Judge a replica that begins to lead."""
+        """Check a replica that becomes leader."""
         event = traced.event
         if not isinstance(event, PartitionRoleChanged) or event.role != "leader":
             return

@@ -21,7 +21,7 @@ class LeaderInIsr(Invariant):
     kinds = (PartitionMetadataApplied.kind,)
 
     def on_event(self, traced: Traced) -> None:
-        """Judge one version."""
+        """Check one version of a partition's metadata."""
         event = traced.event
         assert isinstance(event, PartitionMetadataApplied)
         if event.leader != NO_NODE and event.leader not in event.isr:

@@ -1,8 +1,8 @@
 """log-matching: any two replicas agree below both of their high watermarks.
 
-LogMatching of the TLA+ specifications: any two replicas agree at every offset below both high watermarks. Judged at
-every move of one, against the true high watermark: a leader never commits another record at an offset that was
-committed, and a follower claims nothing that no leader committed.
+LogMatching of the TLA+ specifications. Every advance of a high watermark is checked against the true high watermark: a
+leader never commits a different record at a committed offset, and a follower's high watermark never covers a record
+that no leader committed.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fencepost.base.trace.events import HighWatermarkAdvanced, Traced
 
 
 class LogMatching(Invariant):
-    """Compare what a replica calls committed with what was."""
+    """Compare the records below a replica's high watermark with the committed records."""
 
     name = "log-matching"
     subject = COMMITS
@@ -28,7 +28,7 @@ class LogMatching(Invariant):
         self._reported: dict[tuple[str, str, int, int], None] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge one replica's high watermark."""
+        """Check one replica's new high watermark."""
         event = traced.event
         if not isinstance(event, HighWatermarkAdvanced) or self.model.is_ignored(traced.node, event.topic):
             return
@@ -42,7 +42,7 @@ class LogMatching(Invariant):
         if event.high_watermark > committed.end:
             self._wrong(traced, event, committed.end, "has a high watermark past what any leader committed,")
         elif (own := log.epoch_at(last)) != (epoch := committed.epoch_at(last)):
-            # A leader forgets the epochs of records that it deleted. The follower deletes its own with this response.
+            # A leader drops the epochs of records that it deleted. The follower deletes its own on this response.
             is_deleted = any(one.log_start_offset > last for one in partition.replicas.values())
             if UNKNOWN_EPOCH not in (own, epoch) and not is_deleted:
                 self._wrong(traced, event, last, "has a different committed record at")

@@ -1,7 +1,7 @@
 """metadata-converges: after healing, every node has the latest metadata.
 
-Liveness of the KIP-966 specification. That the cluster becomes whole (leaders everywhere, ISR full, records taken) is
-the runner's own check.
+Liveness in the KIP-966 specification. The runner separately checks that the cluster recovers: every partition has a
+leader and a full ISR, and accepts writes.
 """
 
 from __future__ import annotations
@@ -13,19 +13,19 @@ from fencepost.analysis.checks.subjects import METADATA
 
 
 class MetadataConverges(Invariant):
-    """At the end every running node knows the newest version of every partition; a paused one hears it later."""
+    """At the end, every running node has each partition's newest metadata. Paused nodes are exempt."""
 
     name = "metadata-converges"
     subject = METADATA
     needs_read_back = True
 
     def at_end(self, evidence: Evidence) -> None:
-        """Compare what every node believes with the newest version."""
+        """Compare each node's metadata with the newest version."""
         heard_of = [node for node in self.model.nodes.values() if node.has_started or node.beliefs]
         running = [node for node in heard_of if node.is_running and node.state != "paused"]
         for where, partition in self.model.partitions.items():
             if partition.metadata is None:
-                continue  # of a deleted topic
+                continue  # the topic was deleted
             newest = partition.metadata.metadata_offset
             for node in sorted(running, key=lambda node: node.name):
                 known = node.beliefs.get(where)

@@ -1,7 +1,7 @@
 """metadata-log-matching: all nodes agree on a partition's state in each partition epoch.
 
-MetadataLogMatching of the KIP-966 specification: each broker's metadata is a prefix-equal copy of the controller's.
-Every change of a partition has a partition epoch of its own, so two nodes that know one epoch know the same facts.
+MetadataLogMatching of the KIP-966 specification: each broker's metadata log is a prefix of the controller's. Every
+change to a partition gets a new partition epoch, so two nodes at the same epoch must have the same state.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class MetadataLogMatching(Invariant):
         self._facts: dict[tuple[str, int, int, int], tuple[str, _Facts]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare with the node that learned it first."""
+        """Compare a partition's state with that of the first node that applied this epoch."""
         event = traced.event
         assert isinstance(event, PartitionMetadataApplied)
         life = self.model.life(event.topic, event.metadata_offset)

@@ -1,8 +1,9 @@
 """min-isr-recovery-quorum: a partition with an empty ISR and ELR records its last leader.
 
-MinIsrRecoveryQuorum of the KIP-966 specification asks for as many last known eligible replicas as min.insync.replicas.
-Kafka, and Fencepost with it, keeps one: the last known leader. So the claim here is: without ISR and ELR there is one.
-The exception is a change of min.insync.replicas, which clears both the ELR and the last known leader.
+MinIsrRecoveryQuorum of the KIP-966 specification requires min.insync.replicas last known eligible replicas. Kafka keeps
+only one, the last known leader, and so does Fencepost. This invariant therefore requires a last known leader whenever
+the ISR and ELR are empty. The exception is a change of min.insync.replicas, which clears both the ELR and the last
+known leader.
 """
 
 from __future__ import annotations
@@ -14,7 +15,7 @@ from fencepost.base.trace.events import BrokerConfigApplied, PartitionMetadataAp
 
 
 class MinIsrRecoveryQuorum(Invariant):
-    """Look at each version of a partition's metadata."""
+    """Check each version of a partition's metadata."""
 
     name = "min-isr-recovery-quorum"
     subject = METADATA
@@ -26,7 +27,6 @@ class MinIsrRecoveryQuorum(Invariant):
         self._cleared: set[tuple[str, int, int]] = set()  # topic, partition and leader epoch
 
     def on_event(self, traced: Traced) -> None:
-        """Judge one version."""
         event = traced.event
         if isinstance(event, BrokerConfigApplied | TopicConfigApplied):
             self._config_offsets.add(event.metadata_offset)

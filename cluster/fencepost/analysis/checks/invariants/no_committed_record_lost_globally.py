@@ -1,7 +1,7 @@
 """no-committed-record-lost-globally: every committed record is on the disk of some broker.
 
-NoCommittedRecordLostGlobally of the KIP-966 specification. Judged when a log becomes shorter; a node that is down
-counts with what it had, until it comes back with less.
+NoCommittedRecordLostGlobally of the KIP-966 specification. It is checked whenever a log shrinks. A node that is down
+counts with the log that it had, until it restarts with a shorter one.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class CommittedKeptSomewhere(Invariant):
         self._lost: dict[tuple[str, int], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge the partition whose log may have become shorter."""
+        """Check a partition whose log may have shrunk."""
         event = traced.event
         if not isinstance(event, (LogTruncated, PartitionRoleChanged)):
             return

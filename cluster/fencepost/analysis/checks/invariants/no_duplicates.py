@@ -1,7 +1,7 @@
 """no-duplicates: no record is stored twice.
 
-A producer without idempotence retries what it got no answer for, so Kafka does not promise this without
-`enable.idempotence`. Jepsen's "duplicate": one value at two or more offsets of a partition.
+A producer retries a request that got no response, so Kafka guarantees this only with `enable.idempotence`. This is
+Jepsen's "duplicate": one value at two or more offsets of a partition.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """no-lost-acks: every acknowledged record is still in the log at the end.
 
-Kafka promises this "as long as at least one in sync replica is alive" for acks=all. A scenario may expect it to
-fail: that is how acks=1 is shown. Jepsen calls the anomaly "unseen".
+Kafka guarantees this for acks=all "as long as at least one in sync replica is alive". A scenario may expect a
+violation, for example to demonstrate acks=1. Jepsen calls the anomaly "unseen".
 
 A record that retention, compaction or an operator removed is not lost, nor is one behind an open transaction.
 """
@@ -14,7 +14,7 @@ from fencepost.analysis.checks.subjects import ACKNOWLEDGED
 
 
 class NoLostAcks(ClientInvariant):
-    """Every acknowledged value is in the final reading back of its partition, or may have been compacted."""
+    """Every acknowledged value is in its partition's read-back, or may have been compacted."""
 
     name = "no-lost-acks"
     subject = ACKNOWLEDGED
@@ -23,5 +23,5 @@ class NoLostAcks(ClientInvariant):
     needs_read_back = True
 
     def concerns(self, finding: Finding) -> bool:
-        """A value that vanished need not have been acknowledged."""
+        """Count only acknowledged values. A vanished value may never have been acknowledged."""
         return finding.acknowledged

@@ -1,7 +1,7 @@
 """no-stuck-lso: no transaction stays open after healing, blocking read_committed consumers.
 
-A transaction that will never end (KIP-664 calls it hanging) stops them for good. Judged on the last stable
-offsets when everything was read back, against the high watermarks.
+A hanging transaction (KIP-664) blocks them permanently. After the read-back, each partition's last stable offset is
+compared with its high watermark.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ class NoStuckLso(Invariant):
     needs_insight = False
 
     def at_end(self, evidence: Evidence) -> None:
-        """Compare the two ends."""
+        """Report each partition whose last stable offset is below its high watermark."""
         for batch in evidence.observed:
             if batch.log.key not in evidence.stable_offsets and evidence.ledger.writes.is_visible(batch) is None:
                 self.doubts.append(Doubt(f"a transaction is still open in {batch.log.key}", is_pending=True))

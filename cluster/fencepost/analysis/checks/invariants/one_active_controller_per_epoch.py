@@ -19,7 +19,7 @@ class OneActiveControllerPerEpoch(Invariant):
         self._leaders: dict[int, str] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare with the node that already led in the term."""
+        """Compare a new leader with the term's first leader."""
         event = traced.event
         if isinstance(event, ControllerActivated):
             epoch = event.epoch

@@ -1,11 +1,11 @@
 """one-leader-per-epoch: each leader epoch of a partition has at most one leader.
 
-Two brokers may both act as leader at one time, under different epochs: the older is a zombie, which the epoch fences.
-Two under one epoch would be split brain.
+Two brokers may act as leader at the same time in different epochs: the older one is a zombie, which the epoch fences.
+Two leaders in one epoch would be split brain.
 
-A topic that is deleted and created again begins at epoch 0 again. A node that starts is told the whole history, the
-deleted topic included: metadata is told apart by how many deletions lie below it in the metadata log. Who has not heard
-of a deletion yet goes on leading what was deleted, and is not judged.
+A recreated topic starts again at epoch 0. A starting node replays the whole metadata log, including the deleted topic,
+so incarnations are distinguished by the number of earlier deletions in that log. A node that has not yet applied a
+deletion still leads the deleted topic, and is not checked.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fencepost.base.trace.events import BatchAppended, PartitionMetadataApplied,
 
 
 class OneLeaderPerEpoch(Invariant):
-    """Neither two nodes act as leader under one epoch, nor do two versions of metadata name different ones."""
+    """No two nodes act as leader in one epoch, and no two versions of the metadata name different leaders for it."""
 
     name = "one-leader-per-epoch"
     subject = LEADERS
@@ -25,11 +25,11 @@ class OneLeaderPerEpoch(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._acting: dict[tuple[str, int, int, int], str] = {}  # by topic, partition, life of the topic and epoch
+        self._acting: dict[tuple[str, int, int, int], str] = {}  # by topic, partition, incarnation and epoch
         self._declared: dict[tuple[str, int, int, int], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare a leader with the one that the epoch already has."""
+        """Compare a leader with the epoch's first leader."""
         event = traced.event
         if isinstance(event, PartitionMetadataApplied):
             self._on_declared(traced, event)

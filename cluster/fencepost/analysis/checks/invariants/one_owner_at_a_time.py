@@ -1,8 +1,8 @@
 """one-owner-at-a-time: no two members of a KIP-848 group own a partition at the same time.
 
-A member owns what it was told that it may use, in its epoch, until it reports that it gave it up, or is gone: from
-then on it is fenced, and what it still commits is refused. What counts is what members were told, not what a
-coordinator believed: one that was itself fenced must not tell anybody.
+A member owns the partitions that it was assigned until it reports that it has revoked them, or leaves the group. After
+that it is fenced, and its commits are rejected. The check uses the assignments that members received, not the
+coordinator's state, because a fenced coordinator must not send any.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _DELETED = "Dead"
 
 
 class OneOwnerAtATime(Invariant):
-    """Remember the owner of each partition, by group: the owner and the epoch in which it was told."""
+    """Track each partition's owner in each group, and the member epoch of the assignment."""
 
     name = "one-owner-at-a-time"
     subject = each("KIP-848 assignment", ConsumerAssigned, persists=True)
@@ -39,7 +39,7 @@ class OneOwnerAtATime(Invariant):
         self._owners: dict[str, dict[str, tuple[str, int]]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare an owner with the one that the partition has, or let go of what is given up."""
+        """Check each assignment against the current owners, and release revoked partitions."""
         event = traced.event
         if isinstance(event, ConsumerAssigned):
             owners = self._owners.setdefault(event.group, {})

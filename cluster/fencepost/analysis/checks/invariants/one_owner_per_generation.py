@@ -1,7 +1,7 @@
 """one-owner-per-generation: in one generation of a group, no two members own the same partition.
 
-What counts is what members were told, not what a coordinator believed: one that was fenced may believe for a while in
-an assignment that was never committed, but must not tell anybody.
+The check uses the assignments that members received, not the coordinator's state. A fenced coordinator may briefly hold
+an assignment that was never committed, but must not send it to a member.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ class OneOwnerPerGeneration(Invariant):
         self._owners: dict[str, dict[tuple[int, str], str]] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare an owner with the one that the partition already has."""
+        """Check each assignment against the generation's existing owners."""
         event = traced.event
         if isinstance(event, GroupAssigned):
             owners = self._owners.setdefault(event.group, {})
@@ -36,4 +36,4 @@ class OneOwnerPerGeneration(Invariant):
                     message = f"{first} and {event.member} both own {partition} in generation {event.generation}"
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
-            self._owners.pop(event.group, None)  # a group of the same name would begin to count again
+            self._owners.pop(event.group, None)  # a new group with the same name restarts its generations

@@ -1,8 +1,8 @@
 """per-key-order: records with the same key are stored and consumed in the order in which their producer sent them.
 
-Only the first delivery of a record counts; repeats are for `no-duplicates` and `worked-at-most-once`. A group is one
-consumer. Kafka orders records within a partition only, so a key that moved to another partition, for example after
-partitions were added, can be judged only by a built-in consumer that read both.
+Only the first delivery of a record counts; repeats are left to `no-duplicates` and `worked-at-most-once`. A group
+counts as one consumer. Kafka orders records only within a partition, so a key that moved to another partition, for
+example after partitions were added, can be checked only by a built-in consumer that read both.
 """
 
 from __future__ import annotations

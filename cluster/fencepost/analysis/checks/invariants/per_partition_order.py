@@ -1,7 +1,8 @@
 """per-partition-order: each producer's records are stored in a partition in the order of sending.
 
-Of a value that was stored more than once, the first place counts. Jepsen's "nonmonotonic send". Kafka promises it to an
-idempotent producer, and to one that has a single request in flight as long as no request outlives its connection.
+For a value that was stored more than once, the first offset counts. This is Jepsen's "nonmonotonic send". Kafka
+guarantees it for an idempotent producer, and for one with a single request in flight as long as no request outlives its
+connection.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from fencepost.analysis.checks.subjects import STORED
 
 
 class PerPartitionOrder(ClientInvariant):
-    """First places of one producer's values rise with their order of sending."""
+    """The first offsets of one producer's values increase in the order of sending."""
 
     name = "per-partition-order"
     subject = STORED

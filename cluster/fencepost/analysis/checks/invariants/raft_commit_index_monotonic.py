@@ -11,7 +11,7 @@ from fencepost.base.trace.events import NodeStarted, RaftCommitted, Traced
 
 
 class RaftCommitIndexMonotonic(Invariant):
-    """Compare each voter's commit index with its last one; a restarted voter learns it again."""
+    """Compare each voter's commit index with its previous one. A restart resets it."""
 
     name = "raft-commit-index-monotonic"
     subject = each("Raft commit", RaftCommitted, persists=True)
@@ -22,7 +22,6 @@ class RaftCommitIndexMonotonic(Invariant):
         self._indexes: dict[str, int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Take a commit index in."""
         event = traced.event
         if isinstance(event, NodeStarted):
             self._indexes.pop(traced.node, None)

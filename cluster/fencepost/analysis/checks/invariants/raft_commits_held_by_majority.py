@@ -1,7 +1,7 @@
 """raft-commits-held-by-majority: a majority of voters has every committed entry on disk.
 
-Kafka's `RaftEventSimulationTest`: a majority of voters holds everything below the leader's high watermark. A voter
-holds what its disk has synced.
+As in Kafka's `RaftEventSimulationTest`, a majority of voters holds everything below the leader's high watermark. Only
+entries that are synced to disk count.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ from fencepost.base.trace.events import RaftCommitted, RaftRoleChanged, RaftSync
 
 
 class RaftCommitsHeldByMajority(Invariant):
-    """Count the voters whose disks hold what a leader calls committed.
+    """Count the voters that have synced the entry that a leader commits.
 
-    A voter holds an entry when its synced log ends at or behind it, under the leader's term or a later one: it took
-    entries of that term only after its log had matched the leader's.
+    A voter holds an entry if its synced log reaches that index and ends in the leader's term or a later one, because it
+    accepts entries of that term only once its log matches the leader's.
     """
 
     name = "raft-commits-held-by-majority"
@@ -30,7 +30,7 @@ class RaftCommitsHeldByMajority(Invariant):
         self._leads: dict[str, bool] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge a leader's commit."""
+        """Track synced entries and roles, and check each leader's commit."""
         event = traced.event
         if isinstance(event, RaftSynced):
             self._synced[traced.node] = (event.term, event.index)

@@ -9,10 +9,10 @@ from fencepost.base.trace.events import RaftCommitted, RaftRoleChanged, Traced
 
 
 class RaftLeaderCompleteness(Invariant):
-    """Compare the end of a new leader's log with the last entry that was committed.
+    """Compare the end of a new leader's log with the last committed entry.
 
-    A leader commits by counting for entries of its own term only: a later leader's log ends under that term or a later
-    one. A log that is long enough may be another history.
+    A leader commits by counting replicas only for entries of its own term, so a later leader's log must end in that
+    term or a later one. Length alone is not enough, because a long log may have diverged.
     """
 
     name = "raft-leader-completeness"
@@ -27,7 +27,7 @@ class RaftLeaderCompleteness(Invariant):
         self._leads: dict[str, bool] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Follow commits; judge a new leader."""
+        """Track commits, and check each new leader."""
         event = traced.event
         if isinstance(event, RaftCommitted):
             self._committed = max(self._committed, event.index)

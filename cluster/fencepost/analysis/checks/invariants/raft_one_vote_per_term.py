@@ -21,7 +21,7 @@ class RaftOneVotePerTerm(Invariant):
         self._votes: dict[tuple[str, int], int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Compare a vote with the one that the term already has."""
+        """Compare a vote with the voter's earlier vote in the term."""
         event = traced.event
         assert isinstance(event, RaftVoted)
         first = self._votes.setdefault((traced.node, event.term), event.candidate)

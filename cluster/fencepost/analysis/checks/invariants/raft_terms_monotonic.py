@@ -1,6 +1,6 @@
 """raft-terms-monotonic: a voter's term never decreases, even across crashes.
 
-Kafka's `RaftEventSimulationTest`, MonotonicEpoch. A term is on disk before any other node is told of it.
+MonotonicEpoch in Kafka's `RaftEventSimulationTest`. A voter syncs a term to disk before it sends it to any other node.
 """
 
 from __future__ import annotations
@@ -24,7 +24,6 @@ class RaftTermsMonotonic(Invariant):
         self._terms: dict[str, int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Take a term in."""
         event = traced.event
         assert isinstance(event, (RaftCommitted, RaftRoleChanged, RaftVoted))
         if event.term < self._terms.get(traced.node, -1):

@@ -1,7 +1,7 @@
 """read-committed-below-lso: a read_committed consumer receives no record of an open transaction.
 
-A record of a transaction is not given to such a reader before its producer has asked to end the transaction: below the
-last stable offset there is nothing that is undecided.
+Such a consumer must not receive a transactional record before its producer has requested a commit or an abort, because
+every transaction below the last stable offset is decided.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fencepost.base.trace.transactions import TransactionDecided
 
 
 class ReadCommittedBelowLso(Invariant):
-    """No consumer of committed records is ahead of the producer's decision."""
+    """No read_committed consumer receives a record before its producer has decided the transaction."""
 
     name = "read-committed-below-lso"
     subject = COMMITTED_READS
@@ -28,7 +28,7 @@ class ReadCommittedBelowLso(Invariant):
         self._sent: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
-        """Compare what is given with what has been decided."""
+        """Track decided transactions, and check each fetch and consumed record."""
         event = traced.event
         if isinstance(event, TransactionDecided):
             self._decided.add(f"{event.transactional_id}.{event.attempt}")

@@ -1,10 +1,11 @@
 """replicas-identical-below-high-watermark: committed batches are byte-identical on every replica.
 
-The log matching property of KIP-101: judged at the end, on batches read straight from every node's disk. What lies
-below a replica's log start offset was deleted, by retention or on request, and is not compared; but what lies at it
-must be there. Replicas compact each for itself: of compacted ones only batches are compared that both have, and not
-their bytes. In each log, a batch begins where the one before it ended: nothing lies there twice, and only compaction
-may leave offsets out.
+The log matching property of KIP-101, checked at the end on batches read directly from each node's disk.
+
+- Records below a replica's log start offset were deleted, by retention or on request, and are not compared. The record
+  at that offset must exist.
+- Replicas compact independently. For compacted logs, only batches that both have are compared, and not by their bytes.
+- In each log, a batch starts where the previous one ended. There are no overlaps, and only compaction may leave gaps.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """replication-quorum-superset: a leader waits for every replica that the controller may elect.
 
-ReplicationQuorumSuperset of the KIP-966 specification: on a leader that is not stale and whose ISR is large enough
-to commit, the maximal ISR (what it knows, and what it has asked for) covers the controller's ISR and ELR.
+ReplicationQuorumSuperset of the KIP-966 specification: on a leader that is not stale and whose ISR is large enough to
+commit, the maximal ISR (its current ISR plus the proposed one) covers the controller's ISR and ELR.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ class MaximalIsrCovers(Invariant):
         self._reported: dict[tuple[str, int, int], None] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge the partition's leader, when it commits or either side changes."""
+        """Check the partition's leader when it commits, or when its ISR or the controller's changes."""
         event = traced.event
         assert isinstance(
             event, (HighWatermarkAdvanced, IsrChangeAnswered, IsrChangeRequested, PartitionMetadataApplied)

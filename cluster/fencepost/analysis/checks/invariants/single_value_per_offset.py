@@ -1,7 +1,7 @@
 """single-value-per-offset: clients never see two different records at one offset.
 
-Jepsen's "inconsistent offsets". It fails whenever acknowledged or consumed records are lost and their offsets are
-given again.
+This is Jepsen's "inconsistent offsets". It fails whenever acknowledged or consumed records are lost and their offsets
+are reused.
 """
 
 from __future__ import annotations

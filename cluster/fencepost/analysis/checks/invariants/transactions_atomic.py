@@ -1,7 +1,7 @@
 """transactions-atomic: read_committed consumers can read all records of a transaction or none.
 
-A transaction whose producer was told that it is committed is there as a whole, one that was aborted is not there at
-all, and one of unknown outcome is whole or absent. Records that deletion or compaction removed later do not count.
+A transaction that its producer saw committed is fully readable, an aborted one is not readable at all, and one with an
+unknown outcome is either. Records that deletion or compaction removed later do not count.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class TransactionsAtomic(Invariant):
         self._read: set[str] = set()
 
     def on_event(self, traced: Traced) -> None:
-        """Remember what was written together, and what was read back."""
+        """Record each transaction's values, and the values that were read back."""
         event = traced.event
         if isinstance(event, TransactionResolved):
             self._resolved.append((traced.time_us, traced.node, event))
@@ -42,7 +42,7 @@ class TransactionsAtomic(Invariant):
             self._read.add(event.value)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Count for each transaction what is there of it."""
+        """Check how many of each transaction's records are readable."""
         cleaned = self._cleaned(evidence)
         for time_us, client, event in self._resolved:
             found = sum(value in self._read for value in event.values)
@@ -77,7 +77,7 @@ class TransactionsAtomic(Invariant):
         return cleaned - self._read
 
     def _doubt_early_commits(self, evidence: Evidence, last_batches: list[Batch]) -> None:
-        """A producer that finds no open transaction after a commit may not have meant to commit there."""
+        """Add a doubt if a producer got INVALID_TXN_STATE after a commit, which a delayed EndTxn may have caused."""
         for traced in select(evidence.trace, RequestFailed):
             event = traced.event
             if isinstance(event, RequestFailed) and event.error == "INVALID_TXN_STATE" and not event.injected:

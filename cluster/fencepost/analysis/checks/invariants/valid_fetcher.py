@@ -1,8 +1,8 @@
 """valid-fetcher: each log has a single writer, which appends in order.
 
-ValidFetcher of the KIP-966 specification: a follower has one fetcher, a leader none. Seen from the log: what is
-appended continues it without a gap or an overlap, under the role that the replica has, and a leader's batches carry the
-epoch under which it leads. Only two things leave offsets out: compaction, and the deletion of what a follower lacked.
+ValidFetcher of the KIP-966 specification: a follower has one fetcher, and a leader has none. In the log, each append
+continues it without a gap or an overlap and matches the replica's role, and a leader's batches carry its current epoch.
+A gap is allowed only after compaction, or if the leader has deleted records that a follower lacked.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ class OneWriterPerLog(Invariant):
         self._compacted: dict[tuple[str, int], None] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Judge an append; follow everything else. A replica is known from its first role on: (role, epoch, end)."""
+        """Check each append against the replica's (role, epoch, end offset), which is known from its first role on."""
         event = traced.event
         own = self._replicas.setdefault(traced.node, {})
         if isinstance(event, BatchAppended):
@@ -81,6 +81,6 @@ class OneWriterPerLog(Invariant):
         self.violated(Violation(traced.time_us, message, where, event.base_offset))
 
     def _may_leave_out(self, node: str, event: BatchAppended) -> bool:
-        """Whether a log may go on behind its end. One that begins again has its high watermark where it begins."""
+        """Whether an append may leave a gap. A log that restarts at a new offset has its high watermark there."""
         key = (event.topic, event.partition)
         return key in self._compacted or self.model.replica_of(*key, node).high_watermark == event.base_offset

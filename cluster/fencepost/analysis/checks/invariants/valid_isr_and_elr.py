@@ -1,8 +1,8 @@
 """valid-isr-and-elr: ISR and ELR are disjoint sets of replicas, and the ISR has no fenced broker.
 
-ValidControllerIsrAndElr of the KIP-966 specification: ISR and ELR are replicas and share no member, there is no ELR
-while the ISR is large enough, and no fenced broker is in the ISR. Without eligible leader replicas, the last member
-stays in the ISR: it is the only mark of the replica that has everything.
+ValidControllerIsrAndElr of the KIP-966 specification: the ISR and ELR are disjoint subsets of the replicas, the ELR is
+empty while the ISR is large enough, and no fenced broker is in the ISR. Without eligible leader replicas, the last
+member stays in the ISR, because nothing else identifies the replica that has all committed records.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ Key = tuple[str, int]
 
 
 class ValidIsrAndElr(Invariant):
-    """Judge each version of a partition's metadata, and each fencing once its own batch has been told."""
+    """Check each version of a partition's metadata, and each fencing once its whole metadata batch is applied."""
 
     name = "valid-isr-and-elr"
     subject = METADATA
@@ -31,7 +31,7 @@ class ValidIsrAndElr(Invariant):
         self._unjudged: dict[str, int] = {}
 
     def on_event(self, traced: Traced) -> None:
-        """Take a node's view in; judge what it was before when this event belongs to another batch."""
+        """Update a node's view. If this event starts a new metadata batch, check the previous view first."""
         event = traced.event
         if isinstance(event, NodeStarted):
             for known in (self._fenced, self._views, self._unjudged):
@@ -53,7 +53,7 @@ class ValidIsrAndElr(Invariant):
                 self._judge_version(traced, event)
 
     def at_end(self, evidence: Evidence) -> None:
-        """Judge fencings that nothing followed."""
+        """Check the fencings that no later metadata followed."""
         for node in list(self._unjudged):
             self._judge_fenced(evidence.time_us, node)
 
@@ -66,7 +66,7 @@ class ValidIsrAndElr(Invariant):
             fenced.pop(event.broker, None)
 
     def _judge_fenced(self, time_us: int, node: str) -> None:
-        """By now the node has been told all that its last fencing changed."""
+        """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
         del self._unjudged[node]
         fenced = self._fenced.get(node, {})
         if not fenced:

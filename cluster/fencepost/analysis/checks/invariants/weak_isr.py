@@ -1,12 +1,12 @@
 """weak-isr: every replica that a leader counts as in sync has the records below its high watermark.
 
-WeakIsr of the 2018 specification of Kafka's replication: it holds for stale leaders as well, which commit by their own
-knowledge. Judged when a leader commits, of members whose process runs.
+WeakIsr of the 2018 specification of Kafka's replication. It also holds for stale leaders, which commit by their own
+view of the ISR. Running members are checked whenever a leader advances its high watermark.
 
-The specification's replicas forget nothing. Ours may: a member acknowledges a record, loses it with its power, and is
-back before the leader, which was paused, reads the acknowledgement. That leader commits rightly: every replica had the
-record when asked, and KIP-966 elects no replica that came back with less. So a record that a member lost counts as held
-as long as the last that this leader heard of the member, under its epoch, says that it has it.
+Replicas in the specification never lose data, but these can. A follower may fetch a record, lose it in a power loss,
+and restart before the paused leader processes that fetch. The leader's commit is still correct: every replica had the
+record when it reported its offset, and KIP-966 elects no replica that lost data. So a lost record counts as held if the
+follower's last fetch in this leader's epoch covers it.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class WeakIsr(Invariant):
         self._heard: dict[tuple[str, str, int, int], FollowerProgressed] = {}  # by leader, partition and follower
 
     def on_event(self, traced: Traced) -> None:
-        """Judge a leader that moves its high watermark."""
+        """Track follower fetches, and check a leader that advances its high watermark."""
         event = traced.event
         if isinstance(event, FollowerProgressed):
             self._heard[(traced.node, event.topic, event.partition, event.follower)] = event
@@ -55,7 +55,7 @@ class WeakIsr(Invariant):
             self.violated(Violation(traced.time_us, message, where, last))
 
     def _said_so(self, leader: str, follower: int, event: HighWatermarkAdvanced) -> bool:
-        """Whether the leader has not heard otherwise than that a follower holds what it commits."""
+        """Whether the follower's last fetch in this leader epoch covers the new high watermark."""
         heard = self._heard.get((leader, event.topic, event.partition, follower))
         return (
             heard is not None

@@ -1,7 +1,7 @@
 """worked-at-least-once: a consumer group skips no record.
 
-Kafka's at-least-once delivery, which a group has when its members commit after their work. Records after both its last
-processed record and its committed offset are lag.
+This is Kafka's at-least-once delivery, which a group has if its members commit after processing. Records after both its
+last processed record and its committed offset are lag.
 """
 
 from __future__ import annotations

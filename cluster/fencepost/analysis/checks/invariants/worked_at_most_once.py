@@ -1,6 +1,6 @@
 """worked-at-most-once: a consumer group processes no record twice.
 
-Kafka's at-most-once delivery, which a group has when its members commit before their work.
+This is Kafka's at-most-once delivery, which a group has if its members commit before processing.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from fencepost.analysis.checks.subjects import DELIVERED
 
 
 class WorkedAtMostOnce(ClientInvariant):
-    """No two members, and no member twice, worked on one record."""
+    """No record is processed twice, by one member or by two."""
 
     name = "worked-at-most-once"
     subject = DELIVERED

@@ -1,4 +1,4 @@
-"""Client connections. A client ID is only a label, so they are what tells two instances of a client apart."""
+"""Client connections. They distinguish the instances of a client, because a client ID is only a label."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ EARLIEST, LATEST = -2, -1
 
 
 class Position(NamedTuple):
-    """An offset at a time. It has passed only records that existed then, since a truncated offset is reused."""
+    """An offset at a time. It covers only the records that existed then, because a truncated offset is reused."""
 
     offset: int
     time_us: int
@@ -47,10 +47,10 @@ class Commit:
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A consumer continued at `offset` for another reason than that it had read up to there.
+    """A jump of a consumer's position to `offset`, as opposed to advancing by reading.
 
-    `previous` is -1 for a group's first position. `lookup` is the timestamp with which it requested the offset, if it
-    did. `cause_us` is when the offset was committed, removed or lost.
+    `previous` is -1 for a group's first position. `lookup` is the timestamp of its ListOffsets request, if it made one.
+    `cause_us` is when the offset was committed, removed or lost.
     """
 
     cause: MoveCause
@@ -108,7 +108,7 @@ class Cursor:
     first_assigned_us: int | None = None
     has_new_owner: bool = False
     is_resuming: bool = False
-    """It was assigned, and nothing has been fetched since."""
+    """The partition was assigned, and nothing has been fetched since."""
     connection: Connection | None = None
     """The connection of the latest fetch."""
     last_fetch: range = range(0)
@@ -190,7 +190,7 @@ class Cursor:
         _extend(self.repeats, Run(origin, offset, offset + 1, time_us, client, move))
 
     def adopt(self, other: Cursor) -> None:
-        """Take over the fetches of a client that has turned out to be this group's consumer."""
+        """Take over the fetches of a client that has been identified as this group's consumer."""
         self.connection, self.last_fetch, self.position = other.connection, other.last_fetch, other.position
         self.positions, self.first_move, self.start = other.positions, other.first_move, other.start
         self.delivered, self.deliveries, self.redeliveries = other.delivered, other.deliveries, other.redeliveries

@@ -30,7 +30,7 @@ class Members:
         self.assigned_us: dict[tuple[str, str], int] = {}
         """When each group was first assigned a partition of each topic."""
         self.joined_us: dict[tuple[str, str], int] = {}
-        """The same, unless the group had been waiting for its first partition since earlier."""
+        """Like `assigned_us`, but the time at which the group joined if it had to wait for its first partition."""
         self.idle: dict[str, int] = {}
         """The groups that have joined and never had a partition, and since when."""
         self.end_us: int | None = None

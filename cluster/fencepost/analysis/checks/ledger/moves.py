@@ -71,7 +71,7 @@ def explain_move(
 
 
 def passing_event(cursor: Cursor, moves: Sequence[Move], offset: int, appended_us: int) -> Move | Commit | None:
-    """Return the move or commit that first took a group past a record for good."""
+    """Return the move or commit that first took a group permanently past a record."""
     # A former owner may still fetch from its old position, and nothing passes the record again after that.
     returns_us = [one.time_us for one in moves if one.offset <= offset and one.time_us > appended_us]
     for since_us in (*reversed(returns_us), appended_us):

@@ -394,7 +394,7 @@ class Reads:
         self.unattributed.clear()
         for key, cursors in self.cursors.items():
             for cursor in cursors.values():
-                # A snapshot of the trace has only a consumer's last fetch, which no lookup announces.
+                # A trace snapshot has only a consumer's last fetch, without the lookup that preceded it.
                 for client in list(self.ungrouped[key]):
                     is_its_client = client in cursor.clients or cursor in self._offers[client, key]
                     if is_its_client and cursor.connection is None:
@@ -407,7 +407,7 @@ class Reads:
 
 
 def _continues(cursor: Cursor, log: PartitionLog, offer: Offer | None, offset: int, *, is_seek: bool) -> bool:
-    """Whether the first fetch on a connection comes from a group's consumer, although no lookup announced it."""
+    """Whether the first fetch on a connection is from a group's consumer, although no lookup preceded it."""
     if cursor.is_resuming and (offer is None or (offer.offset < 0 and not offer.resets)):
         return True  # it chose its own offset when the partition was assigned
     if offer is not None and cursor.is_resuming and offer.leads_to(offset):
