@@ -148,7 +148,7 @@ class Comparison:
         if ledger.unmatched and self._verify.inject != "malformed":
             first, count = ledger.unmatched[0], len(ledger.unmatched)
             evidence = f"{first.topic}-{first.partition} offset {first.offset} carries the ID of no input."
-            # Unless the user said that each output has an ID, it may be a heartbeat or a summary.
+            # Unless the user specified where the ID is, such an output may be a heartbeat or a summary.
             severity: Severity = "warn" if (self._verify.output_id or self._verify.id) == "auto" else "fail"
             yield Finding("phantom", severity, count, counted(count, "phantom record"), causes.UNKNOWN, evidence)
 

@@ -71,7 +71,7 @@ class Workload(CoroutineClient, ABC):
         return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
 
     async def idle(self, seconds: float) -> None:
-        """Sleep, but only briefly once the client is asked to stop."""
+        """Sleep, but only briefly once the client is stopping."""
         while seconds > RETRY_S and not (self.is_run_ending or self._is_stop_requested):
             await asyncio.sleep(RETRY_S)
             seconds -= RETRY_S

@@ -39,7 +39,7 @@ _RISK_SHOWN_US = 1_000_000
 """How long that headline stays, because every fetch ends the risk for an instant."""
 
 _STALLED_US = 1_000_000
-"""How long the high watermark may wait for a replica before the headline says so."""
+"""How long the high watermark may wait for a replica before the headline reports it."""
 
 _KEYS_BY_PARTITION = ("partition", "replica", "position", "committed", "cursor", "owner", "repeated", "skipped", "span")
 
