@@ -135,7 +135,7 @@ def outcome_of(seed: int) -> Outcome:
         run = run_in_simulation(plan, seed, "", is_hashing=False)
     except (SimulationError, AssertionError, LabError) as error:
         return Outcome(seed, [f"crashed: {error!r}"], [], [], [])
-    # A client library that stalls is a true finding, and is not the brokers' doing.
+    # A stalled client library is a real finding, but it is not caused by the brokers.
     failed = [one for one in run.result.checks if not one.is_as_expected and one.id != "clients-recover"]
     alarms = [f"{one.id}: {violation}" for one in failed for violation in one.violations[:3] or [one.detail]]
     reasons = sorted({f"{one.name}: {one.reason}" for one in run.result.anomalies if one.permitted})

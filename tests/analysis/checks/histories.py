@@ -1,4 +1,4 @@
-"""Histories for tests, written as short as can be: who did what, in order, one microsecond after the other."""
+"""Concise builders for test histories. Rows are timestamped in order, one microsecond apart."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Row = dict[str, Any]
 
 
 def send(process: str, value: str, offset: int | None, key: str = "k-0", how: str = "ok", **more: object) -> list[Row]:
-    """A send and its end; without an offset the client was told none. `more` is told in the beginning."""
+    """Return a send's invocation and completion. `offset` is None if it is unknown. `more` extends the invocation."""
     told: list[object] = [key, value] if offset is None else [key, value, offset]
     return [
         {"process": process, "type": "invoke", "operation": "send", "send": [[key, value]], **more},
@@ -21,7 +21,7 @@ def send(process: str, value: str, offset: int | None, key: str = "k-0", how: st
 
 
 def poll(process: str, *records: tuple[int, str], key: str = "k-0", final: bool = False, **more: Any) -> list[Row]:
-    """A poll that gave these records."""
+    """Return a poll that returned these records."""
     return [
         {"process": process, "type": "invoke", "operation": "poll"},
         {"process": process, "type": "ok", "poll": {key: records}, "final": final, **more},
@@ -29,7 +29,7 @@ def poll(process: str, *records: tuple[int, str], key: str = "k-0", final: bool 
 
 
 def place(process: str, how: str = "assign") -> list[Row]:
-    """A consumer is given partitions."""
+    """Return the assignment of partitions to a consumer."""
     return [
         {"process": process, "type": "invoke", "operation": how},
         {"process": process, "type": "ok", "operation": how},
@@ -39,7 +39,7 @@ def place(process: str, how: str = "assign") -> list[Row]:
 def txn(
     process: str, sends: list[tuple[str, str, int]], polls: dict[str, list[tuple[int, str]]], how: str = "ok"
 ) -> list[Row]:
-    """A transaction that sent and polled."""
+    """Return a transaction with these sends and polls."""
     return [
         {"process": process, "type": "invoke", "operation": "txn", "send": [one[:2] for one in sends]},
         {"process": process, "type": how, "send": sends, "poll": polls},
@@ -47,10 +47,10 @@ def txn(
 
 
 def lines_of(rows: Iterable[Row]) -> list[str]:
-    """The lines of a history, with times."""
+    """Return the JSON lines of a history, with timestamps."""
     return [json.dumps({"time_us": number, **row}) for number, row in enumerate(rows)]
 
 
 def operations_of(*parts: list[Row]) -> list[Operation]:
-    """The operations of a history."""
+    """Parse rows into the operations of a history."""
     return list(HistoryReader().read(lines_of(row for part in parts for row in part)))

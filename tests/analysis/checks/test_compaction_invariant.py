@@ -1,4 +1,4 @@
-"""compaction-keeps-the-latest bites: what compaction may do is accepted, and each thing that it must not is seen."""
+"""`compaction-keeps-the-latest` accepts every legal result of compaction, and detects each illegal one."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ PRICES = TopicPartition("prices", 0)
 COMPACTED = TopicSetting(3, 2, cleanup_policy="compact", delete_retention_ms=1)
 SETTING = Setting(topics={"prices": COMPACTED}, names={1: "b1", 2: "b2"})
 SOON_US, LATE_US = 500, 100_000
-"""Ends of a run before and after tombstones may go."""
+"""End times of a run: before and after tombstones may be removed."""
 
 Step = tuple[str, TraceEvent]
 
@@ -52,7 +52,7 @@ def judge(
     panel = InvariantSet([INVARIANTS[name]()], setting)
     steps = [step for part in history for step in (part if isinstance(part, list) else [part])]
     for number, (node, event) in enumerate(steps):
-        # What is read is read at the end, everything else happened at once.
+        # The final reads happen at the end of the run, and all other events at its start.
         panel.on_event(Traced(end_us if node == "reader" else number, node, event))
     panel.at_end(evidence or Evidence(end_us, read_back=True))
     return panel.by_name[name]
@@ -75,7 +75,7 @@ def unknown(value: str, key: str = "k", tombstone: bool = False, by: str = "p1")
 
 
 OTHER = [stored("x", 9, "other"), read("x", 9, "other")]
-"""Something behind all the rest, so that the reading goes past it."""
+"""A record after all the others, so that the final read passes their offsets."""
 
 ACCEPTED = {
     "what was overwritten is gone": [stored("a", 0), stored("b", 1), read("b", 1), *OTHER],
@@ -173,18 +173,18 @@ NOT_IDEMPOTENT = replace(SETTING, clients={"p2": ClientSetting(idempotence=False
 
 
 @pytest.mark.parametrize("case", ACCEPTED)
-def test_what_compaction_may_do_is_accepted(case: str) -> None:
+def test_legal_compaction_is_accepted(case: str) -> None:
     assert judge(ACCEPTED[case], setting=NOT_IDEMPOTENT).violations == []
 
 
 @pytest.mark.parametrize("case", BROKEN)
-def test_what_compaction_must_not_do_is_seen(case: str) -> None:
+def test_illegal_compaction_is_detected(case: str) -> None:
     invariant = judge(BROKEN[case])
     assert invariant.count == len(invariant.violations) == 1, invariant.violations
     assert invariant.violations[0].message
 
 
-def test_an_old_tombstone_may_go_and_takes_the_values_before_it_along() -> None:
+def test_expired_tombstone_may_be_removed_but_older_values_must_not_reappear() -> None:
     history = [stored("a", 0), stored("t", 1, tombstone=True), *OTHER]
     assert judge(history, end_us=LATE_US).violations == []
     back = [stored("a", 0), stored("t", 1, tombstone=True), read("a", 0), *OTHER]
@@ -193,7 +193,7 @@ def test_an_old_tombstone_may_go_and_takes_the_values_before_it_along() -> None:
     assert "reappeared" in invariant.violations[0].message
 
 
-def test_nobody_says_when_a_tombstone_may_go_once_a_clock_was_set_wrong() -> None:
+def test_early_tombstone_removal_is_accepted_after_clock_fault() -> None:
     wrong = ("lab", StepFired("early", "clock", ("b1",)))
     assert judge([stored("a", 0), stored("t", 1, tombstone=True), wrong, *OTHER]).violations == []
 
@@ -203,7 +203,7 @@ def test_nobody_says_when_a_tombstone_may_go_once_a_clock_was_set_wrong() -> Non
 
 @dataclass(frozen=True)
 class Stored:
-    """A batch of one record on a disk."""
+    """A stored batch with one record."""
 
     base_offset: int
     key: str
@@ -257,13 +257,13 @@ def test_replicas_may_have_compacted_at_different_times() -> None:
     ],
     ids=["an older value", "another value", "a newer value", "a key that was deleted"],
 )
-def test_replicas_that_disagree_about_a_key_are_seen(other: Sequence[Stored]) -> None:
+def test_replicas_that_disagree_about_a_key_are_detected(other: Sequence[Stored]) -> None:
     invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE, other))
     assert invariant.count >= 1
     assert any("b2" in violation.message for violation in invariant.violations)
 
 
-def test_a_value_that_no_replica_has_is_seen_on_each_of_them() -> None:
+def test_missing_latest_value_is_reported_for_each_replica() -> None:
     invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE[:1], WHOLE[:1]))
     assert invariant.count == 2
 
@@ -286,12 +286,12 @@ def test_above_the_high_watermark_replicas_may_differ() -> None:
         ("compact", [stored("a", 0), stored("t", 1, tombstone=True)], ["t"]),
     ],
 )
-def test_what_compaction_may_remove_is_not_lost(policy: str, history: list[list[Step]], lost: list[str]) -> None:
+def test_records_removed_by_compaction_are_not_lost(policy: str, history: list[list[Step]], lost: list[str]) -> None:
     setting = replace(SETTING, topics={"prices": replace(COMPACTED, cleanup_policy=policy)})
     invariant = judge(history, setting=setting, name="no-lost-acks")
     assert [violation.value for violation in invariant.violations] == lost
 
 
-def test_of_old_tombstones_none_is_lost() -> None:
+def test_expired_tombstone_is_not_lost() -> None:
     history = [stored("a", 0), stored("t", 1, tombstone=True)]
     assert judge(history, end_us=LATE_US, name="no-lost-acks").violations == []

@@ -1,4 +1,4 @@
-"""What a configuration permits: one row for each promise, and the row next to it where the promise is made."""
+"""The anomalies that a configuration permits. For each guarantee, one case lacks it and a similar case has it."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ PROMISED: list[tuple[str, Circumstances]] = [
 
 
 @pytest.mark.parametrize(("anomaly", "asked", "reason"), PERMITTED)
-def test_a_promise_that_is_not_made_permits_its_anomaly(anomaly: str, asked: Circumstances, reason: str) -> None:
+def test_anomaly_is_permitted_without_its_guarantee(anomaly: str, asked: Circumstances, reason: str) -> None:
     answer = permission(anomaly, asked)
     assert answer is not None
     assert reason in answer.reason
@@ -120,18 +120,18 @@ def test_a_promise_that_is_not_made_permits_its_anomaly(anomaly: str, asked: Cir
 
 
 @pytest.mark.parametrize(("anomaly", "asked"), PROMISED)
-def test_a_promise_that_is_made_permits_nothing(anomaly: str, asked: Circumstances) -> None:
+def test_anomaly_is_not_permitted_with_its_guarantee(anomaly: str, asked: Circumstances) -> None:
     assert permission(anomaly, asked) is None
 
 
-def test_every_rule_is_about_known_anomalies_and_is_the_reason_of_some_row() -> None:
+def test_every_rule_names_known_anomalies_and_has_a_test_case() -> None:
     told = {answer.reason for anomaly, asked, _ in PERMITTED if (answer := permission(anomaly, asked)) is not None}
     for rule in RULES:
         assert {*rule.anomalies} <= {*ANOMALIES, COMMITTED_LOST, ISR_UNCOVERED, QUORUM_DAMAGED}
         assert rule.permission.reason in told, f"no row shows: {rule.permission.reason}"
 
 
-def test_a_loss_is_permitted_only_where_the_disk_faults_was() -> None:
+def test_loss_is_permitted_only_on_partition_with_disk_fault() -> None:
     history = operations_of(
         send("p1", "a", 0, key="dark-0"),
         send("p1", "b", 0, key="calm-0"),
@@ -143,7 +143,7 @@ def test_a_loss_is_permitted_only_where_the_disk_faults_was() -> None:
     assert (permitted.first_finding.key, permitted.permitted) == ("dark-0", True)
 
 
-def test_of_two_producers_each_is_judged_by_its_own_acks() -> None:
+def test_each_producer_is_evaluated_by_its_own_acks() -> None:
     history = operations_of(
         send("p1", "a", 0),
         send("p2", "b", 1),
@@ -161,7 +161,7 @@ def test_of_two_producers_each_is_judged_by_its_own_acks() -> None:
     assert "c was acknowledged to p1" in permitted.first
 
 
-def test_a_setting_survives_being_written_and_read() -> None:
+def test_setting_round_trips_through_json() -> None:
     setting = Setting(
         clients={
             "p1": ClientSetting("1", False),
@@ -179,7 +179,7 @@ def test_a_setting_survives_being_written_and_read() -> None:
     assert setting_from_json(setting_to_json(setting)) == setting
 
 
-def test_a_producer_that_asks_for_less_than_all_is_not_idempotent() -> None:
+def test_producer_without_acks_all_is_not_idempotent() -> None:
     setting = setting_from_json({"type": "setting", "default-client": {"acks": 1}})
     assert setting.client("anybody") == ClientSetting("1", False)
 
@@ -203,7 +203,7 @@ def test_a_producer_that_asks_for_less_than_all_is_not_idempotent() -> None:
         {"legacy": ["truncaton"]},
     ],
 )
-def test_a_setting_that_means_nothing_is_refused(row: dict[str, object]) -> None:
+def test_invalid_setting_is_rejected(row: dict[str, object]) -> None:
     with pytest.raises(SettingError):
         setting_from_json({"type": "setting", **row})
 

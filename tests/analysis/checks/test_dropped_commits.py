@@ -16,7 +16,9 @@ def log_of_epoch_0(end: int) -> EpochRuns:
 
 
 @pytest.mark.parametrize(("first_high_watermark", "dropped"), [(2, []), (4, [3])])
-def test_a_record_that_returns_was_lost_only_if_it_was_committed(first_high_watermark: int, dropped: list[int]) -> None:
+def test_restored_record_counts_as_dropped_only_if_it_was_committed(
+    first_high_watermark: int, dropped: list[int]
+) -> None:
     leaders = [
         Leadership("b1", 0, 0, log_of_epoch_0(0), first_high_watermark, [4], [5]),
         Leadership("b2", 1, 10, log_of_epoch_0(2)),

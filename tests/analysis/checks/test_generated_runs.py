@@ -1,4 +1,4 @@
-"""A seeded sample of the two-direction test of the checker. `generated_runs` runs any number of seeds."""
+"""A seeded sample of the checker's false-alarm and missed-anomaly test. `generated_runs` runs any number of seeds."""
 
 from __future__ import annotations
 
@@ -19,6 +19,6 @@ def test_correct_brokers_raise_no_alarm_and_every_planted_anomaly_does(seeds: ra
 
 
 @pytest.mark.parametrize("seed", [12, 23, 52, 63, 154])
-def test_seeds_that_exposed_mistakes_of_the_checker(seed: int) -> None:
+def test_seeds_that_exposed_checker_bugs_pass(seed: int) -> None:
     outcome = outcome_of(seed)
     assert (outcome.alarms, outcome.missed) == ([], [])

@@ -1,4 +1,4 @@
-"""Every anomaly of a history: one that shows it and nothing else, and one next to it that is sound."""
+"""For each anomaly, one history that contains it and a similar history that is valid."""
 
 from __future__ import annotations
 
@@ -109,16 +109,16 @@ def test_every_anomaly_has_a_history_that_shows_it_and_one_that_does_not() -> No
 
 
 @pytest.mark.parametrize("anomaly", BROKEN)
-def test_a_broken_history_shows_its_anomaly(anomaly: str) -> None:
+def test_anomaly_is_detected_in_invalid_history(anomaly: str) -> None:
     assert report(BROKEN[anomaly]).findings.counts.get(anomaly, 0) == 1
 
 
 @pytest.mark.parametrize("anomaly", SOUND)
-def test_a_sound_history_shows_none(anomaly: str) -> None:
+def test_valid_history_has_no_anomalies(anomaly: str) -> None:
     assert report(SOUND[anomaly]).findings.counts == {}
 
 
-def test_a_cycle_of_reads_and_writes_through_a_lone_send_is_seen() -> None:
+def test_cycle_through_non_transactional_send_is_detected() -> None:
     parts = [
         txn("t1", [("x-0", "a", 0), ("y-0", "b", 1)], {}),
         send("p1", "c", 1, key="x-0"),
@@ -127,7 +127,7 @@ def test_a_cycle_of_reads_and_writes_through_a_lone_send_is_seen() -> None:
     assert report(parts).findings.counts == {"g1c-with-ww": 1}
 
 
-def test_transactions_that_read_each_other_are_seen_behind_what_others_wrote_later() -> None:
+def test_mutual_reads_are_detected_despite_later_writes() -> None:
     parts = [
         txn("t1", [("x-0", "a", 0)], {"y-0": [(0, "b")]}),
         send("p1", "c", 1, key="x-0"),
@@ -139,7 +139,7 @@ def test_transactions_that_read_each_other_are_seen_behind_what_others_wrote_lat
 COMMITTED = Setting(default_client=ClientSetting(isolation="read_committed"))
 
 
-def test_a_value_whose_transaction_has_an_unknown_end_counts_when_its_sister_was_read() -> None:
+def test_unknown_transaction_counts_as_committed_if_another_of_its_records_was_read() -> None:
     torn = txn("t1", [("k-0", "a", 0), ("j-0", "x", 0)], {}, how="unknown")
     gone_past = [torn, send("p1", "b", 1), poll("c1", (1, "b"))]
     sister = poll("c2", (0, "x"), key="j-0")
@@ -148,14 +148,14 @@ def test_a_value_whose_transaction_has_an_unknown_end_counts_when_its_sister_was
     assert report([*gone_past, sister]).findings.counts == {}, "who reads uncommitted is shown aborted records"
 
 
-def test_a_lost_record_is_not_also_held_against_who_went_past_its_place() -> None:
-    """Its place went to the end of a transaction, which nobody is given."""
+def test_lost_record_is_not_also_reported_as_consumer_skip() -> None:
+    """Its offset was reused for a transaction marker, which consumers never receive."""
     lost = [send("p1", "a", 0), send("p1", "b", 1), send("p2", "c", 2)]
     assert report([*lost, poll("c1", (0, "a")), poll("c1", (2, "c"))]).findings.counts == {"lost-write": 1}
     assert report([*lost, poll("r", (0, "a"), (2, "c"))]).findings.counts == {"lost-write": 1}
 
 
-def test_who_reads_uncommitted_may_be_shown_what_an_unknown_end_took_back() -> None:
+def test_read_uncommitted_consumer_may_see_transaction_with_unknown_outcome() -> None:
     sent = [send("p1", "a", 0), send("t1", "b", None, how="unknown"), send("p1", "c", 2)]
     read = [poll("c1", (0, "a"), (1, "b"), (2, "c")), poll("r", (0, "a"), (2, "c"), final=True)]
     transactional = Setting(clients={"t1": ClientSetting(transactional=True)})
@@ -163,14 +163,14 @@ def test_who_reads_uncommitted_may_be_shown_what_an_unknown_end_took_back() -> N
     assert report([*sent, *read], transactional).findings.counts == {}
 
 
-def test_without_a_final_reading_nobody_is_called_lost_for_not_being_read_yet() -> None:
+def test_unread_records_are_not_lost_without_final_read() -> None:
     unread = report([*FOUR, poll("c1", *ALL_FOUR[:3])])
     assert (unread.findings.counts, unread.has_final_reading) == ({}, False)
 
 
-def test_the_worst_lag_counts_from_the_moment_a_newer_record_was_known() -> None:
+def test_worst_lag_is_measured_from_acknowledgement_of_newer_record() -> None:
     history = operations_of(*FOUR, poll("c1", (0, "a")))
-    # b was acknowledged at 3 us, the poll that still ended with a began at 8 us.
+    # b was acknowledged at 3 us, and the poll that returned only a began at 8 us.
     assert check_history(history).worst_realtime_lag_us == 5
 
 
@@ -211,7 +211,7 @@ def test_a_trace_becomes_the_history_of_its_clients() -> None:
     assert check_history(history).findings.counts == {"vanished": 1}
 
 
-def test_an_aborted_record_that_was_read_and_is_gone_is_an_aborted_read_and_nothing_else() -> None:
+def test_aborted_record_that_was_read_is_reported_only_as_aborted_read() -> None:
     aborted = send("t1", "x", None, how="fail")
     history = operations_of(*FOUR, aborted, poll("c1", *ALL_FOUR, (4, "x")), poll("r", *ALL_FOUR, final=True))
     assert check_history(history).findings.counts == {"aborted-read": 1}
@@ -221,7 +221,7 @@ def test_an_aborted_record_that_was_read_and_is_gone_is_an_aborted_read_and_noth
 
 
 @pytest.mark.parametrize("anomaly", BROKEN)
-def test_a_history_that_was_written_and_read_again_shows_the_same(anomaly: str) -> None:
+def test_findings_are_unchanged_after_history_round_trip(anomaly: str) -> None:
     history = operations_of(*BROKEN[anomaly])
     again = list(HistoryReader().read(to_lines(history)))
     assert check_history(again).findings.counts == check_history(history).findings.counts
@@ -246,7 +246,7 @@ COMPACTED = Setting(topics={"k": TopicSetting(cleanup_policy="compact")})
         (((2, "c"), (4, "d")), {"lost-write": 1, "unseen": 1}),
     ],
 )
-def test_of_a_compacted_topic_nobody_misses_what_was_superseded(
+def test_superseded_records_of_compacted_topic_are_not_lost(
     read: tuple[tuple[int, str], ...], missed: dict[str, int]
 ) -> None:
     history = operations_of(*KEYED, poll("r", *read, final=True))
@@ -256,7 +256,7 @@ def test_of_a_compacted_topic_nobody_misses_what_was_superseded(
     assert len(read) == 5 or check_history(history).findings.counts["unseen"] >= 1
 
 
-def test_what_may_have_been_superseded_by_an_unanswered_record_is_not_missed() -> None:
+def test_record_possibly_superseded_by_unacknowledged_send_is_not_lost() -> None:
     unanswered = send("p1", "e", None, how="unknown", record_keys=["x"], tombstones=["e"])
     read = ((1, "b"), (3, "t"), (4, "d"))
     assert (
@@ -278,7 +278,7 @@ def long_history(size: int) -> list[Operation]:
 
 
 def lines_executed(work: Callable[[], object]) -> int:
-    """How many lines of Python a piece of work runs through: a measure that does not depend on the machine."""
+    """Count the lines of Python that `work` executes. Unlike time, this does not depend on the machine."""
     count = 0
 
     def tracer(frame: FrameType, event: str, argument: Any) -> Any:
@@ -295,7 +295,7 @@ def lines_executed(work: Callable[[], object]) -> int:
     return count
 
 
-def test_the_work_grows_with_the_history_and_not_faster() -> None:
+def test_checker_work_is_linear_in_history_size() -> None:
     small, large = long_history(200), long_history(800)
     small_lines = lines_executed(lambda: check_history(small))
     large_lines = lines_executed(lambda: check_history(large))

@@ -1,4 +1,4 @@
-"""Lines that are no history are refused by their number, with what is wrong and what would be right."""
+"""Parsing history files. A malformed line is rejected with its number, the problem and the expected form."""
 
 from __future__ import annotations
 
@@ -54,46 +54,46 @@ BEGUN = '{"time_us": 1, "process": "p1", "type": "invoke", "operation": "send", 
         ('{"process": "p1", "type": "ok", "operation": "poll", "time_us": 2}', "p1 began 'send' and ends 'poll'"),
     ],
 )
-def test_a_malformed_line_is_named_by_its_number(line: str, problem: str) -> None:
+def test_malformed_line_is_rejected_with_its_number(line: str, problem: str) -> None:
     with pytest.raises(HistoryError, match=f"line 3: {re.escape(problem)}"):
         list(HistoryReader().read([BEGUN, "\n", line]))
 
 
-def test_sends_under_way_at_one_time_are_told_apart_by_their_ids() -> None:
+def test_concurrent_sends_are_matched_by_id() -> None:
     rows = [*send("p1", "a", 0), *send("p1", "b", 1)]
     rows = [rows[0] | {"id": 1}, rows[2] | {"id": 2}, rows[3] | {"id": 2}, rows[1] | {"id": 1}]
     assert [one.sends[0][1] for one in HistoryReader().read(lines_of(rows))] == ["b", "a"]
 
 
-def test_what_never_ended_is_unknown() -> None:
+def test_uncompleted_operation_is_unknown() -> None:
     (left,) = HistoryReader().read(lines_of(send("p1", "a", 0)[:1]))
     assert (left.outcome, left.is_open) == ("unknown", True)
 
 
-def test_info_is_what_jepsen_calls_unknown() -> None:
+def test_jepsen_info_type_is_read_as_unknown() -> None:
     (left,) = HistoryReader().read(lines_of(send("p1", "a", None, how="info")))
     assert left.outcome == "unknown"
 
 
-def test_the_setting_is_kept_for_whoever_judges() -> None:
+def test_reader_exposes_the_setting_line() -> None:
     reader = HistoryReader()
     setting = {"type": "setting", "clients": {"p1": {"acks": "1"}}}
     assert len(list(reader.read([json.dumps(setting), *lines_of(poll("c", (0, "a")))]))) == 1
     assert reader.setting == setting
 
 
-def test_a_second_setting_does_not_take_the_place_of_the_first() -> None:
+def test_second_setting_is_rejected() -> None:
     with pytest.raises(HistoryError, match="line 2: a history may have only one setting"):
         list(HistoryReader().read(['{"type": "setting"}', '{"type": "setting"}']))
 
 
-def test_fields_of_other_tools_may_stand_beside_ours() -> None:
+def test_extra_fields_from_other_tools_are_ignored() -> None:
     row = send("p1", "a", 0)[0] | {"node": "b1", "error": "none"}
     assert len(list(HistoryReader().read(lines_of([row])))) == 1
 
 
 def test_a_number_and_its_text_are_the_same_value() -> None:
-    """A producer may log what it counted, and a consumer the text that it read."""
+    """A producer may log a counter as a number, while a consumer logs the string that it read."""
     lines = (
         '{"time_us": 1, "process": "p", "type": "invoke", "operation": "send", "send": [["t-0", 7]]}',
         '{"time_us": 2, "process": "p", "type": "ok", "send": [["t-0", 7, 0]]}',

@@ -1,4 +1,4 @@
-"""Every invariant bites: each has a history that it accepts and one, as small as can be, that breaks it."""
+"""Each invariant accepts a valid history and rejects a minimal invalid one."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ class Copy:
 
 
 def copies(one: Sequence[Batch], other: Sequence[Batch], high_watermark: int, **facts: Any) -> Evidence:
-    """Two replicas; `facts` are about the second one."""
+    """Return evidence with two replicas. `facts` apply to the second."""
     return Evidence(9, True, {ORDERS: {"b1": Copy(one), "b2": Copy(other, **facts)}}, {ORDERS: high_watermark})
 
 
@@ -190,13 +190,13 @@ ACCEPTED = {
     "worked-at-least-once": [*FOUR, worked("w1", "a", 0), worked("w2", "b", 1), worked("w1", "c", 2), *READ],
     "worked-at-most-once": [*FOUR, worked("w1", "a", 0), worked("w2", "b", 1), worked("r1", "a", 0), *READ],
     "commits-fenced-by-generation": [
-        *committed(1, 5),  # in which generation the group is, its coordinator has not said yet
+        *committed(1, 5),  # the coordinator has not reported the group's generation yet
         generation(1),
         *committed(1, 6),
         asked_to_commit(7),
         generation(2),
-        ("b1", OffsetCommitted("g", 1, "orders", 0, 7, 1)),  # it was asked before
-        asked_to_commit(8),  # and refused
+        ("b1", OffsetCommitted("g", 1, "orders", 0, 7, 1)),  # requested before the generation changed
+        asked_to_commit(8),  # rejected
         generation(1),
         *committed(1, 8),
         generation(9),
@@ -219,7 +219,7 @@ BROKEN = {
         read("a", 1, final=False),
     ],
     "one-owner-per-generation": [owns("m1", 1, "orders-0", "orders-1"), owns("m2", 1, "orders-1")],
-    # It was told to give orders-1 up, and has not said that it did.
+    # m1 must revoke orders-1, but has not acknowledged the revocation.
     "one-owner-at-a-time": [
         told("m1", 1, "orders-0", "orders-1"),
         told("m1", 1, "orders-0"),
@@ -237,18 +237,18 @@ BROKEN = {
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
-def test_a_history_as_it_should_be_is_accepted(name: str) -> None:
+def test_valid_history_is_accepted(name: str) -> None:
     assert judge(name, ACCEPTED[name]).violations == []
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_a_broken_history_is_seen(name: str) -> None:
+def test_invalid_history_is_detected(name: str) -> None:
     invariant = judge(name, BROKEN[name])
     assert invariant.count == len(invariant.violations) == 1
     assert invariant.violations[0].message
 
 
-def test_every_invariant_is_held_against_a_broken_history() -> None:
+def test_every_invariant_is_tested_with_an_invalid_history() -> None:
     elsewhere = {
         "replicas-identical-below-high-watermark",
         # tests/analysis/checks/test_white_box.py
@@ -274,11 +274,11 @@ def test_every_invariant_is_held_against_a_broken_history() -> None:
     assert {*BROKEN, *elsewhere} == set(INVARIANTS)
 
 
-def test_metadata_that_names_two_leaders_in_one_epoch_is_seen() -> None:
+def test_metadata_with_two_leaders_in_one_epoch_is_detected() -> None:
     assert judge("one-leader-per-epoch", [metadata("b1", 1, 4), metadata("b2", 2, 4)]).count == 1
 
 
-def test_a_leader_that_only_appends_is_seen_as_a_leader() -> None:
+def test_append_as_leader_counts_as_leadership() -> None:
     append = ("b2", BatchAppended("orders", 0, "leader", 0, 0, 3))
     assert judge("one-leader-per-epoch", [leads("b1", 3), append]).count == 1
 
@@ -288,13 +288,13 @@ def test_a_topic_that_is_created_again_begins_with_new_epochs() -> None:
     assert judge("one-leader-per-epoch", [*history, metadata("b1", 2, 0, 9)]).violations == []
 
 
-def test_a_leader_that_has_not_heard_of_a_deletion_leads_what_was_deleted() -> None:
+def test_stale_leader_of_deleted_topic_does_not_conflict_with_recreated_topic() -> None:
     slow = ("b1", BatchAppended("orders", 0, "leader", 0, 0, 0))
     history = [leads("b1", 0), metadata("b1", 1, 0), ("b2", TopicDeleted("orders", 5)), slow, metadata("b2", 2, 0, 9)]
     assert judge("one-leader-per-epoch", [*history, leads("b2", 0)]).violations == []
 
 
-def test_a_node_that_starts_and_is_told_of_a_deleted_topic_of_the_same_name_confuses_nobody() -> None:
+def test_replayed_deletion_of_earlier_topic_neither_causes_nor_hides_violations() -> None:
     deleted = TopicDeleted("orders", 5)
     history = [metadata("b1", 1, 0, 3), ("b1", deleted), metadata("b1", 2, 0, 9), leads("b2", 0)]
     replay = [metadata("b3", 1, 0, 3), ("b3", deleted), metadata("b3", 2, 0, 9)]
@@ -313,29 +313,29 @@ def test_a_tail_above_the_high_watermark_may_differ() -> None:
     [[Batch(0, 4, 0, 7), Batch(5, 5, 1, 8)], [Batch(0, 4, 0, 6), Batch(5, 5, 0, 8)], [Batch(0, 4, 0, 7)]],
     ids=["another epoch", "other bytes", "a missing batch"],
 )
-def test_replicas_that_differ_below_the_high_watermark_are_seen(other: Sequence[Batch]) -> None:
+def test_replicas_that_differ_below_high_watermark_are_detected(other: Sequence[Batch]) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], other, 6)
     invariant = judge("replicas-identical-below-high-watermark", [], evidence)
     assert invariant.count == 1
     assert "orders-0@" in invariant.violations[0].message
 
 
-def test_what_retention_cut_is_not_compared() -> None:
+def test_records_deleted_by_retention_are_not_compared() -> None:
     whole, rest = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(5, 5, 0, 8)]
-    for head in (0, 5):  # its segment may be there still, or not
+    for head in (0, 5):  # the segment may or may not have been deleted yet
         evidence = copies(whole, rest, 6, log_start_offset=5, head_offset=head)
         assert judge("replicas-identical-below-high-watermark", [], evidence).violations == []
 
 
 @pytest.mark.parametrize("facts", [{"head_offset": 5}, {"head_offset": 5, "log_start_offset": 4}, {}])
-def test_a_replica_that_lost_its_head_is_seen(facts: Any) -> None:
+def test_replica_missing_its_first_batches_is_detected(facts: Any) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(5, 5, 0, 8)], 6, **facts)
     invariant = judge("replicas-identical-below-high-watermark", [], evidence)
     assert invariant.count == 1 and invariant.violations[0].offset in (0, 4)
 
 
 @pytest.mark.parametrize("has_gaps", [False, True])
-def test_a_batch_that_lies_in_a_log_twice_is_seen(has_gaps: bool) -> None:
+def test_batch_stored_twice_in_a_log_is_detected(has_gaps: bool) -> None:
     once = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)]
     invariant = judge(
         "replicas-identical-below-high-watermark", [], copies(once, [*once, once[1]], 6, has_gaps=has_gaps)
@@ -343,7 +343,7 @@ def test_a_batch_that_lies_in_a_log_twice_is_seen(has_gaps: bool) -> None:
     assert invariant.count == 1 and "b2" in invariant.violations[0].message
 
 
-def test_offsets_that_every_log_leaves_out_are_seen() -> None:
+def test_offset_gap_in_all_replicas_is_detected() -> None:
     holed = [Batch(0, 4, 0, 7), Batch(6, 6, 0, 8)]
     assert judge("replicas-identical-below-high-watermark", [], copies(holed, holed, 7)).count == 2
 

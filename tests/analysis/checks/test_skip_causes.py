@@ -1,4 +1,4 @@
-"""A skip or a duplicate is permitted only by what happened to that very offset."""
+"""A skip or a duplicate is permitted only by an event that affected that offset."""
 
 from __future__ import annotations
 
@@ -67,21 +67,21 @@ def is_permitted(steps: list[Step], anomalies: tuple[str, ...], group: str = "")
 
 
 @pytest.mark.parametrize("how", ["powered-off", "killed"])
-def test_a_record_that_outlived_its_commit_marker(how):
+def test_skip_after_lost_commit_marker_is_permitted_only_after_power_loss(how):
     before = [*record(0), *record(1, 0, "x"), *marker(2), *reads("other", 0, 1)]
     after = [*marker(2, 1, is_commit=False), *record(3, 1), *reads("r1", 0, 3)]
     assert is_skip_permitted([*before, *restart(how, 2), *after]) == (how == "powered-off")
 
 
 @pytest.mark.parametrize("passed", [marker, record])
-def test_an_offset_that_was_reused_after_the_consumer_had_passed_it(passed):
+def test_skip_of_reused_offset_is_permitted_only_if_it_held_a_marker(passed):
     before = [*record(0), *passed(1), *record(2), *reads("r1", 0, 2)]
     steps = [*before, *restart("powered-off", 1), *record(1, 1), *reads("other", 1)]
     assert is_skip_permitted(steps) == (passed is marker)
 
 
 @pytest.mark.parametrize("fetched", [0, 1, 2])
-def test_looking_up_the_committed_offset_is_no_rebalance(fetched):
+def test_offset_fetch_without_rebalance_does_not_excuse_skip_of_fetched_record(fetched):
     steps = [("r1", ConsumerPlaced(("orders-0",), True)), *record(0), *record(1), *record(2), *reads("other", 1)]
     steps += [("b1", RecordsFetched("r1", "orders", 0, 0, fetched, fetched + 1, 0, 3, 3)), *reads("r1", 0)]
     steps += [("b1", OffsetFetched("g", "orders", 0, 2, 0, "r1"))]
@@ -89,7 +89,7 @@ def test_looking_up_the_committed_offset_is_no_rebalance(fetched):
     assert is_permitted([*steps, *reads("r1", 2)], ("poll-skip",), "g") == (fetched == 0)
 
 
-def test_a_leader_that_learns_of_its_election_after_its_successor():
+def test_skip_is_permitted_when_leader_changes_are_traced_out_of_order():
     steps = [*record(0), *record(1), *reads("other", 0, 1), *reads("r1", 0), down("b1", "powered-off"), up("b1")]
     steps += [down("b2", "powered-off"), metadata("b1", 1, 2, (1,), at=3), role("b1", "leader", 2, 1)]
     steps += [*marker(1, 2), *record(2, 2), *reads("r1", 2), role("b2", "leader", 1, 0)]
@@ -97,7 +97,7 @@ def test_a_leader_that_learns_of_its_election_after_its_successor():
 
 
 @pytest.mark.parametrize("last_fetched", [0, 1])
-def test_a_group_that_resumes_after_a_lost_record(last_fetched):
+def test_group_skip_of_reused_offset_is_permitted_only_if_lost_record_was_fetched(last_fetched):
     steps = [*record(0), *record(1), ("b1", RecordsFetched("r1", "orders", 0, 0, last_fetched, 1, 0, 2, 2))]
     steps += [*reads("r1", 0), *restart("powered-off", 1), *record(1, 1), *record(2, 1)]
     steps += [("b1", RecordsFetched("r1", "orders", 0, 1, 1, 1, 1, 3, 3))]
@@ -115,7 +115,7 @@ def test_replicas_may_differ_only_in_records_that_the_leader_has_deleted(start, 
 
 
 @pytest.mark.parametrize("acks", [0, 1])
-def test_a_producer_that_awaits_no_response_does_not_resend_later(acks):
+def test_resent_duplicate_is_not_permitted_with_acks_0(acks):
     steps: list[Step] = [("p1", RecordSent("orders", 0, "tea")), ("p1", RecordAcknowledged("orders", 0, "tea", -1))]
     for offset in (0, 1):
         batch = ProduceAppended("p1", "orders", 0, offset, 1, 0, acks, checksum=offset, connection=offset)

@@ -57,7 +57,7 @@ def written(value: str) -> tuple[str, TraceEvent]:
         ("unknown", [FIRST], 1),
     ],
 )
-def test_a_transaction_is_there_as_a_whole_or_not_at_all(outcome: str, found: list[str], count: int) -> None:
+def test_transaction_is_visible_entirely_or_not_at_all(outcome: str, found: list[str], count: int) -> None:
     history = [resolved(outcome, FIRST, SECOND), *(read(value, offset) for offset, value in enumerate(found))]
     assert judge("transactions-atomic", history).count == count
 
@@ -71,19 +71,19 @@ TOLD = {
 
 @pytest.mark.parametrize(("outcome", "count"), [("aborted", 1), ("committed", 0), ("unknown", 0)])
 @pytest.mark.parametrize("final", [True, False])
-def test_what_was_aborted_is_given_to_no_reader_of_committed_records(outcome: str, count: int, final: bool) -> None:
+def test_read_committed_consumer_must_not_receive_aborted_records(outcome: str, count: int, final: bool) -> None:
     given = RecordConsumed("copies", 0, 3, FIRST, final=final, committed_only=not final)
     history = [("t1", RecordSent("copies", 0, FIRST)), ("r1", given), ("t1", TOLD[outcome])]
     assert judge("aborted-never-read", history).count == count
 
 
-def test_a_reader_of_uncommitted_records_may_be_given_what_was_aborted() -> None:
+def test_read_uncommitted_consumer_may_receive_aborted_records() -> None:
     given = RecordConsumed("copies", 0, 3, FIRST)
     history = [("t1", RecordSent("copies", 0, FIRST)), ("r2", given), ("t1", TOLD["aborted"])]
     assert judge("aborted-never-read", history).count == 0
 
 
-def test_nothing_is_given_before_it_is_decided() -> None:
+def test_record_must_not_be_read_before_its_transaction_is_decided() -> None:
     given = ("r1", RecordConsumed("copies", 0, 3, FIRST, committed_only=True))
     decided = ("t1", TransactionDecided("t1", 1, True))
     other = ("t1", TransactionDecided("t1", 2, True))
@@ -106,7 +106,7 @@ def test_no_transaction_is_left_open(stable: int, count: int) -> None:
         (["p1-1@t1.1"], 1),
         (["p1-1@t1.1", "p1-2@t1.2", "p1-1@t1.3"], 1),
         ([], 0),
-        (["p1-1", "p1-1", "p1-2", "p1-1@t1.1", "p1-1@7@t1.1", "p1-2@t1.2"], 0),  # what was stored twice has two copies
+        (["p1-1", "p1-1", "p1-2", "p1-1@t1.1", "p1-1@7@t1.1", "p1-2@t1.2"], 0),  # a duplicated input has two copies
         (["p1-1", "p1-2", "p1-1@t1.1", "p1-1@7@t1.1", "p1-2@t1.2"], 1),
     ],
 )

@@ -1,4 +1,4 @@
-"""Every invariant of the brokers' design bites: a trace that it accepts, and a small one that breaks it."""
+"""Each white-box invariant accepts a valid trace and rejects a small invalid one."""
 
 from __future__ import annotations
 
@@ -268,28 +268,28 @@ MORE_BROKEN: list[tuple[str, list[Step]]] = [
 
 
 @pytest.mark.parametrize("name", ACCEPTED)
-def test_a_trace_as_it_should_be_is_accepted(name: str) -> None:
+def test_valid_trace_is_accepted(name: str) -> None:
     assert judge(name, ACCEPTED[name]).violations == []
 
 
 @pytest.mark.parametrize("name", BROKEN)
-def test_a_broken_trace_is_seen_and_explained(name: str) -> None:
+def test_invalid_trace_is_detected_and_explained(name: str) -> None:
     invariant = judge(name, BROKEN[name])
     assert invariant.count == 1, invariant.violations
     assert len(invariant.violations[0].message) > 20
 
 
 @pytest.mark.parametrize(("name", "trace"), MORE_BROKEN)
-def test_every_way_to_break_it_is_seen(name: str, trace: list[Step]) -> None:
+def test_other_invalid_traces_are_detected(name: str, trace: list[Step]) -> None:
     assert judge(name, trace).count == 1
 
 
-def test_every_invariant_that_counts_in_every_run_has_a_trace_that_breaks_it() -> None:
+def test_every_built_in_invariant_has_an_invalid_trace() -> None:
     assert {*WHITE_BOX} <= {*BROKEN, *BROKEN_ELSEWHERE}
 
 
 @pytest.mark.parametrize("name", sorted(WHITE_BOX))
 @pytest.mark.parametrize("trace", [FAILOVER, UNCOMMITTED], ids=["failover", "uncommitted tail"])
-def test_a_clean_failover_offends_nobody(name: str, trace: list[Step]) -> None:
+def test_clean_failover_violates_no_invariant(name: str, trace: list[Step]) -> None:
     everybody_knows = [metadata(node, 3, 1, (2, 3), at=9) for node in ("b1", "b2", "b3")]
     assert judge(name, [*trace, *everybody_knows]).violations == []

@@ -1,4 +1,4 @@
-"""What the invariants of the brokers' design take into account: harm from outside, settings, topics that come again."""
+"""The white-box invariants account for disk faults, config changes and recreated topics."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from fencepost.base.trace.events import (
 )
 
 RETURNED = [metadata("b3", 2, 1, (2, 3), at=2), metadata("b3", 3, 2, (3,), at=3), role("b2", "follower", 2, 6)]
-"""b1 sleeps: b2 led for a while, and its disk has come back with six records."""
+"""While b1 is paused, b2 leads for a while, then restarts with only six records on its disk."""
 
 DARK_MEMBER = [down("b2", "powered-off"), up("b2"), *RETURNED]
 
@@ -50,7 +50,7 @@ SAID_BY_ALL = [hears("b1", 3, 11), hears("b1", 2, 11)]
     ],
     ids=["power-off", "torn-write", "wipe"],
 )
-def test_a_leader_that_slept_may_commit_what_a_member_acknowledged_and_lost_meanwhile(harm: list[Step]) -> None:
+def test_paused_leader_may_commit_record_that_follower_acknowledged_and_then_lost(harm: list[Step]) -> None:
     assert judge("weak-isr", [*HELD_BY_ALL, *harm, *SAID_BY_ALL, commit("b1", 11)]).count == 0
 
 
@@ -80,11 +80,11 @@ def test_a_leader_that_slept_may_commit_what_a_member_acknowledged_and_lost_mean
         "killed",
     ],
 )
-def test_it_may_not_commit_what_a_member_never_had_or_is_known_to_lack(trace: list[Step]) -> None:
+def test_leader_must_not_commit_record_that_follower_never_had_or_is_known_to_lack(trace: list[Step]) -> None:
     assert judge("weak-isr", trace).count == 1
 
 
-def test_what_a_topic_syncs_before_it_acknowledges_no_loss_of_power_takes() -> None:
+def test_power_loss_does_not_excuse_missing_record_of_flushed_topic() -> None:
     trace = [*HELD_BY_ALL, *DARK_MEMBER, *SAID_BY_ALL, commit("b1", 11)]
     synced = replace(SETTING, topics={"orders": TopicSetting(3, 2, flush_messages=1)})
     assert judge("weak-isr", trace, synced).count == 1
@@ -92,7 +92,7 @@ def test_what_a_topic_syncs_before_it_acknowledges_no_loss_of_power_takes() -> N
     assert judge("weak-isr", wiped, synced).count == 0
 
 
-def test_a_minimum_that_was_changed_while_running_counts() -> None:
+def test_dynamic_min_isr_change_is_applied() -> None:
     lowered = ("b1", TopicConfigApplied("orders", ("min.insync.replicas=1",), 2))
     alone = [metadata("b1", 1, 0, (1,), at=3), append("b1", "leader", 0, 0), commit("b1", 1)]
     assert judge("commit-needs-min-isr", [*BEGUN, lowered, *alone]).count == 0
@@ -105,7 +105,7 @@ def test_a_minimum_that_was_changed_while_running_counts() -> None:
     )
 
 
-def test_a_leader_goes_by_the_minimum_that_it_has_heard_of() -> None:
+def test_leader_is_checked_against_the_min_isr_that_it_has_applied() -> None:
     raised = TopicConfigApplied("orders", ("min.insync.replicas=2",), 4)
     alone = [metadata("b1", 1, 0, (1,), at=3), ("b2", raised), append("b1", "leader", 0, 0), commit("b1", 1)]
     one = replace(SETTING, topics={"orders": TopicSetting(3, 1)})
@@ -120,7 +120,7 @@ AGAIN = [
     metadata("b1", 1, 0, at=9),
     role("b1", "leader", 0, 0),
 ]
-"""orders was deleted and created again, and b1 has heard of it."""
+"""The topic orders was deleted and recreated, and b1 has applied both changes."""
 
 TOO_MUCH = commit("b2", 3, what="follower")
 
@@ -134,7 +134,7 @@ TOO_MUCH = commit("b2", 3, what="follower")
     ],
     ids=["record by record", "from a snapshot", "after a start"],
 )
-def test_who_has_learned_of_a_deletion_however_is_judged_again(learns: list[Step]) -> None:
+def test_replica_is_checked_again_once_it_has_applied_the_deletion(learns: list[Step]) -> None:
     assert judge("log-matching", [*AGAIN, TOO_MUCH]).count == 0
     known = [*AGAIN, *learns, role("b2", "follower", 0, 0)]
     assert judge("log-matching", [*known, TOO_MUCH]).count == 1
@@ -154,6 +154,6 @@ def test_the_last_member_may_stay_in_the_isr_when_there_are_no_eligible_replicas
     assert judge("valid-isr-and-elr", trace).count == 1
 
 
-def test_what_a_client_with_one_ack_is_told_need_not_be_committed() -> None:
+def test_record_acknowledged_with_acks_1_need_not_be_committed() -> None:
     one = replace(SETTING, clients={"p1": ClientSetting("1", False)})
     assert judge("acks-all-means-committed", BROKEN["acks-all-means-committed"], one).count == 0

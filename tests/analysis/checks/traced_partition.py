@@ -1,4 +1,4 @@
-"""What happens to one partition, orders-0 on b1, b2 and b3, as events of a trace; what an invariant says of them."""
+"""Builders for the trace events of one partition, orders-0 on b1, b2 and b3, and a runner for invariants."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def metadata(
     elr: tuple[int, ...] = (),
     last_known: tuple[int, ...] = (),
 ) -> Step:
-    """What a node learns of orders-0; its partition epoch is the metadata offset."""
+    """Return a node's metadata update for orders-0. The partition epoch equals the metadata offset."""
     return node, PartitionMetadataApplied("orders", 0, leader, epoch, at, (1, 2, 3), isr, elr, at, last_known)
 
 
@@ -115,7 +115,7 @@ TEN_COMMITTED = [
     commit("b2", 10, what="follower"),
 ]
 UNCOMMITTED = [*TEN_COMMITTED, append("b1", "leader", 10, 14), append("b2", "follower", 10, 11)]
-"""b1 has five more, b2 two of them, b3 none."""
+"""b1 has five uncommitted records. b2 has two of them, and b3 has none."""
 
 RESIGNED = [*UNCOMMITTED, down("b1"), metadata("b3", 3, 1, (2, 3), at=2)]
 FAILOVER = [*RESIGNED, role("b3", "leader", 1, 10), role("b2", "follower", 1, 12), truncate("b2", 12, 10, 1)]
@@ -126,4 +126,4 @@ DARK = [
     up("b1"),
     metadata("b1", 1, 1, (1,), at=3),
 ]
-"""b1 was alone in sync and lost power; it leads again, with what its disk had."""
+"""b1 was the only in-sync replica and lost power. It is elected again, with only the records on its disk."""

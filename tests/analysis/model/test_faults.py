@@ -1,4 +1,4 @@
-"""What the model knows of faults agrees with the catalogue that they are made from."""
+"""The model's fault effects agree with the fault catalogue."""
 
 import pytest
 
@@ -15,5 +15,5 @@ def test_a_fault_lasts_when_there_is_something_to_undo(kind):
     assert effect(kind.verb).lasts is kind.is_lasting
 
 
-def test_the_words_of_a_note_break_nothing():
+def test_note_text_is_not_a_lasting_fault():
     assert not effect("the zombie is about to write").lasts

@@ -1,4 +1,4 @@
-"""Steps tell a reader without a model what changed, from the first event to a lost record."""
+"""Frames describe each state change, so that a viewer needs no cluster model of its own."""
 
 import json
 
@@ -37,7 +37,7 @@ from fencepost.base.trace.transactions import TransactionEnded
 
 
 class Story:
-    """Tells events of `orders-0` on b1, b2 and b3, a millisecond apart, and keeps the steps."""
+    """Feeds events for `orders-0` on b1, b2 and b3, a millisecond apart, and collects the frames."""
 
     def __init__(self):
         self.steps, self.told, self.now_us = Frames(), [], 0
@@ -84,7 +84,7 @@ def replicated():
     return story
 
 
-def test_a_replica_alone_with_an_acknowledged_record_is_seen_before_it_is_lost():
+def test_acknowledged_record_on_single_replica_is_flagged_before_it_is_lost():
     story = replicated()
     assert story["replica/orders-0/b1/only"] == [1, 2, 1]
     assert story["partition/orders-0/alone"] == 1
@@ -128,7 +128,7 @@ def test_the_high_watermark_waits_for_the_replicas_whose_fetches_are_behind():
     assert story["partition/orders-0/waits"] == ["b3"]
 
 
-def test_a_leader_that_hears_nothing_from_its_followers_commits_nothing():
+def test_headline_shows_leader_waiting_for_followers_that_do_not_fetch():
     story = replicated()
     story.tell("p1", RecordSent("orders", 0, "p1-2"), after_us=500_000)
     assert "are in sync" in story["partition/orders-0/headline"][0]
@@ -136,14 +136,14 @@ def test_a_leader_that_hears_nothing_from_its_followers_commits_nothing():
     assert "is waiting for b2 and b3" in story["partition/orders-0/headline"][0]
 
 
-def test_what_a_loss_of_power_spares_is_told():
+def test_truncation_lowers_the_flushed_offset():
     story = replicated()
     story.tell("b1", LogFlushed("orders", 0, 2))
     story.tell("b1", LogTruncated("orders", 0, 2, 1, 1))
     assert story["replica/orders-0/b1/flushed"] == 1
 
 
-def test_faults_are_in_force_until_they_are_undone_and_moments_never():
+def test_fault_is_active_until_healed_and_wait_step_is_never_active():
     story = Story()
     story.tell("lab", StepFired("lag", "slow", ("b1",)))
     since_us = story.now_us
@@ -153,7 +153,7 @@ def test_faults_are_in_force_until_they_are_undone_and_moments_never():
     assert story["faults"] == []
 
 
-def test_too_few_replicas_in_sync_are_told_with_what_that_means():
+def test_headline_reports_isr_below_minimum():
     story = replicated()
     story.tell("c1", ControllerActivated(1))
     story.tell("c1", TopicConfigApplied("orders", ("min.insync.replicas=2",), 11))
@@ -170,7 +170,7 @@ def test_a_deleted_topic_leaves_nothing_in_the_state():
     assert story["partitions"] == []
 
 
-def test_changes_lead_forwards_and_backwards():
+def test_changes_can_be_applied_and_undone():
     story, state, undone = replicated(), {}, []
     for step in story.told:
         undone.append({key: state.get(key) for key in step.changes})
@@ -181,13 +181,13 @@ def test_changes_lead_forwards_and_backwards():
     assert not any(state.values())
 
 
-def test_events_of_one_moment_on_one_node_are_one_step_in_one_sentence():
+def test_simultaneous_events_on_one_node_are_merged_into_one_frame():
     appended = [Traced(5, "b1", BatchAppended("orders", 0, "leader", offset, offset, 0)) for offset in (0, 1, 2)]
     (step,) = Frames().take(appended)
     assert step.text == "b1 appends orders-0@0–2"
 
 
-def test_what_arrived_must_have_left():
+def test_messages_are_inferred_from_their_arrival():
     story = replicated()
     story.told.clear()
     story.tell("p1", RecordSent("orders", 0, "p1-2"))
@@ -203,7 +203,7 @@ def test_what_arrived_must_have_left():
     assert all(one.left_us < one.arrived_us for one in sent)
 
 
-def test_a_kept_run_gives_the_steps_that_it_gave_live():
+def test_saved_trace_gives_same_frames_as_live_trace():
     events = [
         Traced(1, "b1", NodeStarted(1, ("broker",))),
         Traced(2, "b1", BatchAppended("orders", 0, "leader", 0, 4, 0)),
@@ -282,7 +282,7 @@ def join(story, group, client):
     [([0, 1, 2, 1, 2, 1], 2, 0), ([0, 4], 0, 3), ([0, 4, 1, 2], 0, 1), ([5, 6, 3, 4, 5], 1, 0), ([8, 10], 0, 0)],
     ids=["repeat", "skip", "late-member-fills-the-gap", "rewind-before-the-start", "marker"],
 )
-def test_a_group_repeats_and_skips_records(offsets, repeated, skipped):
+def test_repeated_and_skipped_records_of_group_are_counted(offsets, repeated, skipped):
     story = replicated()
     story.tell("b1", TransactionEnded("orders", 0, 9, 1, 0, True, 0))
     join(story, "g", "w1")

@@ -1,4 +1,4 @@
-"""Runs for the tests of reports: one real run of each variant of a short scenario, made once."""
+"""Shared runs for the report tests: each variant of a short scenario, simulated once."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from functools import cache
 from fencepost.scenario import Plan, Run, make_all_plans, read_document, run_in_simulation
 
 HOSTILE = """<script>document.title="owned"</script>"""
-"""Text of a user that must come out as text."""
+"""User-supplied markup that must be rendered as plain text."""
 
 SCENARIO = f"""
 lab: v1

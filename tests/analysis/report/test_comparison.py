@@ -35,7 +35,7 @@ def test_the_table_has_a_column_for_each_cluster():
     ]
 
 
-def test_a_loss_that_is_permitted_explains_itself():
+def test_permitted_loss_explains_a_difference():
     lossy = result("sim", replace(DURABLE, outcome="violated"), lost=9, anomalies=(ONE_COPY,))
     told = differences([lossy, result("kafka", DURABLE)])
     assert [(one.what, one.values) for one in told] == [
@@ -47,7 +47,7 @@ def test_a_loss_that_is_permitted_explains_itself():
     assert all(not one.reason for one in differences([forbidden, result("kafka", DURABLE)]))
 
 
-def test_a_slow_start_explains_a_missed_deadline_and_nothing_else_does():
+def test_missed_deadline_is_explained_only_by_slow_start():
     late = replace(HEALED, outcome="violated")
     sim = result("sim", HEALED, slowest_start_s=0.4)
     assert "took 21 s to start on kafka" in differences([sim, result("kafka", late, slowest_start_s=21.0)])[0].sentence

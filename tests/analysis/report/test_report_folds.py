@@ -1,4 +1,4 @@
-"""What the report says happened, on small histories whose truth is plain."""
+"""The report's timelines, charts and diagrams, computed from small hand-written histories."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ CLOCK = RunClock.of(HISTORY)
 NAMES = {1: "b1", 2: "b2"}
 
 
-def test_a_burst_does_not_press_the_usual_rate_to_the_ground() -> None:
+def test_rate_axis_is_not_scaled_to_a_burst() -> None:
     busy = ClientPoints("p1", sent=1, acked_per_second={0: 50, 1: 50, 2: 500, 3: 50, 5: 50})
     panel = client_panel(busy, 6.0)
     assert (panel.rate_max, panel.rate_top) == (500, 100)
@@ -148,7 +148,7 @@ def test_a_metric_is_charted_if_it_changes_and_has_gaps_where_it_is_missing() ->
     assert (chart.name, chart.peak, chart.line) == ("OfflinePartitionsCount", 2, "M0 100H250V0H500M750 100H1000")
 
 
-def test_the_diagram_joins_what_cannot_have_happened_without_each_other() -> None:
+def test_diagram_connects_causally_related_events() -> None:
     subject = Subject(1_105_000, ORDERS, 0, "p1-0")
     diagram = draw_second(HISTORY, CLOCK, subject, ["p1"], NAMES)
     told = [(row.lane, row.title) for row in diagram.rows]
@@ -162,7 +162,7 @@ def test_the_diagram_joins_what_cannot_have_happened_without_each_other() -> Non
     assert diagram.lanes == ("p1", "b1", "b2")
 
 
-def test_the_diagram_follows_a_lost_record_to_the_cut_and_never_joins_it_to_its_successor() -> None:
+def test_diagram_follows_lost_record_to_truncation_and_ignores_reused_offset() -> None:
     diagram = draw_second(HISTORY, CLOCK, Subject(1_203_000, ORDERS, 1, "p1-1"), ["p1"], NAMES)
     told = [(row.lane, row.title) for row in diagram.rows]
     assert ("b1", "truncates orders-0@1") in told
@@ -172,7 +172,7 @@ def test_the_diagram_follows_a_lost_record_to_the_cut_and_never_joins_it_to_its_
     assert all(arrow.target != successor for arrow in diagram.arrows), "another record was given that offset"
 
 
-def test_the_diagram_does_not_take_another_partitions_fate_for_the_records() -> None:
+def test_diagram_ignores_events_of_other_partitions() -> None:
     elsewhere = [
         at(5.2, "b2", PartitionRoleChanged("orders", 1, "leader", 7, 1, 0)),
         at(5.3, "b1", LogTruncated("orders", 1, 9, 0, 7)),

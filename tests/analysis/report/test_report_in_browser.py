@@ -15,7 +15,7 @@ from fencepost.scenario import RunFolder
 CHROMIUM = shutil.which("chromium") or shutil.which("chromium-browser")
 pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed (apt-get install chromium)")
 
-# The colours behind and of every piece of text, as WCAG 2.2 compares them (success criterion 1.4.3).
+# Finds text with too little contrast against its background (WCAG 2.2, success criterion 1.4.3).
 FAINT_TEXT = """() => {
   const canvas = Object.assign(document.createElement("canvas"), {width: 1, height: 1});
   const brush = canvas.getContext("2d", {willReadFrequently: true});
@@ -48,7 +48,7 @@ FAINT_TEXT = """() => {
   return found;
 }"""
 
-# What sticks out of the window to the right, ignoring what its own container clips on purpose.
+# Finds elements that overflow the viewport on the right, except those that their container clips on purpose.
 OVERHANGING = """() => [...document.querySelectorAll("main *, header *")]
   .filter(e => e.checkVisibility() && e.getBoundingClientRect().right > document.documentElement.clientWidth + 1)
   .filter(e => !e.closest(".log, .plot, .track"))
@@ -66,9 +66,9 @@ def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def browser(report: Path) -> Iterator[Browser]:
-    """Started after the report was made: Playwright runs a loop of its own here, beside which no simulation runs."""
+    """Depends on `report`, because a simulation cannot run while Playwright's event loop is running."""
     with sync_playwright() as playwright:
-        # The page is our own, and root, as which CI runs, has no sandbox.
+        # The page is trusted, and Chromium has no sandbox for root, which CI runs as.
         started = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
         yield started
         started.close()
@@ -92,7 +92,7 @@ def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iter
     opened.close()
 
 
-def test_everything_is_there_and_fits(page: Page) -> None:
+def test_all_sections_are_visible_and_fit_the_viewport(page: Page) -> None:
     assert page.title() == "short-crash · Fencepost", "a script in a user's text did not run"
     assert page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")
     assert page.evaluate(OVERHANGING) == []
@@ -116,7 +116,7 @@ def test_everything_is_there_and_fits(page: Page) -> None:
         assert box is not None and box["width"] > 8 and box["height"] > 8, part
 
 
-def test_text_can_be_read(page: Page) -> None:
+def test_text_has_sufficient_contrast_and_size(page: Page) -> None:
     assert page.evaluate(FAINT_TEXT) == []
     smallest = page.evaluate(
         "Math.min(...[...document.querySelectorAll('body *')].filter(e => e.checkVisibility() && e.innerText)"
@@ -125,12 +125,12 @@ def test_text_can_be_read(page: Page) -> None:
     assert smallest >= 11, "pixels"
 
 
-def test_no_line_of_text_is_cut_in_half(page: Page) -> None:
+def test_event_text_is_not_clipped(page: Page) -> None:
     cut = "[...document.querySelectorAll('.event p')].filter(e => e.scrollHeight > e.clientHeight + 1)"
     assert page.evaluate(f"{cut}.map(e => e.innerText)") == []
 
 
-def test_a_verdict_is_said_in_words_and_a_drawing_has_a_name(page: Page) -> None:
+def test_verdicts_are_text_and_images_have_accessible_names(page: Page) -> None:
     told = page.locator(".verdicts").inner_text()
     assert "violated" in told and "holds" in told and "as expected" in told
     nameless = page.evaluate("[...document.querySelectorAll('[role=img]')].filter(e => !e.ariaLabel).length")
@@ -141,7 +141,7 @@ def test_a_verdict_is_said_in_words_and_a_drawing_has_a_name(page: Page) -> None
     assert unseen == 0
 
 
-def test_arrows_go_down_and_rows_stand_beside_their_dots(page: Page) -> None:
+def test_diagram_rows_align_with_their_dots(page: Page) -> None:
     misplaced = page.evaluate(
         """() => [...document.querySelectorAll(".lamport")].flatMap(figure => {
           const dots = [...figure.querySelectorAll("circle")].map(e => e.getBoundingClientRect());
@@ -153,7 +153,7 @@ def test_arrows_go_down_and_rows_stand_beside_their_dots(page: Page) -> None:
     assert misplaced == []
 
 
-def test_the_checks_of_this_file_can_fail(browser: Browser) -> None:
+def test_contrast_and_overflow_checks_detect_a_bad_page(browser: Browser) -> None:
     page = browser.new_page(viewport={"width": 400, "height": 400})
     page.set_content(
         "<body><main><p style='color:#bbb;background:#fff'>faint</p><p style='width:900px'>wide</p></main>"

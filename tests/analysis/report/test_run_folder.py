@@ -1,4 +1,4 @@
-"""What a command leaves of its runs, read as whoever comes later would read it."""
+"""The files of a saved run can be read back and used by other tools."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return kept.place
 
 
-def test_the_kept_scenario_gives_the_same_run_again(folder: Path) -> None:
+def test_saved_scenario_reproduces_the_run(folder: Path) -> None:
     plan = make_plan(read_document((folder / "acks-1" / "scenario.yaml").read_text()))
     kept = json.loads((folder / "acks-1" / "result.json").read_text())
     again = run_in_simulation(plan, plan.scenario.seed, "")
@@ -34,13 +34,13 @@ def test_the_kept_scenario_gives_the_same_run_again(folder: Path) -> None:
     assert [check.expected for check in plan.checks] == ["violated", "holds"], "the variant's verdicts are its own now"
 
 
-def test_the_kept_events_are_the_trace(folder: Path) -> None:
+def test_saved_events_equal_the_trace(folder: Path) -> None:
     rows = (folder / "acks-1" / "events.jsonl").read_text().splitlines()
     _, run = reported_runs()[1]
     assert [Traced.from_json(json.loads(row)) for row in rows] == list(run.trace)
 
 
-def test_the_kept_operations_are_a_history_that_can_be_judged(folder: Path) -> None:
+def test_saved_operations_are_a_checkable_history(folder: Path) -> None:
     with (folder / "acks-1" / "operations.jsonl").open() as lines:
         reader = HistoryReader()
         report = check_history(reader.read(lines))
@@ -50,7 +50,7 @@ def test_the_kept_operations_are_a_history_that_can_be_judged(folder: Path) -> N
     assert reader.setting is not None and reader.setting["clients"]["p1"]["acks"] == "1", "it says what it was promised"
 
 
-def test_the_junit_file_counts_what_differs_and_what_is_unknown(folder: Path) -> None:
+def test_junit_file_counts_failures_and_errors(folder: Path) -> None:
     root = ElementTree.parse(folder / "junit.xml").getroot()
     assert [suite.get("failures") for suite in root] == ["0", "0"]
     checks = tuple(
@@ -74,12 +74,12 @@ def test_one_variant_needs_no_folder_of_its_own(tmp_path: Path) -> None:
     assert names >= {"report.html", "junit.xml", "scenario.yaml", "events.jsonl", "operations.jsonl", "result.json"}
 
 
-def test_a_folder_that_took_nothing_is_not_made(tmp_path: Path) -> None:
+def test_folder_is_not_created_without_runs(tmp_path: Path) -> None:
     RunFolder(tmp_path / "none", has_variants=False).finish()
     assert not (tmp_path / "none").exists()
 
 
-def test_the_page_is_one_small_file_in_which_text_stays_text(folder: Path) -> None:
+def test_report_is_small_self_contained_and_escapes_user_text(folder: Path) -> None:
     page = (folder / "report.html").read_text()
     assert len(page) < 2_000_000
     assert HOSTILE not in page and HOSTILE.replace('"', "'") not in page
