@@ -77,7 +77,7 @@
 - {tests: tests/scenario/run/test_run_command.py::test_saved_run_replays_identically, instead: tests/analysis/report/test_run_folder.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_are_killed_during_compaction, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_stale_coordinator, instead: the other test of that file}
-- {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_only], instead: the other tests of that file}
+- {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_lives_with, one_way_partition_blocks], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_copied_scenario_is_renamed_and_valid, instead: tests/cli/test_command_line.py}
 - {tests: tests/runtime/sim/test_simulated_time.py::test_a_livelock, instead: the other tests of that file}
 
