@@ -90,9 +90,10 @@ def test_watching_running_cluster_starts_from_its_current_state(tmp_path: Path) 
     events = tmp_path / TRACE_DIRECTORY
     steps = Frames()
 
-    async def state_when(batches: Any, key: str, value: object) -> dict[str, Any]:
+    async def state_when(watching: TraceSubscriptions, batches: Any, key: str, value: object) -> dict[str, Any]:
         async with asyncio.timeout(20):
             while True:
+                await watching.renew()  # as the UI does: a restarted broker takes longer than one lease to register
                 steps.take(next(batches))
                 if steps.state.get(key) == value:
                     return steps.state
@@ -109,16 +110,16 @@ def test_watching_running_cluster_starts_from_its_current_state(tmp_path: Path) 
             assert not any(path.exists() for path in files)
 
             batches = follow_segments(events, (await watching.subscribe())["position"])
-            state = await state_when(batches, "controller", "c1")
+            state = await state_when(watching, batches, "controller", "c1")
             assert state["controller/c1/end"] > 3
             leader = state["partition/orders-0/leader"]
             assert sorted(state["partition/orders-0/isr"]) == ["b1", "b2", "b3"]
             assert not any(state.get(f"node/{name}/fenced") for name in ("b1", "b2", "b3"))
 
             await target.kill(leader)
-            await state_when(batches, f"node/{leader}/state", "killed")
+            await state_when(watching, batches, f"node/{leader}/state", "killed")
             await target.start_node(leader)
-            await state_when(batches, f"node/{leader}/ready", True)  # the restarted node is traced too
+            await state_when(watching, batches, f"node/{leader}/ready", True)  # the restarted node is traced too
 
             await watching.end()
             assert not any(events.iterdir())
