@@ -75,14 +75,12 @@ class Refusing(ScriptedTarget):
         self.down: dict[str, None] = {}
         self.started = asyncio.Event()
         self.unkillable = ""
-        self.kill_failed = asyncio.Event()
 
     def is_running(self, name: str) -> bool:
         return name not in self.down
 
     async def kill(self, name: str) -> None:
         if name == self.unkillable:
-            self.kill_failed.set()
             raise LabError(f"{name} cannot be killed.", "Try again.")
         if name in self.down:
             raise LabError(f"{name} is not running.", "Start it first.")
@@ -173,9 +171,9 @@ def test_failed_fault_is_undone_before_its_error_is_raised() -> None:
     faults = FaultInjector(target, (), Random(1))
 
     async def fail_and_heal() -> None:
-        await faults.break_("loop", ResolvedFault("crash-loop", ("b1", "b2"), settings=MOMENTS))
+        fault = await faults.break_("loop", ResolvedFault("crash-loop", ("b1", "b2"), settings=MOMENTS))
         target.unkillable = "b2"
-        await target.kill_failed.wait()
+        await asyncio.wait([fault.task])
         with pytest.raises(LabError, match="b2 cannot be killed"):
             await faults.heal("loop")
 
