@@ -40,6 +40,8 @@ def _on_metadata(cluster: ClusterView, traced: Traced, event: PartitionMetadataA
         if replica.pending_isr is not None and set(replica.pending_isr) == set(event.isr):
             count_isr_change(cluster, replica, event.isr)  # the metadata arrived before the controller's response
         replica.isr, replica.pending_isr, replica.partition_epoch = event.isr, None, event.partition_epoch
+    elif replica is not None and event.partition_epoch == replica.partition_epoch:
+        replica.isr = event.isr  # it differs from the proposal if that completed a reassignment
 
 
 def _count_election(
