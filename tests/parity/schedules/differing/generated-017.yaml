@@ -1,0 +1,77 @@
+# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.
+kafka: 4.2.0
+load: 1.8
+scenario:
+  lab: v2
+  name: generated-017
+  duration: 18s
+  cluster:
+    brokers: 3
+    controllers: 3
+    config: {broker.heartbeat.interval.ms: 1000, broker.session.timeout.ms: 4000, replica.lag.time.max.ms: 6000}
+    topics:
+      orders:
+        replicas:
+        - [b1, b2, b3]
+        config: {min.insync.replicas: 2, unclean.leader.election.enable: false}
+      archive:
+        replicas:
+        - [b2, b3]
+        records: 100
+        record-size: 1KB
+  clients:
+    retrying:
+      produce: orders
+      rate: 4/s
+      count: 72
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false}
+    acks-all:
+      produce: orders
+      rate: 4/s
+      count: 72
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+    acks-1:
+      produce: orders
+      rate: 4/s
+      count: 72
+      acks: 1
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+  steps:
+  - {id: fault-1, at: 2s, pause: active-controller, for: 14s, optional: true}
+  - {id: fault-2, at: 4s, slow: b1 -> controllers, latency: 6s, for: 2s, optional: true}
+  - {id: fault-3, at: 10s, slow: controllers -> b2, latency: 6s, for: 2s, optional: true}
+  - id: operator
+    at: 5.5s
+    elect: {preferred: orders-0}
+    optional: true
+returns: {}
+outcome:
+  partitions:
+    orders-0:
+    - [0.0, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    - [9.7, 'leader b3, isr b3, elr b1, replicas b1 b2 b3']
+    - [16.2, 'leader b3, isr b1 b3, replicas b1 b2 b3']
+    - [16.3, 'leader b1, isr b1 b3, replicas b1 b2 b3']
+    - [16.4, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    archive-0:
+    - [0.0, 'leader b2, isr b2 b3, replicas b2 b3']
+    - [9.7, 'leader b3, isr b3, replicas b2 b3']
+    - [16.2, 'leader b3, isr b2 b3, replicas b2 b3']
+  producers:
+    retrying:
+      acknowledged: 72
+      lost: 0
+      duplicates: 0
+      errors: {}
+    acks-all:
+      acknowledged: 46
+      lost: 0
+      duplicates: 0
+      errors: {NotEnoughReplicasException: 24, NotLeaderOrFollowerException: 2}
+    acks-1:
+      acknowledged: 70
+      lost: 0
+      duplicates: 0
+      errors: {NotLeaderOrFollowerException: 2}

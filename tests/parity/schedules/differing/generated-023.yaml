@@ -1,0 +1,74 @@
+# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.
+kafka: 4.2.0
+load: 2.2
+scenario:
+  lab: v2
+  name: generated-023
+  duration: 17s
+  cluster:
+    brokers: 3
+    controllers: 1
+    config: {broker.heartbeat.interval.ms: 1000, broker.session.timeout.ms: 4000, replica.lag.time.max.ms: 6000}
+    topics:
+      orders:
+        replicas:
+        - [b1, b2, b3]
+        config: {min.insync.replicas: 2, unclean.leader.election.enable: false}
+      archive:
+        replicas:
+        - [b2, b3]
+        records: 100
+        record-size: 1KB
+  clients:
+    retrying:
+      produce: orders
+      rate: 4/s
+      count: 68
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false}
+    acks-all:
+      produce: orders
+      rate: 4/s
+      count: 68
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+    acks-1:
+      produce: orders
+      rate: 4/s
+      count: 68
+      acks: 1
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+  steps:
+  - {id: fault-1, at: 2s, slow: b2 -> b3, latency: 10s, for: 11s, optional: true}
+  - {id: fault-2, at: 4s, pause: b1, for: 11s, optional: true}
+  - id: operator
+    at: 3.5s
+    elect: {unclean: archive-0}
+    optional: true
+returns: {}
+outcome:
+  partitions:
+    orders-0:
+    - [0.0, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    - [8.0, 'leader b2, isr b2 b3, replicas b1 b2 b3']
+    - [15.3, 'leader b2, isr b1 b2 b3, replicas b1 b2 b3']
+    - [16.8, 'leader b2, isr b1 b2, replicas b1 b2 b3']
+    - [22.6, 'leader b2, isr b1 b2 b3, replicas b1 b2 b3']
+    archive-0:
+    - [0.0, 'leader b2, isr b2 b3, replicas b2 b3']
+  producers:
+    retrying:
+      acknowledged: 68
+      lost: 0
+      duplicates: 5
+      errors: {}
+    acks-all:
+      acknowledged: 53
+      lost: 0
+      duplicates: 0
+      errors: {TimeoutException: 15}
+    acks-1:
+      acknowledged: 63
+      lost: 0
+      duplicates: 0
+      errors: {TimeoutException: 5}

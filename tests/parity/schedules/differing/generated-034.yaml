@@ -1,0 +1,77 @@
+# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.
+kafka: 4.2.0
+load: 1.3
+scenario:
+  lab: v2
+  name: generated-034
+  duration: 23s
+  cluster:
+    brokers: 3
+    controllers: 1
+    config: {broker.heartbeat.interval.ms: 1000, broker.session.timeout.ms: 4000, replica.lag.time.max.ms: 6000}
+    topics:
+      orders:
+        replicas:
+        - [b1, b2, b3]
+        config: {min.insync.replicas: 2, unclean.leader.election.enable: false}
+      archive:
+        replicas:
+        - [b2, b3]
+        records: 100
+        record-size: 1KB
+  clients:
+    retrying:
+      produce: orders
+      rate: 4/s
+      count: 92
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false}
+    acks-all:
+      produce: orders
+      rate: 4/s
+      count: 92
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+    acks-1:
+      produce: orders
+      rate: 4/s
+      count: 92
+      acks: 1
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+  steps:
+  - {id: fault-1, at: 2s, stop: b2, for: 11s, optional: true}
+  - {id: fault-2, at: 8s, slow: b1 -> b3, latency: 10s, for: 2s, optional: true}
+  - {id: fault-3, at: 10s, pause: b1, for: 11s, optional: true}
+  - id: operator
+    at: 14.5s
+    elect: {preferred: orders-0}
+    optional: true
+returns: {fault-1: 15.3}
+outcome:
+  partitions:
+    orders-0:
+    - [0.0, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    - [2.1, 'leader b1, isr b1 b3, replicas b1 b2 b3']
+    - [13.4, 'leader b3, isr b3, elr b1, replicas b1 b2 b3']
+    - [16.0, 'leader b3, isr b2 b3, replicas b1 b2 b3']
+    - [21.2, 'leader b3, isr b1 b2 b3, replicas b1 b2 b3']
+    archive-0:
+    - [0.0, 'leader b2, isr b2 b3, replicas b2 b3']
+    - [2.1, 'leader b3, isr b3, replicas b2 b3']
+    - [16.0, 'leader b3, isr b2 b3, replicas b2 b3']
+  producers:
+    retrying:
+      acknowledged: 92
+      lost: 0
+      duplicates: 0
+      errors: {}
+    acks-all:
+      acknowledged: 60
+      lost: 0
+      duplicates: 0
+      errors: {NotEnoughReplicasException: 27, TimeoutException: 5}
+    acks-1:
+      acknowledged: 87
+      lost: 8
+      duplicates: 0
+      errors: {TimeoutException: 5}

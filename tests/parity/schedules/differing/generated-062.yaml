@@ -1,0 +1,73 @@
+# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.
+kafka: 4.2.0
+load: 1.3
+scenario:
+  lab: v2
+  name: generated-062
+  duration: 22s
+  cluster:
+    brokers: 3
+    controllers: 3
+    config: {broker.heartbeat.interval.ms: 1000, broker.session.timeout.ms: 4000, replica.lag.time.max.ms: 6000}
+    topics:
+      orders:
+        replicas:
+        - [b1, b2, b3]
+        config: {min.insync.replicas: 2, unclean.leader.election.enable: false}
+      archive:
+        replicas:
+        - [b2, b3]
+        records: 100
+        record-size: 1KB
+  clients:
+    retrying:
+      produce: orders
+      rate: 4/s
+      count: 88
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: true}
+    acks-all:
+      produce: orders
+      rate: 4/s
+      count: 88
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+    acks-1:
+      produce: orders
+      rate: 4/s
+      count: 88
+      acks: 1
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+  steps:
+  - {id: fault-1, at: 2s, pause: b1, for: 14s, optional: true}
+  - {id: fault-2, at: 4s, isolate: b3, for: 11s, optional: true}
+  - {id: fault-3, at: 6s, pause: active-controller, for: 14s, optional: true}
+returns: {}
+outcome:
+  partitions:
+    orders-0:
+    - [0.0, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    - [5.7, 'leader b2, isr b2 b3, replicas b1 b2 b3']
+    - [12.0, 'leader b2, isr b2, elr b3, replicas b1 b2 b3']
+    - [20.1, 'leader b2, isr b1 b2, replicas b1 b2 b3']
+    - [20.3, 'leader b2, isr b1 b2 b3, replicas b1 b2 b3']
+    archive-0:
+    - [0.0, 'leader b2, isr b2 b3, replicas b2 b3']
+    - [12.0, 'leader b2, isr b2, replicas b2 b3']
+    - [20.3, 'leader b2, isr b2 b3, replicas b2 b3']
+  producers:
+    retrying:
+      acknowledged: 88
+      lost: 0
+      duplicates: 0
+      errors: {}
+    acks-all:
+      acknowledged: 16
+      lost: 0
+      duplicates: 0
+      errors: {NotEnoughReplicasException: 57, TimeoutException: 15}
+    acks-1:
+      acknowledged: 83
+      lost: 0
+      duplicates: 0
+      errors: {TimeoutException: 5}
