@@ -1,1 +1,1 @@
-"""The server of the web UI. Its browser side is in `analysis/report/player`, because reports embed it too."""
+"""The web UI: its server, and in `frontend/` its browser side, which HTML reports also embed."""

@@ -24,7 +24,7 @@ import msgspec
 from fencepost.analysis.model import Frame, Frames
 from fencepost.base.trace.events import Traced
 
-ASSETS = Path(str(files("fencepost.analysis.report") / "player"))
+ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
 
 _FRAMES_PER_MESSAGE = 400
 _CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "commit")
