@@ -37,7 +37,9 @@ def export(*arguments: object) -> tuple[int, str]:
 def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> None:
     (tmp_path / "own.yaml").write_text(EXERCISE)
     site = tmp_path / "site"
-    assert export(site, tmp_path / "own.yaml", "--only", "none", "--jobs", 1) == (0, "recorded own\n")
+    private = tmp_path / "teacher" / "notes.html"
+    own = (tmp_path / "own.yaml", "--only", "none", "--jobs", 1, "--solutions")
+    assert export(site, *own, "--notes", private) == (0, "recorded own\n")
     run = gzip.decompress(base64.b64decode((site / "runs" / "own.js").read_text().split('"')[1])).decode()
     exercise = json.loads(run.partition("\n")[0])["head"]["exercise"]
     assert exercise["commands"] == ["cp own.yaml my-answer.yaml", "fencepost learn own.yaml --answer my-answer.yaml"]
@@ -46,8 +48,10 @@ def test_custom_exercise_is_exported_with_its_file_and_notes(tmp_path: Path) -> 
     for text in (run, *(path.read_text() for path in site.glob("*.*"))):
         assert not re.search(r"solution\W|acks=all keeps|People change", text)
 
-    assert export(site, tmp_path / "own.yaml", "--only", "none", "--solutions")[0] == 0
+    code, warning = export(site, *own)
+    assert code == 0 and "is in the students' folder" in warning
     notes = (site / "notes.html").read_text()
+    assert notes == private.read_text()
     for said in ("Lose nothing.", "&lt;b&gt;everything", "People change the consumer", "p1: {acks: all}"):
         assert said in notes
 

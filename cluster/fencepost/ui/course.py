@@ -18,7 +18,7 @@ from fencepost.scenario.course.exercises import task_text
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.ui.jobs import run_job
 from fencepost.ui.library import library_entry
-from fencepost.ui.notes import teachers_notes
+from fencepost.ui.notes import NOTES_FILE, teachers_notes
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,10 +38,11 @@ def write_course(
     on_recorded: Callable[[str], None],
     *,
     solutions: bool = False,
+    notes: Path | None = None,
 ) -> int:
     """Write the site and return its size in bytes. Raises LabError if a lesson cannot be run.
 
-    Only notes.html can hold the solutions of exercises, and only if `solutions` is set.
+    Only the notes, by default notes.html in the site, can hold solutions of exercises, and only if `solutions` is set.
     """
     entries = {lesson: library_entry(lesson.name, lesson.path, lesson.number) for lesson in lessons}
     runs = [
@@ -62,8 +63,8 @@ def write_course(
             (directory / lesson.path.name).write_text(
                 task_text(read_document(read_text(lesson.path))), encoding="utf-8"
             )
-    notes = [_notes(lesson, solutions=solutions) for members in by_chapter.values() for lesson in members]
-    (directory / "notes.html").write_text(teachers_notes(notes), encoding="utf-8")
+    texts = [_notes(lesson, solutions=solutions) for members in by_chapter.values() for lesson in members]
+    (notes or directory / NOTES_FILE).write_text(teachers_notes(texts), encoding="utf-8")
     questions = {chapter.title: chapter.question for chapter in chapters()}
     contents = [
         {"title": title or "More", "question": questions.get(title, ""), "lessons": [one.name for one in members]}

@@ -5,9 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from html import escape
 from itertools import groupby
+from pathlib import Path
 from typing import Any
 
 import yaml
+
+from fencepost.lab.errors import USAGE, LabError
+
+NOTES_FILE = "notes.html"
 
 _HEAD = """<!doctype html>
 <html lang="en">
@@ -20,9 +25,45 @@ h1, h2 { font-family: Georgia, "DejaVu Serif", serif; font-weight: 400; } h3 { m
 section { break-inside: avoid; } pre { white-space: pre-wrap; } p, ul { margin: 4px 0; }
 </style>
 <h1>Notes for teachers</h1>
-<p>Have students predict before you show the run, then discuss the wrong predictions.
-<a href="index.html">The course</a></p>
+<p>Have students predict before you show the run, then discuss the wrong predictions.</p>
 """
+
+
+def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Path:
+    """Return the path of the notes, and create its folder.
+
+    Raises LabError (usage) if the export would overwrite or publish one of the teacher's `sources`.
+    """
+    for source in sources:
+        if _is_inside(source, site):
+            raise LabError(
+                f"{source} is inside {site}, where students could read its answers.", "Export to another folder.", USAGE
+            )
+    path = notes or site / NOTES_FILE
+    if path.is_dir() or not path.suffix:
+        path /= NOTES_FILE
+    if path.suffix.lower() not in (".html", ".htm") or path.resolve() == (site / "index.html").resolve():
+        raise LabError(f"The notes cannot be written to {path}.", f"Name a file such as {NOTES_FILE}.", USAGE)
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise LabError(f"{path.parent} cannot be created: {error.strerror}.", "Choose another place.", USAGE) from None
+    return path
+
+
+def exposure_warnings(site: Path, notes: Path) -> list[str]:
+    """Return a warning for each copy of the notes that students would receive with the site."""
+    warnings = []
+    if _is_inside(notes, site):
+        warnings.append(f"Warning: {notes} has the answers and is in the students' folder. Move it with --notes FILE.")
+    earlier = site / NOTES_FILE
+    if earlier.exists() and earlier.resolve() != notes.resolve():
+        warnings.append(f"Warning: {earlier} from an earlier export is still in the students' folder. Delete it.")
+    return warnings
+
+
+def _is_inside(path: Path, folder: Path) -> bool:
+    return path.resolve().is_relative_to(folder.resolve())
 
 
 def teachers_notes(lessons: Sequence[Mapping[str, Any]]) -> str:
@@ -46,6 +87,7 @@ def _notes(lesson: Mapping[str, Any]) -> str:
         "To show in the run", [*lesson.get("observe", ()), *(one["text"] for one in lesson.get("moments", ()))]
     )
     parts += _listed("Variants", (f"{name}: {change}" for name, change in lesson["variants"].items()))
+    parts += _listed("Hints", exercise.get("hints", ()))
     if exercise.get("solution"):
         solution = yaml.safe_dump(
             exercise["solution"], sort_keys=False, width=90, allow_unicode=True, default_flow_style=None

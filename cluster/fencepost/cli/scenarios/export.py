@@ -36,13 +36,17 @@ def export(
         typer.Option(help="Only this lesson or exercise, by name; repeatable. `none`: only your own files."),
     ] = None,
     solutions: Annotated[
-        bool, typer.Option("--solutions", help="Put the solutions of exercises into notes.html, for teachers.")
+        bool, typer.Option("--solutions", help="Put the solutions of exercises into the teacher's notes.")
     ] = False,
+    notes: Annotated[
+        Path | None, typer.Option(metavar="FILE", help="Write the teacher's notes here instead of DIR/notes.html.")
+    ] = None,
     jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
 ) -> None:
     """Write the course as a site that works from any web host, or from a folder."""
     from fencepost.scenario import ScenarioError, make_all_plans
     from fencepost.ui.course import CourseLesson, write_course
+    from fencepost.ui.notes import exposure_warnings, prepare_notes
     from fencepost.ui.plans import reject_programs
 
     lessons = [CourseLesson(known.path, known.name, known.number) for known in _chosen(only or ())]
@@ -55,7 +59,12 @@ def export(
         lessons.append(CourseLesson(path, path.stem, is_own=True))
     if not lessons:
         raise LabError("There is nothing to write.", "Name a file of your own, or leave --only none out.", USAGE)
-    size = write_course(directory, lessons, jobs, lambda name: say(f"recorded {name}"), solutions=solutions)
+    notes = prepare_notes(directory, notes, files or ())
+    size = write_course(
+        directory, lessons, jobs, lambda name: say(f"recorded {name}"), solutions=solutions, notes=notes
+    )
+    for warning in exposure_warnings(directory, notes):
+        say(warning)
     typer.echo(f"{directory / 'index.html'}: {len(lessons)} lessons, {size / 1e6:.1f} MB")
 
 

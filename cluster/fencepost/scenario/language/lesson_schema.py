@@ -35,6 +35,19 @@ class Exercise(Strict):
     solution: dict[str, Any] = Field(default_factory=dict)
     """A correct answer, written like a variant's patch."""
 
+    wrong: dict[str, dict[str, Any]] = Field(default_factory=dict)
+    """Answers that must not pass, by name, written like the solution. `fencepost validate` tries them."""
+
+    protected: TextList | None = None
+    """Clients that steps cannot target. By default, those that a check measures and the solution does not target."""
+
+    hints: TextList = Field(default_factory=list)
+    view: View | None = None
+    """The view that the exercise opens in, showing `focus` at the time `at`, or else at the end."""
+
+    focus: str = ""
+    at: DurationUs | None = None
+
 
 class GuidedMoment(Strict):
     """A point where the guide pauses the run, opens a view and explains it.
