@@ -19,6 +19,7 @@ from fencepost.scenario.language.solutions import without_solution
 from fencepost.ui.jobs import run_job
 from fencepost.ui.library import library_entry
 from fencepost.ui.notes import NOTES_FILE, teachers_notes
+from fencepost.ui.sources import Source
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +84,7 @@ async def _record(
     async def record(name: str, path: Path, variant: str) -> None:
         async with slots:
             messages: list[str] = []
-            await run_job({"source": {"scenario": str(path), "variant": variant}}, messages.append)
+            await run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
             packed = await asyncio.to_thread(pack, messages, 9)
         (folder / f"{name}.js").write_text(f'document.currentScript.dataset.packed = "{packed}";\n', encoding="utf-8")
         on_recorded(name)

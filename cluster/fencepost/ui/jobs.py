@@ -1,50 +1,56 @@
-"""Starts the worker process for a job and relays its messages."""
+"""Starts worker processes for jobs and sessions, and relays their messages."""
 
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from fencepost.analysis.report.player import encode_message
 from fencepost.lab.errors import LabError
-from fencepost.runtime.worker import Worker, WorkerExited
-from fencepost.scenario import ScenarioError
+from fencepost.runtime.worker import Worker, report_progress
+from fencepost.ui.worker import crash_problem, execute
 
 
-def problem_of(error: ScenarioError | LabError) -> dict[str, str]:
-    """Return an error as the UI shows it."""
-    if isinstance(error, ScenarioError):
-        return {"cause": "; ".join(error.problems).rstrip(".") + ".", "remedy": "Correct it and try again."}
-    return {"cause": error.cause, "remedy": error.remedy}
+class JobProcess:
+    """A process that executes the requests of `fencepost.ui.worker`, in order."""
 
+    def __init__(self) -> None:
+        self._worker = Worker()
 
-async def run_job(job: Mapping[str, Any], on_message: Callable[[str], None]) -> None:
-    """Pass each encoded message of `fencepost.ui.worker` to a callback. Raises LabError if the job fails."""
-    loop = asyncio.get_running_loop()
-    messages: asyncio.Queue[str | None] = asyncio.Queue()
+    async def request(self, request: Mapping[str, Any], on_message: Callable[[str], None]) -> None:
+        """Pass each encoded message to a callback. The last one is `end` or `error`."""
+        loop = asyncio.get_running_loop()
+        messages: asyncio.Queue[str | None] = asyncio.Queue()
 
-    def put(message: str | None) -> None:
-        loop.call_soon_threadsafe(messages.put_nowait, message)
+        def put(message: str | None) -> None:
+            loop.call_soon_threadsafe(messages.put_nowait, message)
 
-    worker = Worker()
-    try:
-        future = worker.submit(_run_in_worker, dict(job), on_progress=put)
+        future = self._worker.submit(execute, encode_message(request), report_progress, on_progress=put)
         future.add_done_callback(lambda _: put(None))
         while (message := await messages.get()) is not None:
             on_message(message)
+        if (error := future.exception()) is not None:
+            on_message(encode_message({"error": crash_problem(str(error))}))
+
+    async def close(self) -> None:
+        """Interrupt the current request, and wait for the process to end."""
+        self._worker.interrupt()
+        await asyncio.to_thread(self._worker.close)
+
+
+async def run_job(name: str, arguments: Mapping[str, Any], on_message: Callable[[str], None]) -> None:
+    """Pass each encoded message of a job to a callback. Raises LabError instead of passing an error."""
+
+    def relay(message: str) -> None:
+        if message.startswith('{"error":'):
+            problem = json.loads(message)["error"]
+            raise LabError(problem["cause"], problem["remedy"])
+        on_message(message)
+
+    process = JobProcess()
+    try:
+        await process.request({"job": name, "arguments": arguments}, relay)
     finally:
-        worker.interrupt()
-        await asyncio.to_thread(worker.close)
-    error = future.exception()
-    if isinstance(error, ScenarioError | LabError):
-        problem = problem_of(error)
-        raise LabError(problem["cause"], problem["remedy"]) from error
-    if error is not None:
-        reason = str(error) if isinstance(error, WorkerExited) else f"{type(error).__name__}: {error}"
-        raise LabError(f"The run ended early: {reason}.", "Try it with `fencepost run`.") from error
-
-
-def _run_in_worker(job: Mapping[str, Any]) -> None:
-    from fencepost.ui.worker import run  # noqa: PLC0415 - the server does not need the simulator
-
-    run(job)
+        await process.close()

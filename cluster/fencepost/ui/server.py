@@ -6,6 +6,7 @@ POST /api/progress                 {"lesson": ..., "choice": ...}
 GET  /api/watch?SOURCE             the messages of a source as server-sent events, numbered for Last-Event-ID
 GET  /api/scenario?SOURCE          a changed run, or a cluster's faults, as a scenario file
 GET  /api/html?SOURCE              a run as one HTML file; parameters that start with b- add a run to compare
+POST /api/jobs, /api/sessions      see `job_routes`
 POST /api/clusters/NAME/break      {"verb": ..., "targets": ..., "options": {...}, "for": "10s"}
 POST /api/clusters/NAME/heal       {"id": "f1"}; without an ID, all faults
 GET  /api/clusters/NAME/records    ?topic=&partition=&first=&end=&registry=
@@ -37,13 +38,15 @@ from fencepost.lab.supervisor.client import ask
 from fencepost.scenario import ScenarioError
 from fencepost.scenario.run.run_folder import resolved_document
 from fencepost.ui.guard import Guard
-from fencepost.ui.jobs import problem_of, run_job
+from fencepost.ui.job_routes import job_routes
+from fencepost.ui.jobs import run_job
 from fencepost.ui.library import faults, library, save_prediction
 from fencepost.ui.plans import planned
 from fencepost.ui.records import read_records, send_record
 from fencepost.ui.scenario_export import live_scenario
 from fencepost.ui.sources import Source, read_source
 from fencepost.ui.streams import Streams
+from fencepost.ui.worker import problem_of
 
 _CHANGED = "b-"
 _TOPIC = r"^[A-Za-z0-9._-]{1,249}$"
@@ -108,6 +111,7 @@ def make_app(
             Route("/api/watch", _watch),
             Route("/api/scenario", _scenario),
             Route("/api/html", _html),
+            *job_routes(allows_code=not cluster),
             Route("/api/clusters/{name}/break", _break, methods=["POST"]),
             Route("/api/clusters/{name}/heal", _heal, methods=["POST"]),
             Route("/api/clusters/{name}/records", _read_records),
@@ -117,7 +121,7 @@ def make_app(
         exception_handlers={
             LabError: _rejected,
             ScenarioError: _rejected,
-            ValidationError: _invalid,
+            ValidationError: _rejected,
             _OtherCluster: _forbidden,
         },
         lifespan=lifespan,
@@ -185,7 +189,7 @@ async def _scenario(request: Request) -> Response:
         plan = await asyncio.to_thread(planned, source)
         document = resolved_document(plan, plan.scenario.seed if source.seed is None else source.seed)
     messages: list[str] = []
-    await run_job({"save": document}, messages.append)
+    await run_job("save", {"document": document}, messages.append)
     return PlainTextResponse(json.loads(messages[-1])["end"], headers=_attachment(f"{document['name']}.yaml"))
 
 
@@ -231,16 +235,10 @@ async def _send_record(request: Request) -> Response:
 
 
 async def _rejected(_request: Request, error: Exception) -> Response:
-    assert isinstance(error, LabError | ScenarioError)
+    assert isinstance(error, LabError | ScenarioError | ValidationError)
     return JSONResponse(problem_of(error), 400)
 
 
 async def _forbidden(_request: Request, _error: Exception) -> Response:
     remedy = "Use that cluster's own URL and token, or `fencepost ui`."
     return JSONResponse({"cause": "This token is for another cluster.", "remedy": remedy}, 403)
-
-
-async def _invalid(_request: Request, error: Exception) -> Response:
-    assert isinstance(error, ValidationError)
-    problems = [f"{'/'.join(map(str, one['loc'])) or 'the request'}: {one['msg']}" for one in error.errors()]
-    return JSONResponse({"cause": f"{'; '.join(problems)}.", "remedy": "Correct the request."}, 400)

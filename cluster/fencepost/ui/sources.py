@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass
+from urllib.parse import parse_qsl, urlencode
 
 from fencepost.lab.errors import USAGE, LabError
 
@@ -37,6 +38,19 @@ class Source:
     def is_saved_run(self) -> bool:
         """Whether it is replayed from its files, without a simulation."""
         return bool(self.run) and not self.steps and not self.changes
+
+    @property
+    def query(self) -> str:
+        """The URL parameters from which `parse_source` returns this source."""
+        single = {name: getattr(self, name) for name in ("run", "scenario", "variant", "cluster", "answer", "grade")}
+        given = {name: value for name, value in single.items() if value}
+        seed = () if self.seed is None else self.seed
+        return urlencode(given | {"seed": seed, "set": self.changes, "then": self.steps}, doseq=True)
+
+
+def parse_source(query: str) -> Source:
+    """Like `read_source`, for a query string."""
+    return read_source(parse_qsl(query, keep_blank_values=True))
 
 
 def read_source(parameters: Iterable[tuple[str, str]]) -> Source:

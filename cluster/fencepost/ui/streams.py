@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from dataclasses import asdict
 from hashlib import sha256
 from pathlib import Path
 
@@ -12,11 +11,12 @@ from fencepost.analysis.report.player import saved_messages
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError
 from fencepost.scenario.run.run_folder import PLAYED_FILE
-from fencepost.ui.jobs import problem_of, run_job
+from fencepost.ui.jobs import run_job
 from fencepost.ui.live import follow_cluster
 from fencepost.ui.plans import scenario_path
 from fencepost.ui.recordings import Recording
 from fencepost.ui.sources import Source
+from fencepost.ui.worker import problem_of
 
 _RECORDINGS_MAX = 12
 _LIVE_BYTES_MAX = 12 << 20
@@ -69,7 +69,7 @@ class Streams:
             for text in saved:
                 recording.add_encoded(text)
             if not saved:
-                await run_job({"source": asdict(source)}, recording.add_encoded)
+                await run_job("grade" if source.grade else "run", {"query": source.query}, recording.add_encoded)
             is_reusable = True
         except LabError as error:
             recording.add({"error": problem_of(error)})

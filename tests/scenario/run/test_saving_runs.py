@@ -19,7 +19,7 @@ from fencepost.lab.text_files import file_lines
 from fencepost.scenario import RunFolder, make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import observer, recorder, run_files, run_folder
 from fencepost.scenario.run.recorder import Recorder
-from fencepost.ui import worker
+from fencepost.ui.run_jobs import play
 from fencepost.ui.sources import Source
 
 SCENARIO = """
@@ -128,11 +128,10 @@ def test_a_compressed_run_opens_like_a_plain_one(finished, record, tmp_path, mon
     for name in ("events.jsonl", "messages.jsonl", "operations.jsonl"):
         assert gzip.decompress((packed / f"{name}.gz").read_bytes()) == (plain / name).read_bytes()
         assert (tmp_path / "recorded" / name).read_bytes() == (plain / name).read_bytes()
-    monkeypatch.setattr(worker, "report_progress", print)
     outputs = []
     for folder in (plain, packed):
         (folder / run_folder.PLAYED_FILE).unlink()  # so that the events are read
-        worker._replay(Source(run=str(folder)))
+        print(play({"query": Source(run=str(folder)).query}, print))
         with pytest.raises(typer.Exit) as stop:
             check(folder, as_json=True)
         outputs.append((stop.value.exit_code, capfd.readouterr().out.replace(str(folder), "")))

@@ -14,6 +14,9 @@ type OffsetAxis = ReturnType<typeof import("./draw/offset-axis.js").offsetAxis>;
 type Json = any;
 /** Reads one key of the state. The folds in analysis/model/folds document the keys. */
 type Get = (key: string) => Json;
+type Receiver = (message: Json) => void;
+/** A worker that runs the requests of ui/worker.py, one at a time. */
+type Channel = { post(request: Json, receive: Receiver): void; close(): void };
 type Props = Record<string, unknown>;
 type VNode = { tag: string; props: Props; children: (VNode | string)[] };
 type Child = VNode | string | false | null | undefined | Child[];

@@ -24,12 +24,12 @@ export function fromQuery(query, prefix = "") {
 /** @param {unknown} error */
 export const explain = (error) => (error instanceof Error ? error.message : String(error));
 
-/** @param {string} path @param {unknown} [body] */
-async function checkedFetch(path, body) {
+/** @param {string} path @param {unknown} [body] @param {AbortSignal} [signal] */
+async function checkedFetch(path, body, signal) {
   const headers = { "X-Fencepost-Token": token, "Content-Type": "application/json" };
   const response = await fetch(
     path,
-    body === undefined ? { headers } : { headers, method: "POST", body: JSON.stringify(body) },
+    body === undefined ? { headers } : { headers, method: "POST", body: JSON.stringify(body), signal },
   );
   if (response.ok) return response;
   if (!response.headers.get("content-type")?.includes("json")) throw new Error(await response.text());
@@ -45,6 +45,122 @@ export async function download(path, name) {
   const href = URL.createObjectURL(await (await checkedFetch(path)).blob());
   Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
+}
+
+/** Whether jobs and sessions are available. */
+export const canSimulate = !embedded;
+
+/** Posts a request, and passes each line of the response to `receive`. @param {string} path @param {unknown} body @param {Receiver} receive @param {AbortSignal} signal */
+async function postStreaming(path, body, receive, signal) {
+  const response = await checkedFetch(path, body, signal);
+  const reader = /** @type {ReadableStream} */ (response.body).pipeThrough(new TextDecoderStream()).getReader();
+  let partial = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const lines = (partial + chunk.value).split("\n");
+    partial = lines.pop() ?? "";
+    for (const line of lines) receive(JSON.parse(line));
+  }
+}
+
+/** A worker process of the server. @returns {Channel} */
+function serverChannel() {
+  const closing = new AbortController();
+  let sessionId = "";
+  return {
+    post(request, receive) {
+      const path = request.job ? "api/jobs" : request.session ? "api/sessions" : `api/sessions/${sessionId}`;
+      /** @type {Receiver} */
+      const route = (message) => {
+        if (message.sessionId) sessionId = message.sessionId;
+        else receive(message);
+      };
+      postStreaming(path, request, route, closing.signal).then(
+        () => receive({ error: { cause: "The simulator has stopped.", remedy: "Reload the page." } }),
+        (error) => receive({ error: { cause: explain(error), remedy: "" } }),
+      );
+    },
+    close: () => closing.abort(),
+  };
+}
+
+/**
+ * Sends one request, and passes on its messages up to the first `end` or `error`. Returns a function that cancels it.
+ * @param {Channel} channel @param {Json} request @param {Receiver} receive @param {number} timeoutMs
+ */
+function exchange(channel, request, receive, timeoutMs) {
+  let isOver = false;
+  let timer = 0;
+  const stop = () => {
+    if (!isOver) channel.close();
+    isOver = true;
+    clearTimeout(timer);
+  };
+  const expire = () => {
+    stop();
+    const cause = `There was no progress for ${timeoutMs / 1000} s.`;
+    receive({ error: { cause, remedy: "Look for an endless loop.", isTimeout: true } });
+  };
+  channel.post(request, (message) => {
+    if (isOver) return;
+    isOver = "end" in message || "error" in message;
+    clearTimeout(timer);
+    if (timeoutMs && !isOver) timer = setTimeout(expire, timeoutMs);
+    receive(message);
+  });
+  return stop;
+}
+
+/**
+ * Runs a job of ui/job_table.py. Its last message is `{end}` or `{error}`. Returns a function that cancels it.
+ * After its first message, a job that sends nothing for `timeoutMs` is cancelled, with `error.isTimeout`.
+ * @param {string} name @param {Json} parameters @param {Receiver} receive
+ */
+export function startJob(name, parameters, receive, { timeoutMs = 0 } = {}) {
+  return exchange(serverChannel(), { job: name, arguments: parameters }, receive, timeoutMs);
+}
+
+/**
+ * Starts a session of ui/job_table.py in a worker of its own. Commands run in order, after the session has started.
+ * `started` and `send` resolve to the value of `end`, and reject on an error or `close`. Other messages go to `receive`.
+ * @param {string} name @param {Json} parameters @param {Receiver} receive
+ */
+export function openSession(name, parameters, receive) {
+  const channel = serverChannel();
+  let cancel = () => {};
+  let isClosed = false;
+  /** @param {Json} request @returns {Promise<Json>} */
+  const call = (request) =>
+    new Promise((resolve, reject) => {
+      const abort = () => reject(new DOMException("The session is closed.", "AbortError"));
+      if (isClosed) return abort();
+      /** @type {Receiver} */
+      const route = (message) => {
+        if (message.error) reject(new Error(`${message.error.cause} ${message.error.remedy}`.trim()));
+        else if ("end" in message) resolve(message.end);
+        else receive(message);
+      };
+      const stop = exchange(channel, request, route, 0);
+      cancel = () => {
+        stop();
+        abort();
+      };
+    });
+  const started = call({ session: name, arguments: parameters });
+  /** @type {Promise<unknown>} */ let previous = Promise.allSettled([started]);
+  return {
+    started,
+    /** @param {Json} command @returns {Promise<Json>} */
+    send(command) {
+      const result = previous.then(() => started).then(() => call({ command }));
+      previous = Promise.allSettled([result]);
+      return result;
+    },
+    close() {
+      isClosed = true;
+      cancel();
+      channel.close();
+    },
+  };
 }
 
 /** A page opened from disk cannot fetch files, so each run of an exported course is a script. @param {Source} source @returns {Promise<string>} */

@@ -1,0 +1,43 @@
+"""The work that a page can request: the same in a worker process of `fencepost ui` and in a browser's web worker.
+
+A job is a function `(arguments, emit)`. It streams JSON objects through `emit`, and its return value is sent as
+`{"end": value}`. An exception is sent as `{"error": {"cause": ..., "remedy": ...}}`; raise LabError or ScenarioError
+for bad input. The page calls `startJob` in app/backend.js, and cancels a job by ending its worker.
+
+A session is a class that is constructed with `(arguments, emit)` and has a method `handle(command, emit)`, which works
+like a job. The page calls `openSession`. A web worker receives nothing while Python runs, so a session does nothing
+between commands: to keep a cluster running, the page repeats a command that advances it a little.
+It needs no cleanup, because it ends with its worker.
+
+Neither can use threads, sockets or more than `PROCESSES_MAX` processes.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+Emit = Callable[[Mapping[str, Any]], None]
+
+IS_IN_BROWSER = sys.platform == "emscripten"
+PROCESSES_MAX = 1 if IS_IN_BROWSER else os.cpu_count() or 1
+
+
+@dataclass(frozen=True, slots=True)
+class Entry:
+    """`target` is `module:name`, and is imported on first use. A cluster's server rejects an entry that `runs_code`."""
+
+    target: str
+    runs_code: bool = False
+
+
+JOBS = {
+    "run": Entry("fencepost.ui.run_jobs:play"),
+    "save": Entry("fencepost.ui.run_jobs:save"),
+    "grade": Entry("fencepost.ui.grading:grade"),
+}
+
+SESSIONS: dict[str, Entry] = {}

@@ -1,0 +1,115 @@
+"""The jobs that play a run and save it as a scenario. `analysis.report.player` describes a run's messages."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from fencepost.analysis.model import Frames, merged, read_trace
+from fencepost.analysis.report.player import frame_messages, head_of, run_messages
+from fencepost.base.trace.events import Traced
+from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.text_files import file_lines, plain_or_gzipped
+from fencepost.scenario import Plan, make_plan, patch_in_words, read_document, run_in_simulation
+from fencepost.scenario.course.exercises import commands, conditions
+from fencepost.scenario.course.moments import locate_moments
+from fencepost.scenario.language.document import read_value
+from fencepost.scenario.language.solutions import without_solution
+from fencepost.scenario.run.run_folder import MESSAGES_FILE
+from fencepost.ui.grading import bundled_exercise
+from fencepost.ui.job_table import Emit
+from fencepost.ui.plans import editable_parts, planned, reject_programs
+from fencepost.ui.scenario_export import scenario_text
+from fencepost.ui.sources import Source, parse_source
+
+_EVENTS_PER_MESSAGE = 1000
+
+
+def play(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
+    """Replay or simulate the source in `query`, and return its result."""
+    source = parse_source(arguments["query"])
+    return _replay(source, emit) if source.is_saved_run else _simulate(source, emit)
+
+
+def save(arguments: Mapping[str, Any], _emit: Emit) -> str:
+    """Return the text of a scenario file for `document`, with the outcomes of its run as expectations."""
+    plan = make_plan(arguments["document"])
+    reject_programs(plan)
+    return scenario_text(plan, run_in_simulation(plan, plan.scenario.seed, "").result)
+
+
+def _replay(source: Source, emit: Emit) -> Mapping[str, Any]:
+    folder = Path(source.run)
+    try:
+        document = read_document((folder / "scenario.yaml").read_text(encoding="utf-8"))
+        result: dict[str, Any] = json.loads((folder / "result.json").read_text(encoding="utf-8"))
+        messages = _read(folder / MESSAGES_FILE) if plain_or_gzipped(folder / MESSAGES_FILE).exists() else ()
+        for message in run_messages(document, result, merged(_read(folder / "events.jsonl"), messages)):
+            if "end" not in message:
+                emit(message)
+    except (OSError, ValueError, KeyError) as error:
+        raise LabError(f"{folder} holds no run: {error}.", "`fencepost run` saves runs under runs/.", USAGE) from error
+    return result
+
+
+def _read(path: Path) -> Iterator[Traced]:
+    return read_trace(file_lines(plain_or_gzipped(path)))
+
+
+def _simulate(source: Source, emit: Emit) -> Mapping[str, Any]:
+    plan = planned(source)
+    head = _head(source, plan)
+    emit({"head": head})
+    frames = Frames(head["clients"])
+    pending: list[Traced] = []
+
+    def flush() -> None:
+        for message in frame_messages(frames.steps(pending)):
+            emit(message)
+        pending.clear()
+
+    def on_event(traced: Traced) -> None:
+        if len(pending) >= _EVENTS_PER_MESSAGE and traced.time_us != pending[-1].time_us:  # never split an instant
+            flush()
+        pending.append(traced)
+
+    run = run_in_simulation(plan, head["seed"], "", on_event=on_event, on_message=on_event)
+    flush()
+    if head["lesson"].get("moments") and not source.steps and not source.changes:
+        emit({"moments": [asdict(moment) for moment in locate_moments(plan, run.trace) if not moment.failed]})
+    return run.result.to_json()
+
+
+def _head(source: Source, plan: Plan) -> dict[str, Any]:
+    scenario = plan.scenario
+    seed = scenario.seed if source.seed is None else source.seed
+    variants = {"": "", **{name: patch_in_words(one.patch) for name, one in scenario.variants.items()}}
+    head = head_of(plan.document, variant=plan.variant, seed=seed, target="sim") | {
+        "duration_s": scenario.duration / US_PER_SECOND,
+        "changes": {name: text for name, text in variants.items() if name != (plan.variant or "")},
+        "added": [_added_step(read_value(text)) for text in source.steps],
+    }
+    if scenario.lesson is None:
+        return head
+    lesson = scenario.lesson.model_dump(mode="json", by_alias=True, exclude_defaults=True)
+    head["lesson"] = without_solution({"lesson": lesson})["lesson"]
+    if (exercise := scenario.lesson.exercise) is not None:
+        bundled = bundled_exercise(source)
+        file = "" if bundled else Path(source.scenario).name
+        head["exercise"] = {
+            "task": exercise.task,
+            "conditions": conditions(exercise),
+            "file": file,
+            "commands": commands(bundled or file, is_own=not bundled),
+            "parts": editable_parts(plan.document, exercise.yours),
+        }
+    return head
+
+
+def _added_step(step: Mapping[str, Any]) -> str:
+    action = next((f"{key} {value}" for key, value in step.items() if key not in ("id", "at")), "a step")
+    return f"{action} at {step['at']}" if "at" in step else action
