@@ -121,9 +121,14 @@ def read_document(text: str) -> Document:
 
     Raises ScenarioError if the text is not a mapping, or is invalid YAML (with the line number).
     """
+    return read_mapping(text, "a scenario is a mapping that begins with lab: v2")
+
+
+def read_mapping(text: str, otherwise: str) -> Document:
+    """Read a file of another kind as `read_document` does. `otherwise` is the error if it is not a mapping."""
     document = _constructed(text)
     if not isinstance(document, dict):
-        raise ScenarioError(["a scenario is a mapping that begins with lab: v2"])
+        raise ScenarioError([otherwise])
     return {key: value for key, value in document.items() if value is not None}
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -37,27 +37,28 @@ def make_service(
     topics: Sequence[str] = (),
     outage: str | None = None,
     port: int = 0,
+    label: Callable[[str], str] = "--{}".format,
 ) -> Service:
     """Check a program's scenario keys, in which options that were not given are empty. Raises LabError (usage)."""
     client = _without_unset(client)
     if not {"output", "results"} & set(client.get("verify", ())):
         remedy = "Name its topic with --output, or a command that prints the processed IDs with --results."
         raise LabError("Fencepost needs to know where the service writes.", remedy, USAGE)
-    service = Service(_name_of(client["run"]), client, dict(map(_topic, topics)), outage, port)
     try:
-        Program.model_validate(client)
+        program = Program.model_validate(client)
+        service = Service(_name_of(program.run), client, dict(map(_topic, topics)), outage, port)
         parse_duration_us(outage or "0s")
         for schedule in schedules:
             make_plan(schedule.bind(service))
     except ValidationError as error:
         problem = error.errors()[0]
         key = next((str(part) for part in problem["loc"] if part != "verify"), "")
-        flag = f"--{_FLAGS.get(key, key)}: " if key else ""
+        flag = f"{label(_FLAGS.get(key, key))}: " if key else ""
         raise LabError(f"{flag}{what_is_wrong(problem)}", _HELP, USAGE) from None
     except ScenarioError as error:
         raise LabError(str(error), _HELP, USAGE) from None
     except ValueError as error:
-        raise LabError(f"--outage: {error}", _HELP, USAGE) from None
+        raise LabError(f"{label('outage')}: {error}", _HELP, USAGE) from None
     return service
 
 

@@ -1,0 +1,92 @@
+"""The settings of `fencepost test`. Each row defines a flag, a key of the settings file, its help and its example."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+FILE_NAME = "fencepost-test.yaml"
+
+Kind = Literal["text", "number", "switch", "path", "names", "texts", "pairs", "command", "data"]
+"""`names` may be separated by commas, `pairs` are NAME=VALUE or a mapping, and `data` exists only in the file."""
+
+
+@dataclass(frozen=True, slots=True)
+class Setting:
+    """`example` is YAML. `target` is the setting's path in a scenario's program, if it is copied there unchanged."""
+
+    name: str
+    kind: Kind
+    metavar: str
+    help: str
+    example: str
+    target: str = ""
+    opposite: str = ""
+    """The flag that turns a switch off. The default is `--no-NAME`."""
+
+    limits: tuple[int, int | None] = (1, None)
+
+
+# fmt: off
+GROUPS: dict[str, tuple[Setting, ...]] = {
+    "The service": (
+        Setting("run", "data", "", "The command that starts the service.", "[python, billing.py]"),
+        Setting("env", "pairs", "NAME=VALUE", "Set a variable, such as X={bootstrap}.",
+                '{KAFKA: "{bootstrap}", PORT: "{port}"}', "env"),
+        Setting("grace", "text", "TIME", "Time from SIGTERM to SIGKILL. Default: 10s.", "30s", "grace"),
+    ),
+    "Input": (
+        Setting("input", "names", "TOPIC", "The topic that the service reads.", "orders"),
+        Setting("template", "texts", "TEXT", "Input value with {id}, {uuid} or {n}. Repeatable.",
+                """'{"order": {id}, "amount": {n}}'"""),
+        Setting("sample", "path", "FILE", "Input values: one per line, or JSON.", "orders.jsonl"),
+        Setting("key", "text", "TEXT", "Template of the input's key.", '"order-{id}"', "verify/key"),
+        Setting("header", "pairs", "NAME=TEXT", "Template of an input header.", "{source: test}", "verify/headers"),
+        Setting("id", "text", "WHERE", "ID location: key, value, header:NAME or field:PATH. Default: any.",
+                "field:order", "verify/id"),
+        Setting("rate", "text", "N/s", "Input rate. Default: 10/s.", "5/s", "verify/rate"),
+    ),
+    "Output": (
+        Setting("output", "names", "TOPIC", "A topic that the service writes. Repeatable.", "invoices",
+                "verify/output"),
+        Setting("results", "command", "COMMAND", "Instead of a topic: a command that prints the processed IDs.",
+                "sqlite3 {dir}/orders.db 'SELECT id FROM orders'", "verify/results"),
+        Setting("output-id", "text", "WHERE", "Location of the ID in the output, if different.", "key",
+                "verify/output-id"),
+        Setting("guarantee", "text", "NAME", "at-least-once (default), at-most-once or exactly-once.", "exactly-once",
+                "verify/guarantee"),
+        Setting("ordered", "switch", "", "Also check the order of records per key.", "true", "verify/ordered"),
+        Setting("no-filter", "switch", "", "Expect exactly one output for each input.", "true", opposite="--filter"),
+        Setting("strict", "switch", "", "Treat warnings as failures.", "true", "verify/strict"),
+    ),
+    "Formats": (
+        Setting("format", "text", "NAME", "string (default), json, avro or protobuf.", "avro"),
+        Setting("schema", "path", "FILE", "The input's schema.", "order.avsc"),
+        Setting("message", "text", "NAME", "The input's Protobuf message.", "Order"),
+        Setting("output-format", "text", "NAME", "The output's format. Default: the input's.", "json"),
+        Setting("output-schema", "path", "FILE", "The output's schema, if there is no registry.", "invoice.avsc"),
+        Setting("output-message", "text", "NAME", "The output's Protobuf message.", "Invoice"),
+        Setting("registry", "switch", "", "Run a schema registry. Default: if there is a schema.", "true"),
+    ),
+    "The cluster": (
+        Setting("topic", "texts", "NAME:N", "Create a topic with N partitions.", '["orders:6", customers]'),
+        Setting("port", "number", "PORT", "The first broker's port.", "9092", limits=(0, 65_533)),
+    ),
+    "Waits": (
+        Setting("outage", "text", "TIME", "How long outages last. Default: 8s.", "2m"),
+        Setting("start-timeout", "text", "TIME", "Startup timeout. Default: 45s of idle time.", "2m",
+                "verify/start-timeout"),
+        Setting("stall-timeout", "text", "TIME", "How long to wait for output.", "3m", "verify/stall-timeout"),
+    ),
+    "Schedules and reports": (
+        Setting("only", "names", "NAMES", "Run only these, after the baseline.", "[leader-loss, sigkill-working]"),
+        Setting("include", "names", "NAMES", "Add schedules that run on request.", "duplicate-input"),
+        Setting("skip", "names", "NAMES", "Leave these schedules out.", "long-pause"),
+        Setting("suite", "path", "DIR", "Use your own schedules.", "schedules"),
+        Setting("jobs", "number", "N", "Parallel clusters. Default: three per core.", "2"),
+        Setting("report", "path", "DIR", "Where to write the report. Default: runs/SERVICE/TIME.", "fencepost-report"),
+    ),
+}
+# fmt: on
+
+SETTINGS = {setting.name: setting for group in GROUPS.values() for setting in group}

@@ -1,0 +1,85 @@
+"""Derive the flags of `fencepost test` and their grouped help from the table of settings."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterator, Mapping
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+from typer.core import TyperCommand
+
+from fencepost.base.service_settings import GROUPS, SETTINGS, Setting
+
+_TYPES: Mapping[str, Any] = {
+    "number": int | None,
+    "switch": bool | None,
+    "path": Path | None,
+    **dict.fromkeys(("names", "texts", "pairs"), list[str] | None),
+}
+_FLAGS = {each.name.replace("-", "_"): each for each in SETTINGS.values() if each.kind != "data"}
+_NOT_REPEATED = ("only", "include", "skip", "report")
+
+
+class GroupedCommand(TyperCommand):
+    """A command whose help has a section for each group of settings."""
+
+    def format_options(self, ctx: Any, formatter: Any) -> None:
+        """Write the sections."""
+        titles = {each: title for title, group in GROUPS.items() for each in group}
+        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in GROUPS}
+        for parameter in self.get_params(ctx):
+            if record := parameter.get_help_record(ctx):
+                name = "run" if parameter.name == "command" else parameter.name or ""
+                setting = SETTINGS.get(name.replace("_", "-"))
+                sections.setdefault(titles[setting] if setting else "Other options", []).append(record)
+        for title, records in sections.items():
+            with formatter.section(title):
+                formatter.write_dl(records, col_max=24)
+
+
+def with_setting_flags(command: Callable[..., None]) -> Callable[..., None]:
+    """Replace the `**flags` of a command's signature with one option for each setting."""
+    *own, _ = inspect.signature(command, eval_str=True).parameters.values()
+    flags = [
+        inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=None, annotation=_annotation(setting))
+        for name, setting in _FLAGS.items()
+    ]
+    command.__signature__ = inspect.Signature([own[0], *flags, *own[1:]])  # type: ignore[attr-defined]
+    return command
+
+
+def given_flags(flags: Mapping[str, Any]) -> Iterator[tuple[Setting, Any]]:
+    """Yield the settings that the command line has, with their values."""
+    return ((_FLAGS[name], value) for name, value in flags.items() if value not in (None, []))
+
+
+def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
+    """Return the flags that describe the service, for the rerun command."""
+    words: list[str] = []
+    for setting, value in given_flags(flags):
+        if setting.kind == "switch":
+            words.append(f"--{setting.name}" if value else _opposite(setting))
+        elif setting.name not in _NOT_REPEATED:
+            for each in value if isinstance(value, list) else [value]:
+                words += [f"--{setting.name}", str(each)]
+    return words
+
+
+def _opposite(setting: Setting) -> str:
+    return setting.opposite or f"--no-{setting.name}"
+
+
+def _annotation(setting: Setting) -> Any:
+    lowest, highest = setting.limits if setting.kind == "number" else (None, None)
+    option = typer.Option(
+        f"--{setting.name}/{_opposite(setting)}" if setting.kind == "switch" else f"--{setting.name}",
+        metavar=setting.metavar or None,
+        help=setting.help,
+        show_default=False,
+        min=lowest,
+        max=highest,
+        file_okay=setting.metavar != "DIR",
+    )
+    return Annotated[_TYPES.get(setting.kind, str | None), option]

@@ -1,0 +1,103 @@
+"""The settings file and the flags of `fencepost test` describe the same service."""
+
+import re
+import shlex
+
+import pytest
+import typer
+
+from fencepost.base.service_settings import FILE_NAME, GROUPS, SETTINGS
+from fencepost.cli.scenarios import test as command
+from fencepost.lab.errors import LabError
+from fencepost.scenario.suite import schedules
+from fencepost.scenario.suite.settings_file import read_settings
+
+MINIMAL = "run: [app]\ninput: orders\noutput: invoices\n"
+
+
+@pytest.fixture(scope="module")
+def suite():
+    return schedules.load_suite()
+
+
+@pytest.fixture
+def invoke(tmp_path, monkeypatch, suite):
+    """Return the service, the names of the schedules and the rerun flags that a command line would run with."""
+    calls = []
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(schedules, "load_suite", lambda _folder: suite[:2])
+    monkeypatch.setattr(command, "_run", lambda *arguments, **_: calls.append(arguments) or 0)
+    app = typer.Typer(rich_markup_mode=None)
+    command.register(app)
+
+    def run(arguments="", text=None):
+        if text is not None:
+            (tmp_path / FILE_NAME).write_text(text)
+        app(args=shlex.split(arguments), standalone_mode=False)
+        return calls and (calls[-1][0], [each.name for each in calls[-1][1]], calls[-1][2])
+
+    return run
+
+
+def test_file_and_flags_give_the_same_service(invoke, tmp_path):
+    flags = "--input orders --output a,b --env X=1 --ordered --key k --no-filter --topic t:3 --outage 1m -- app 1"
+    from_flags, _, _ = invoke(flags)
+    from_file, _, _ = invoke(
+        text='{run: [app, "1"], input: orders, output: [a, b], env: {X: 1}, ordered: true, key: k, no-filter: true,'
+        ' topic: "t:3", outage: 1m}'
+    )
+    assert from_file.client.pop("cwd") == str(tmp_path)
+    assert from_file == from_flags
+
+
+def test_flags_override_the_file_and_merge_pairs(invoke):
+    text = MINIMAL + "strict: true\nenv: {A: 1, B: 2}\nonly: leader-loss\n"
+    service, selected, rerun = invoke("--output paid --no-strict --env B=3 --only baseline -- other", text)
+    assert service.client["verify"] == {"input": "orders", "output": ["paid"]}
+    assert (service.client["run"], service.client["env"]) == (["other"], {"A": "1", "B": "3"})
+    assert selected == ["baseline"]
+    assert rerun == ["--env", "B=3", "--output", "paid", "--no-strict"]
+
+
+def test_paths_and_commands_start_at_the_directory_of_the_file(invoke, tmp_path):
+    folder = tmp_path / "service"
+    folder.mkdir()
+    (folder / "orders.txt").write_text("order {id}\n")
+    (folder / "t.yaml").write_text(MINIMAL + "sample: orders.txt\n")
+    service, _, rerun = invoke("--config service/t.yaml")
+    assert (service.client["cwd"], service.client["verify"]["templates"]) == (str(folder), ["order {id}"])
+    assert rerun == ["--config", "service/t.yaml"]
+
+
+def test_init_writes_a_valid_file_with_every_setting_and_never_overwrites(invoke, tmp_path):
+    invoke("--init")
+    assert invoke()[0].name == "billing"
+    path = tmp_path / FILE_NAME
+    path.write_text(re.sub(r"^# ([a-z-]+: )", r"\1", path.read_text(), flags=re.MULTILINE))
+    assert set(read_settings(path).values) == set(SETTINGS)
+    with pytest.raises(LabError, match="already exists"):
+        invoke("--init")
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("gaurantee: exactly-once", "line 4: unknown setting 'gaurantee'.*guarantee"),
+        ("guarantee: once", "line 4: guarantee: write at-least-once"),
+        ("strict: yes", "line 4: strict: write true or false"),
+        ("jobs: 0", "line 4: jobs: must be 1 or more"),
+        ("key: {id}", "line 4: key: write a word"),
+        ("env: [A=1]", "line 4: env: write a mapping"),
+        ("outage: soon", "line 4: outage"),
+        ("input: again", "line 4: the key 'input' appears twice"),
+    ],
+)
+def test_invalid_setting_is_reported_with_its_line(invoke, line, message):
+    with pytest.raises(LabError, match=message) as raised:
+        invoke(text=f"{MINIMAL}{line}\n")
+    assert raised.value.exit_code == 2
+
+
+def test_help_has_a_section_for_each_group(invoke, capsys):
+    invoke("--help")
+    assert re.findall(r"^(\w.*):$", capsys.readouterr().out, re.MULTILINE) == [*GROUPS, "Other options"]
