@@ -33,7 +33,9 @@ def keep_a_fenced_broker_in_the_isr(patch: pytest.MonkeyPatch) -> None:
     """A fenced broker is not removed from any ISR."""
     original = brokers.remove_from_isrs
 
-    def remove_from_isrs(image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any) -> Records:
+    def remove_from_isrs(
+        image: MetadataImage, configs: Configs, broker_id: NodeId, *has_lost: Any, **rules: Any
+    ) -> Records:
         return original(image, configs, broker_id, *has_lost) if has_lost else ()
 
     patch.setattr(brokers, "remove_from_isrs", remove_from_isrs)
@@ -43,8 +45,10 @@ def elect_from_outside_the_isr(patch: pytest.MonkeyPatch) -> None:
     """Any running replica can be elected, regardless of `unclean.leader.election.enable`."""
     original = partition_change.elect
 
-    def elect(electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> ElectionResult:
-        return original(electorate, Election.UNCLEAN, may_lead)
+    def elect(
+        electorate: ElectionState, election: Election, may_lead: Callable[[NodeId], bool], *rules: Any
+    ) -> ElectionResult:
+        return original(electorate, Election.UNCLEAN, may_lead, *rules)
 
     patch.setattr(partition_change, "elect", elect)
 
@@ -63,7 +67,7 @@ def trust_a_lost_log(patch: pytest.MonkeyPatch) -> None:
     """A broker stays in the ELR after an unclean shutdown (KIP-966)."""
     original = brokers.remove_from_isrs
     patch.setattr(
-        brokers, "remove_from_isrs", lambda image, configs, broker_id, *_: original(image, configs, broker_id)
+        brokers, "remove_from_isrs", lambda image, configs, broker_id, *_, **__: original(image, configs, broker_id)
     )
 
 

@@ -15,6 +15,7 @@ from fencepost.server.replication import Partition, Waiter
 from fencepost.server.replication.leadership import LeaderState
 from fencepost.server.replication.outcomes import ReadOutcome
 from fencepost.server.replication.reads import Reads
+from fencepost.server.rules import ReplicationRules
 from fencepost.server.storage import Appended, EpochEndOffset, Log
 from fencepost.server.storage.producers import BatchSequence, ProducerStates
 
@@ -35,42 +36,51 @@ def acknowledge_before_the_isr_has_it(patch: pytest.MonkeyPatch) -> None:
 def commit_what_the_leader_has(patch: pytest.MonkeyPatch) -> None:
     """The high watermark is the leader's log end offset, regardless of the ISR."""
     patch.setattr(
-        "fencepost.server.replication.leadership.leader_high_watermark",
-        lambda current, end, followers: max(current, end),
+        ReplicationRules,
+        "high_watermark",
+        lambda rules, current, ends, isr, joining, min_isr: current if len(isr) < min_isr else max(ends.values()),
     )
 
 
 def commit_over_a_silent_member(patch: pytest.MonkeyPatch) -> None:
     """A member of the ISR that has not fetched under this epoch does not hold the high watermark back."""
-    original = LeaderState.high_watermark
+    original = ReplicationRules.high_watermark
 
-    def high_watermark(leadership: LeaderState, *args: Any) -> int:
-        followers = leadership.followers
-        leadership.followers = {node: each for node, each in followers.items() if each.log_end_offset >= 0}
-        try:
-            return original(leadership, *args)
-        finally:
-            leadership.followers = followers
+    def high_watermark(rules: ReplicationRules, current: int, ends: dict[Any, int], *args: Any) -> int:
+        return original(
+            rules, current, {node: max(ends.values()) if end < 0 else end for node, end in ends.items()}, *args
+        )
 
-    patch.setattr(LeaderState, "high_watermark", high_watermark)
+    patch.setattr(ReplicationRules, "high_watermark", high_watermark)
 
 
 def commit_below_min_isr(patch: pytest.MonkeyPatch) -> None:
     """`min.insync.replicas` is ignored."""
     patch.setattr(LeaderState, "is_under_min_isr", lambda leadership, configured: False)
+    original = ReplicationRules.high_watermark
+    patch.setattr(ReplicationRules, "high_watermark", lambda *arguments: original(*arguments[:-1], 1))
 
 
 def shrink_the_isr_unconfirmed(patch: pytest.MonkeyPatch) -> None:
     """A leader stops waiting for a follower before the controller confirms its removal from the ISR (KIP-497)."""
-    patch.setattr(
-        "fencepost.server.replication.leadership.maximal_isr",
-        lambda committed, proposed: committed if proposed is None else proposed,
-    )
+    original = LeaderState.high_watermark
+
+    def high_watermark(leadership: LeaderState, current: int, end: int, now_ms: int, min_isr: int, *args: Any) -> int:
+        if leadership.pending is None or leadership.is_under_min_isr(min_isr):
+            return original(leadership, current, end, now_ms, min_isr, *args)
+        confirmed = leadership.isr, leadership.maximal_isr
+        leadership.isr = leadership.maximal_isr = leadership.pending.isr
+        try:
+            return original(leadership, current, end, now_ms, 1, *args)
+        finally:
+            leadership.isr, leadership.maximal_isr = confirmed
+
+    patch.setattr(LeaderState, "high_watermark", high_watermark)
 
 
 def expand_the_isr_too_early(patch: pytest.MonkeyPatch) -> None:
     """A follower joins the ISR with its first fetch, however far behind it is."""
-    patch.setattr("fencepost.server.replication.leadership.may_join", lambda end, high_watermark, epoch_start: True)
+    patch.setattr(ReplicationRules, "may_join_isr", lambda *_: True)
 
 
 def forget_the_flush(patch: pytest.MonkeyPatch) -> None:

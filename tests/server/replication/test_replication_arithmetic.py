@@ -9,11 +9,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fencepost.base.ids import NodeId
-from fencepost.server.replication.divergence import is_diverging, truncation_offset
+from fencepost.server.replication.divergence import is_diverging
 from fencepost.server.replication.high_watermark import (
     follower_high_watermark,
     high_watermark_after_truncation,
-    leader_high_watermark,
 )
 from fencepost.server.replication.isr_membership import (
     NEVER_MS,
@@ -21,12 +20,17 @@ from fencepost.server.replication.isr_membership import (
     effective_min_insync_replicas,
     is_caught_up,
     maximal_isr,
-    may_join,
 )
 from fencepost.server.replication.roles import TRANSITIONS, PartitionRole, RoleEvent, next_role
+from fencepost.server.rules import KAFKA_RULES, truncation_offset
 from fencepost.server.storage import EpochEndOffset
 
 OFFSETS = st.integers(0, 50)
+
+
+def leader_high_watermark(current, end, others):
+    log_ends = dict(enumerate([end, *others]))
+    return KAFKA_RULES.high_watermark(current, log_ends, list(log_ends), (), 1)
 
 
 @given(OFFSETS, OFFSETS, st.lists(st.integers(-1, 50), max_size=4))
@@ -96,7 +100,9 @@ def test_follower_is_in_sync_at_log_end_or_within_lag_time(
 def test_joining_isr_requires_high_watermark_and_epoch_start_offset(
     end: int, high_watermark: int, epoch_start: int
 ) -> None:
-    assert may_join(end, high_watermark, epoch_start) == (end >= max(high_watermark, epoch_start))
+    assert KAFKA_RULES.may_join_isr(NodeId(2), end, high_watermark, epoch_start) == (
+        end >= max(high_watermark, epoch_start)
+    )
 
 
 def test_maximal_isr_includes_pending_additions_and_removals() -> None:

@@ -26,6 +26,7 @@ from fencepost.server.metadata import (
     elr_is_enabled,
     read_listeners,
 )
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 
 class BrokerControlState(Enum):
@@ -51,7 +52,13 @@ CONTROL_STATES: Mapping[BrokerControlState, tuple[BrokerControlState, ...]] = {
 
 
 def register_broker(
-    image: MetadataImage, configs: Configs, sessions: BrokerSessions, request: rpc.RegisterBrokerRequest, now_ms: int
+    image: MetadataImage,
+    configs: Configs,
+    sessions: BrokerSessions,
+    request: rpc.RegisterBrokerRequest,
+    now_ms: int,
+    *,
+    rules: ReplicationRules = KAFKA_RULES,
 ) -> ControllerResult[rpc.RegisterBrokerReply]:
     """Register a broker in the fenced state. Raises KafkaError with Kafka's error code if it is rejected.
 
@@ -77,7 +84,7 @@ def register_broker(
                 ErrorCode.DUPLICATE_BROKER_REGISTRATION,
                 f"another process is registered as broker {broker_id}; if it is gone, its session ends soon",
             )
-        records = _remove_previous_incarnation(image, configs, existing, request)
+        records = _remove_previous_incarnation(image, configs, existing, request, rules)
     broker_epoch = existing.broker_epoch if existing is not None and is_same_incarnation else image.offset + 1
     registration = BrokerRegistration(
         broker_id=broker_id,
@@ -97,7 +104,11 @@ def register_broker(
 
 
 def _remove_previous_incarnation(
-    image: MetadataImage, configs: Configs, existing: BrokerRegistration, request: rpc.RegisterBrokerRequest
+    image: MetadataImage,
+    configs: Configs,
+    existing: BrokerRegistration,
+    request: rpc.RegisterBrokerRequest,
+    rules: ReplicationRules,
 ) -> Records:
     """Remove the broker's previous incarnation from ISRs, and from the ELR wherever it may have lost records.
 
@@ -112,7 +123,7 @@ def _remove_previous_incarnation(
     def has_lost(key: TopicPartition) -> bool:
         return is_unclean or lost.get(key) in (b"", image.topics[key.topic].topic_id.bytes)
 
-    return remove_from_isrs(image, configs, existing.broker_id, has_lost)
+    return remove_from_isrs(image, configs, existing.broker_id, has_lost, rules=rules)
 
 
 def check_broker_epoch(image: MetadataImage, broker_id: int, broker_epoch: int) -> BrokerRegistration:
@@ -132,7 +143,11 @@ def check_broker_epoch(image: MetadataImage, broker_id: int, broker_epoch: int) 
 
 
 def heartbeat(
-    image: MetadataImage, configs: Configs, sessions: BrokerSessions, request: rpc.BrokerHeartbeatRequest
+    image: MetadataImage,
+    configs: Configs,
+    sessions: BrokerSessions,
+    request: rpc.BrokerHeartbeatRequest,
+    rules: ReplicationRules = KAFKA_RULES,
 ) -> tuple[ControllerResult[rpc.BrokerHeartbeatReply], BrokerControlState]:
     """Handle a heartbeat, and return the result and the broker's next state. Raises like `check_broker_epoch`."""
     broker = check_broker_epoch(image, request.broker_id, request.broker_epoch)
@@ -141,7 +156,7 @@ def heartbeat(
     assert next_state is current or next_state in CONTROL_STATES[current], f"{current} -> {next_state}"
     records: Records = ()
     if next_state is not current:
-        records = _transition(image, configs, broker, next_state)
+        records = _transition(image, configs, broker, next_state, rules)
     reply = rpc.BrokerHeartbeatReply(
         is_caught_up=request.current_metadata_offset >= broker.broker_epoch,
         is_fenced=next_state in (BrokerControlState.FENCED, BrokerControlState.SHUTDOWN_NOW),
@@ -186,25 +201,31 @@ def _next_state(
 
 
 def _transition(
-    image: MetadataImage, configs: Configs, broker: BrokerRegistration, next_state: BrokerControlState
+    image: MetadataImage,
+    configs: Configs,
+    broker: BrokerRegistration,
+    next_state: BrokerControlState,
+    rules: ReplicationRules,
 ) -> Records:
     if next_state is BrokerControlState.UNFENCED:
-        return (*elect_on_unfence(image, configs, broker.broker_id), _registration_change(broker, fenced=False))
+        return (*elect_on_unfence(image, configs, broker.broker_id, rules), _registration_change(broker, fenced=False))
     if next_state is BrokerControlState.CONTROLLED_SHUTDOWN:
-        records = remove_from_isrs(image, configs, broker.broker_id)
+        records = remove_from_isrs(image, configs, broker.broker_id, rules=rules)
         return (*records, _registration_change(broker, in_controlled_shutdown=True))
     if broker.fenced:
         return ()
-    return fence_broker(image, configs, broker.broker_id)
+    return fence_broker(image, configs, broker.broker_id, rules)
 
 
-def fence_broker(image: MetadataImage, configs: Configs, broker_id: NodeId) -> Records:
+def fence_broker(
+    image: MetadataImage, configs: Configs, broker_id: NodeId, rules: ReplicationRules = KAFKA_RULES
+) -> Records:
     """Fence a broker whose session expired or that shut down, and remove it from leaderships and ISRs."""
     broker = image.brokers[broker_id]
     assert not broker.fenced, f"broker {broker_id} is fenced already"
     in_shutdown = False if broker.in_controlled_shutdown else None
     return (
-        *remove_from_isrs(image, configs, broker_id),
+        *remove_from_isrs(image, configs, broker_id, rules=rules),
         _registration_change(broker, fenced=True, in_controlled_shutdown=in_shutdown),
     )
 

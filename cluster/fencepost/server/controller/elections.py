@@ -25,6 +25,7 @@ from enum import Enum
 from msgspec import Struct
 
 from fencepost.base.ids import NO_NODE, NodeId
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 Nodes = tuple[NodeId, ...]
 
@@ -59,7 +60,9 @@ class ElectionResult(Struct, frozen=True):
     is_unclean: bool = False
 
 
-def elect(state: ElectionState, election: Election, may_lead: Callable[[NodeId], bool]) -> ElectionResult:
+def elect(
+    state: ElectionState, election: Election, may_lead: Callable[[NodeId], bool], rules: ReplicationRules = KAFKA_RULES
+) -> ElectionResult:
     """Choose a leader. `may_lead` tests whether a broker is active: registered, unfenced and not shutting down."""
 
     def is_clean(node: NodeId) -> bool:
@@ -71,15 +74,14 @@ def elect(state: ElectionState, election: Election, may_lead: Callable[[NodeId],
         return ElectionResult(preferred)
     if is_clean(state.leader):
         return ElectionResult(state.leader)
-    for node in state.replicas:
-        if is_clean(node):
-            return ElectionResult(node)
+    running = tuple(filter(may_lead, state.replicas))
+    chosen = rules.elect(state.replicas, state.isr, state.elr, running)
+    if chosen != NO_NODE:
+        return ElectionResult(chosen, is_unclean=chosen not in (*state.isr, *state.elr))
     if _can_elect_last_known_leader(state) and may_lead(state.last_known_elr[0]):
         return ElectionResult(state.last_known_elr[0], is_unclean=True)
-    if election is Election.UNCLEAN:
-        for node in state.replicas:
-            if may_lead(node):
-                return ElectionResult(node, is_unclean=True)
+    if election is Election.UNCLEAN and running:
+        return ElectionResult(running[0], is_unclean=True)
     return ElectionResult(NO_NODE)
 
 

@@ -13,6 +13,7 @@ from fencepost.server.controller.decision import topic_settings
 from fencepost.server.controller.elections import Election, Nodes
 from fencepost.server.controller.partition_change import ChangeRules, change_partition
 from fencepost.server.metadata import MetadataImage, PartitionState, elr_is_enabled
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 Records = tuple[pb.MetadataRecord, ...]
 
@@ -44,6 +45,8 @@ def remove_from_isrs(
     configs: Configs,
     broker_id: NodeId,
     has_lost: Callable[[TopicPartition], bool] = lambda _partition: False,
+    *,
+    rules: ReplicationRules = KAFKA_RULES,
 ) -> Records:
     """Remove a broker from every ISR and leadership, because it was fenced, is shutting down or has restarted.
 
@@ -57,7 +60,9 @@ def remove_from_isrs(
     @cache  # a topic's partitions have only a few distinct states
     def change(topic: str, partition: PartitionState, lost: Nodes) -> pb.MetadataRecord | None:
         isr = tuple(node for node in partition.isr if node != broker_id)
-        return change_partition(0, partition, rules_for(image, configs, topic, may_lead, lost=lost), isr=isr)
+        return change_partition(
+            0, partition, rules_for(image, configs, topic, may_lead, lost=lost), isr=isr, replication=rules
+        )
 
     records = []
     for key, partition in image.partitions():
@@ -108,7 +113,9 @@ def remove_corrupt_replicas(
     return tuple(records)
 
 
-def elect_on_unfence(image: MetadataImage, configs: Configs, broker_id: NodeId) -> Records:
+def elect_on_unfence(
+    image: MetadataImage, configs: Configs, broker_id: NodeId, rules: ReplicationRules = KAFKA_RULES
+) -> Records:
     """Elect leaders for leaderless partitions when a broker is unfenced. ISRs expand only through AlterPartition."""
 
     def may_lead(node: NodeId) -> bool:
@@ -116,7 +123,7 @@ def elect_on_unfence(image: MetadataImage, configs: Configs, broker_id: NodeId) 
 
     @cache
     def change(topic: str, partition: PartitionState) -> pb.MetadataRecord | None:
-        return change_partition(0, partition, rules_for(image, configs, topic, may_lead))
+        return change_partition(0, partition, rules_for(image, configs, topic, may_lead), replication=rules)
 
     return tuple(
         _for_partition(record, number)

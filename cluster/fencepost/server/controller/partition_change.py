@@ -19,6 +19,7 @@ from fencepost.server.controller.elections import (
     eligible_leader_replicas,
 )
 from fencepost.server.metadata import RECOVERING, PartitionState
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 
 class ChangeRules(Struct, frozen=True):
@@ -41,6 +42,7 @@ def change_partition(
     isr: Nodes | None = None,
     leader_recovery_state: int | None = None,
     assignment: Assignment | None = None,
+    replication: ReplicationRules = KAFKA_RULES,
 ) -> pb.MetadataRecord | None:
     """Return the record that sets this ISR, or None if nothing changes.
 
@@ -57,7 +59,7 @@ def change_partition(
     defers_to_recovery = rules.compares_logs and rules.election is not Election.UNCLEAN
     last_known = () if defers_to_recovery else reassigned.last_known_elr
     election_state = ElectionState(reassigned.replicas, isr, elr, last_known, partition.leader)
-    elected = elect(election_state, rules.election, rules.may_lead)
+    elected = elect(election_state, rules.election, rules.may_lead, replication)
     isr, elr = _after_election(reassigned, rules, elected, isr, elr)
     recovery = partition.leader_recovery_state if leader_recovery_state is None else leader_recovery_state
     if elected.is_unclean:

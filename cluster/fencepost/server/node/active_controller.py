@@ -43,6 +43,7 @@ from fencepost.server.node.controller_log import log_changes
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.node.shared_future import result_of, retrieve_exception
 from fencepost.server.raft import Entry, EntryKind, Snapshot, VoterStatus
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 _Reply = TypeVar("_Reply")
 
@@ -73,13 +74,16 @@ class MetadataQuorum(Protocol):
 class ActiveController:
     """A voter's state machine. It implements `QuorumListener`, and must be attached to the quorum."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
+    def __init__(
+        self, config: NodeConfig, runtime: Runtime, configs: Configs, rules: ReplicationRules = KAFKA_RULES
+    ) -> None:
         self.node_id = config.node_id
         self.committed = MetadataImage.empty(config.cluster_id)
         self.sessions = BrokerSessions(configs.integer("broker.session.timeout.ms"))
         self._replica_logs = ReplicaLogs(self.sessions)
         self._runtime = runtime
         self._configs = configs
+        self._rules = rules
         # In combined mode, the broker also applies the metadata and emits its trace events.
         self._traces_metadata = not config.is_broker
         self._quorum: MetadataQuorum | None = None
@@ -123,7 +127,7 @@ class ActiveController:
         """Register a broker and start its session. Raises like `decide`."""
         self._check_active()
         now_ms = self._runtime.clock.monotonic_ms()
-        result = register_broker(self._speculative, self._configs, self.sessions, request, now_ms)
+        result = register_broker(self._speculative, self._configs, self.sessions, request, now_ms, rules=self._rules)
         proposal = self._propose(result.records)
         self.sessions.touch(NodeId(request.broker_id), result.reply.broker_epoch, now_ms)
         self._arm_fencing()
@@ -135,7 +139,7 @@ class ActiveController:
         self._check_active()
         broker_id = NodeId(request.broker_id)
         now_ms = self._runtime.clock.monotonic_ms()
-        result, next_state = heartbeat(self._speculative, self._configs, self.sessions, request)
+        result, next_state = heartbeat(self._speculative, self._configs, self.sessions, request, self._rules)
         proposal = self._propose(result.records) if result.records else self._last_proposal
         self.sessions.touch(broker_id, request.broker_epoch, now_ms, request.current_metadata_offset)
         if next_state is BrokerControlState.CONTROLLED_SHUTDOWN and result.records:
@@ -271,7 +275,7 @@ class ActiveController:
         now_ms = self._runtime.clock.monotonic_ms()
         for broker_id in self.sessions.expired(self._speculative, now_ms)[:1]:
             _logger.info("fencing broker %d: no heartbeat within broker.session.timeout.ms", broker_id)
-            self._propose(fence_broker(self._speculative, self._configs, broker_id))
+            self._propose(fence_broker(self._speculative, self._configs, broker_id, self._rules))
         self._arm_fencing()
 
     def _arm_balancing(self) -> None:

@@ -25,6 +25,7 @@ from fencepost.server.node.runtime import Runtime
 from fencepost.server.node.sharing_service import SharingService
 from fencepost.server.node.transaction_service import TransactionService
 from fencepost.server.replication import Replicas
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 _logger = logging.getLogger(__name__)
 
@@ -32,12 +33,14 @@ _logger = logging.getLogger(__name__)
 class BrokerRole:
     """The components of a node with `process.roles=broker`."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
+    def __init__(
+        self, config: NodeConfig, runtime: Runtime, configs: Configs, rules: ReplicationRules = KAFKA_RULES
+    ) -> None:
         self._config = config
         self._runtime = runtime
         self.client = ControllerClient(config, runtime, configs)
         self.follower = MetadataFollower(config, runtime, configs, self.client)
-        self.replicas = Replicas(config.node_id, runtime.disk, configs, runtime.tracer)
+        self.replicas = Replicas(config.node_id, runtime.disk, configs, runtime.tracer, rules)
         self.lifecycle = BrokerLifecycle(config, runtime, configs, self.client, self.follower, logs=self.replicas)
         self.replicas.on_log_report = self.lifecycle.heartbeat_now
         self._replication = ReplicationShell(

@@ -14,13 +14,16 @@ from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_service import ControllerService
 from fencepost.server.node.quorum import Quorum
 from fencepost.server.node.runtime import Runtime
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 
 
 class ControllerRole:
     """The components of a node with `process.roles=controller`."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
-        self.controller = ActiveController(config, runtime, configs)
+    def __init__(
+        self, config: NodeConfig, runtime: Runtime, configs: Configs, rules: ReplicationRules = KAFKA_RULES
+    ) -> None:
+        self.controller = ActiveController(config, runtime, configs, rules)
         self.quorum = Quorum(config, runtime, configs, self.controller)
         self.controller.attach(self.quorum)
         self._service = ControllerService(self.controller, config, runtime, configs)

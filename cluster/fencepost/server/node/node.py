@@ -20,6 +20,7 @@ from fencepost.server.node.inspect_service import InspectService
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.node.state_trace import trace_state
 from fencepost.server.replication import Replicas
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 from fencepost.server.storage import check_identity
 
 _logger = logging.getLogger(__name__)
@@ -31,7 +32,7 @@ _RPC_GRACE_SECONDS = 0.2
 class Node:
     """A broker, a controller, or both (combined mode)."""
 
-    def __init__(self, config: NodeConfig, runtime: Runtime) -> None:
+    def __init__(self, config: NodeConfig, runtime: Runtime, rules: ReplicationRules = KAFKA_RULES) -> None:
         """Load the state on disk. Raises KafkaError if it is corrupt or another node's, or the config is invalid."""
         configs = config.configs()
         for warning in ignored_configs(DEFINITIONS, configs.values):
@@ -40,8 +41,8 @@ class Node:
         self.config = config
         self._runtime = runtime
         self._configured = NodeConfigured(without_secrets(configs.values))
-        self.controller_role = ControllerRole(config, runtime, configs) if config.is_controller else None
-        self.broker_role = BrokerRole(config, runtime, configs) if config.is_broker else None
+        self.controller_role = ControllerRole(config, runtime, configs, rules) if config.is_controller else None
+        self.broker_role = BrokerRole(config, runtime, configs, rules) if config.is_broker else None
         self._stop_requested = asyncio.Event()
         self._skips_handoff = False
 

@@ -1,9 +1,9 @@
-"""Finds where a follower's log diverges from the leader's, and how far to truncate (KIP-101, KIP-279, KIP-595).
+"""Finds where a follower's log diverges from the leader's (KIP-101, KIP-279, KIP-595).
 
 An epoch has only one leader, so two logs that have the same epoch at the same offset are identical up to that offset.
 Each fetch carries the epoch of the follower's last record. If that epoch ends earlier in the leader's log, or is
-missing from it, the leader responds with the diverging epoch instead of records. The follower truncates and fetches
-again.
+missing from it, the leader responds with the diverging epoch instead of records. The follower truncates
+(`server/rules.py`) and fetches again.
 
     offset           0  1  2  3
     leader epochs    0  0  1  1
@@ -25,18 +25,3 @@ def is_diverging(fetch_offset: int, last_fetched_epoch: int, leader_end: EpochEn
     `leader_end` is the leader's largest epoch not above `last_fetched_epoch`, with its end offset.
     """
     return leader_end.epoch < last_fetched_epoch or leader_end.end_offset < fetch_offset
-
-
-def truncation_offset(leader_end: EpochEndOffset, local_end: EpochEndOffset, log_end_offset: int) -> int:
-    """Return the offset to truncate to after a diverging epoch response. The next fetch validates the remaining log.
-
-    `local_end` is the follower's largest epoch up to the leader's, with its end offset. Without one (epoch -1), the
-    leader's end offset is used (Kafka: `AbstractFetcherThread.getOffsetTruncationState`).
-    """
-    if local_end.epoch < 0:
-        return min(leader_end.end_offset, log_end_offset)
-    if local_end.epoch != leader_end.epoch:
-        # The follower does not have the leader's epoch. Its later epochs are not in the leader's log, so they are
-        # truncated, and the next fetch validates the preceding epoch (KIP-279).
-        return min(local_end.end_offset, log_end_offset)
-    return min(local_end.end_offset, leader_end.end_offset, log_end_offset)

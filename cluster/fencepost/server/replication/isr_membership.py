@@ -1,11 +1,11 @@
-"""The rules for leaving and joining the ISR (KIP-16, KIP-903), and the maximal ISR (KIP-497).
+"""The rules for leaving the ISR (KIP-16), and the maximal ISR (KIP-497).
 
 A follower leaves the ISR when it has not been caught up for `replica.lag.time.max.ms`. Lag is measured in time, not in
 records, so a burst of writes does not shrink the ISR. For example, a follower fetches at time 100, when the leader's
 log ends at offset 50. At time 200 it fetches from offset 50, but the log now ends at 80. It was caught up as of time
 100.
 
-A follower joins once it has every committed record and has reached the start of the current leader epoch.
+The rule for joining is in `server/rules.py`.
 """
 
 from __future__ import annotations
@@ -45,15 +45,6 @@ def is_caught_up(
 ) -> bool:
     """Whether a follower is at the leader's log end offset, or was caught up within `replica.lag.time.max.ms`."""
     return follower_end_offset == leader_end_offset or now_ms - caught_up_at_ms <= lag_time_max_ms
-
-
-def may_join(follower_end_offset: int, high_watermark: int, epoch_start_offset: int) -> bool:
-    """Whether a follower has reached both the high watermark and the start offset of the leader's epoch.
-
-    The second condition matters while a new leader's high watermark is still behind the previous leader's (KIP-207,
-    KAFKA-8933).
-    """
-    return follower_end_offset >= high_watermark and follower_end_offset >= epoch_start_offset
 
 
 def maximal_isr(committed: Sequence[NodeId], proposed: Sequence[NodeId] | None) -> tuple[NodeId, ...]:

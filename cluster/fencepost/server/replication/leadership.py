@@ -15,10 +15,10 @@ from collections.abc import Callable
 from fencepost.base.ids import NodeId
 from fencepost.server.metadata import PartitionState
 from fencepost.server.replication.follower_progress import FollowerProgress
-from fencepost.server.replication.high_watermark import leader_high_watermark
-from fencepost.server.replication.isr_membership import effective_min_insync_replicas, maximal_isr, may_join
+from fencepost.server.replication.isr_membership import effective_min_insync_replicas, maximal_isr
 from fencepost.server.replication.outcomes import IsrProposal
 from fencepost.server.replication.waiters import CommitWaiters
+from fencepost.server.rules import ReplicationRules
 
 IsrEligibility = Callable[[NodeId, int], bool]
 """Whether a broker may join an ISR: registered with this broker epoch, and not fenced or shutting down (KIP-903)."""
@@ -36,7 +36,7 @@ class LeaderState:
         waiters: CommitWaiters,
         now_ms: int,
         lag_time_max_ms: int,
-        waits_for_joiners: bool = True,
+        rules: ReplicationRules,
     ) -> None:
         self.node_id = node_id
         self.leader_epoch = state.leader_epoch
@@ -48,7 +48,7 @@ class LeaderState:
         self.pending: IsrProposal | None = None
         self.followers: dict[NodeId, FollowerProgress] = {}
         self._lag_time_max_ms = lag_time_max_ms
-        self._waits_for_joiners = waits_for_joiners  # false reproduces Kafka before KIP-497
+        self._rules = rules
         self.apply_metadata(state, now_ms)
 
     def apply_metadata(self, state: PartitionState, now_ms: int) -> None:
@@ -72,33 +72,27 @@ class LeaderState:
     def high_watermark(
         self, current: int, log_end_offset: int, now_ms: int, configured_min_isr: int, is_isr_eligible: IsrEligibility
     ) -> int:
-        """Return the high watermark that the followers' progress allows. O(replicas), no allocation per record.
+        """Return the high watermark that the followers' progress allows. O(replicas).
 
-        It does not advance while the ISR is below `min.insync.replicas`, or an eligible leader replica could lack a
-        committed record (KIP-966). It also waits for a caught-up follower that is eligible for the ISR, which might
+        A caught-up follower that is eligible for the ISR counts as joining even before it is proposed. It might
         otherwise never reach the high watermark and join.
         """
-        if self.is_under_min_isr(configured_min_isr):
-            return current
-        end_offsets = [
-            follower.log_end_offset
-            for follower in self.followers.values()
-            if follower.log_end_offset < log_end_offset
-            and (
-                follower.node_id in self.maximal_isr
-                or self._is_about_to_join(follower, log_end_offset, now_ms, is_isr_eligible)
-            )
-        ]
-        return leader_high_watermark(current, log_end_offset, end_offsets)
+        log_ends = {self.node_id: log_end_offset}
+        joining = []
+        for node, follower in self.followers.items():
+            log_ends[node] = follower.log_end_offset
+            if node not in self.isr and (
+                node in self.maximal_isr or self._is_about_to_join(follower, log_end_offset, now_ms, is_isr_eligible)
+            ):
+                joining.append(node)
+        min_isr = effective_min_insync_replicas(configured_min_isr, len(log_ends))
+        return self._rules.high_watermark(current, log_ends, self.isr, joining, min_isr)
 
     def _is_about_to_join(
         self, follower: FollowerProgress, log_end_offset: int, now_ms: int, is_isr_eligible: IsrEligibility
     ) -> bool:
-        return (
-            self._waits_for_joiners
-            and follower.is_caught_up(log_end_offset, now_ms, self._lag_time_max_ms)
-            and is_isr_eligible(follower.node_id, follower.broker_epoch)
-        )
+        is_caught_up = follower.is_caught_up(log_end_offset, now_ms, self._lag_time_max_ms)
+        return is_caught_up and is_isr_eligible(follower.node_id, follower.broker_epoch)
 
     def may_add(self, follower: FollowerProgress, high_watermark: int, is_isr_eligible: IsrEligibility) -> bool:
         """Whether a follower outside the ISR can be proposed now. It cannot while another change is pending."""
@@ -106,8 +100,10 @@ class LeaderState:
             self.pending is None
             and self.followers.get(follower.node_id) is follower
             and follower.session_fetch_time is not None
-            and may_join(follower.log_end_offset, high_watermark, self.epoch_start_offset)
             and is_isr_eligible(follower.node_id, follower.broker_epoch)
+            and self._rules.may_join_isr(
+                follower.node_id, follower.log_end_offset, high_watermark, self.epoch_start_offset
+            )
         )
 
     def out_of_sync_replicas(self, log_end_offset: int, now_ms: int) -> tuple[NodeId, ...]:
@@ -128,7 +124,7 @@ class LeaderState:
         assert set(isr) != set(self.isr), "the proposed ISR equals the current one"
         epochs = tuple(-1 if node == self.node_id else self.followers[node].broker_epoch for node in isr)
         self.pending = IsrProposal(isr, epochs, self.leader_epoch, self.partition_epoch)
-        self.maximal_isr = maximal_isr(self.isr, isr if self._waits_for_joiners else None)
+        self.maximal_isr = maximal_isr(self.isr, isr)
         return self.pending
 
     def confirm(self, isr: tuple[NodeId, ...], partition_epoch: int) -> None:

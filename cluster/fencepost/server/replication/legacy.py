@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from functools import lru_cache
 
 from msgspec import Struct
 
 from fencepost.base.config.configs import Configs
+from fencepost.base.ids import NodeId
+from fencepost.server.rules import EpochLog, ReplicationRules
+from fencepost.server.storage import EpochEndOffset
 
 
 class Legacy(Struct, frozen=True):
@@ -33,3 +37,28 @@ class Legacy(Struct, frozen=True):
             skips_consumer_fencing=configs.text("legacy.consumer.fencing") == "none",
             waits_for_members_only=configs.text("legacy.high.watermark") == "isr",
         )
+
+    def rules(self, default: ReplicationRules) -> ReplicationRules:
+        """Return a partition's rules: the old ones if a switch changes a rule, and otherwise `default`."""
+        return _LegacyRules(self) if self.waits_for_members_only or self.looks_epochs_up_once else default
+
+
+class _LegacyRules(ReplicationRules):
+    def __init__(self, legacy: Legacy) -> None:
+        self._legacy = legacy
+
+    def high_watermark(
+        self,
+        current: int,
+        log_ends: Mapping[NodeId, int],
+        isr: Sequence[NodeId],
+        joining: Sequence[NodeId],
+        min_isr: int,
+    ) -> int:
+        awaited = () if self._legacy.waits_for_members_only else joining
+        return super().high_watermark(current, log_ends, isr, awaited, min_isr)
+
+    def truncate_to(self, log: EpochLog, high_watermark: int, leader_end: EpochEndOffset) -> int:
+        if self._legacy.looks_epochs_up_once:
+            return min(leader_end.end_offset, log.log_end_offset)
+        return super().truncate_to(log, high_watermark, leader_end)

@@ -39,7 +39,6 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.transactions import TransactionEnded, TransactionFound
 from fencepost.protocol.records import EndMarker, iterate_headers
 from fencepost.server.metadata import PartitionState
-from fencepost.server.replication.divergence import truncation_offset
 from fencepost.server.replication.follower_progress import FollowerProgress, LastFetchTime
 from fencepost.server.replication.high_watermark import follower_high_watermark, high_watermark_after_truncation
 from fencepost.server.replication.leadership import LeaderState
@@ -185,6 +184,7 @@ class Partition:
     def _apply_configs(self, configs: Configs) -> None:
         self._min_insync_replicas = configs.integer("min.insync.replicas")
         self.legacy = Legacy.of(configs)
+        self._rules = self.legacy.rules(self._host.rules)
         self._has_safeguards = configs.flag(SAFEGUARDS)
         self._cleanup_policy = configs.text("log.cleanup.policy").split(",")
         number, node_id = self.topic_partition.partition, self._host.node_id
@@ -222,7 +222,7 @@ class Partition:
             waiters=waiters,
             now_ms=now_ms,
             lag_time_max_ms=self._host.lag_time_max_ms,
-            waits_for_joiners=not self.legacy.waits_for_members_only,
+            rules=self._rules,
         )
         self._on_isr_committed(self._leadership, now_ms)
         self._notify(urgent=True)
@@ -580,12 +580,8 @@ class Partition:
     def truncate_by_divergence(self, leader_end: EpochEndOffset) -> None:
         """Truncate after a diverging epoch response. The next fetch validates the remaining log (KIP-279)."""
         assert self.role is PartitionRole.FOLLOWER, "only a follower truncates its log"
-        if self.legacy.looks_epochs_up_once:
-            self._end_epoch_validation()
-            self._truncate(min(leader_end.end_offset, self.log.log_end_offset))
-            return
-        local_end = self.log.end_offset_for_epoch(leader_end.epoch)
-        self._truncate(truncation_offset(leader_end, local_end, self.log.log_end_offset))
+        self._end_epoch_validation()
+        self._truncate(self._rules.truncate_to(self.log, self.high_watermark, leader_end))
 
     def handle_offset_out_of_range(self, leader_start_offset: int, leader_end_offset: int) -> None:
         """Handle OFFSET_OUT_OF_RANGE: truncate to the leader's log end offset, or restart at its log start offset.

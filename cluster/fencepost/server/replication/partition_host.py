@@ -7,6 +7,7 @@ from typing import Protocol
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.ports import Tracer
 from fencepost.server.replication.waiters import Watches
+from fencepost.server.rules import ReplicationRules
 
 
 class PartitionHost(Protocol):
@@ -16,6 +17,7 @@ class PartitionHost(Protocol):
     tracer: Tracer
     watches: Watches
     lag_time_max_ms: int
+    rules: ReplicationRules
 
     def is_isr_eligible(self, node: NodeId, broker_epoch: int) -> bool:
         """Whether a broker may join an ISR: registered with this epoch, and not fenced or shutting down (KIP-903)."""

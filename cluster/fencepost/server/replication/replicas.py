@@ -19,6 +19,7 @@ from fencepost.server.replication.partition import Partition
 from fencepost.server.replication.stray_logs import partition_of, remove_expired, rename_to_stray
 from fencepost.server.replication.throttle import Throttle
 from fencepost.server.replication.waiters import PartitionWatch, Watches
+from fencepost.server.rules import KAFKA_RULES, ReplicationRules
 from fencepost.server.storage import DELETED_SUFFIX, Log, read_topic_id
 
 _DATA_LOSS_MESSAGE = (
@@ -46,8 +47,11 @@ class Replicas:
     `configs` holds this broker's configs, including dynamic ones.
     """
 
-    def __init__(self, node_id: NodeId, disk: Disk, configs: Configs, tracer: Tracer) -> None:
+    def __init__(
+        self, node_id: NodeId, disk: Disk, configs: Configs, tracer: Tracer, rules: ReplicationRules = KAFKA_RULES
+    ) -> None:
         self.node_id = node_id
+        self.rules = rules
         self.tracer = tracer
         self.watches = Watches()
         self.lag_time_max_ms = configs.integer("replica.lag.time.max.ms")
