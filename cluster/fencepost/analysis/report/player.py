@@ -27,7 +27,7 @@ from fencepost.base.trace.events import Traced
 ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
 
 _FRAMES_PER_MESSAGE = 400
-_CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "commit")
+_CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "share-group", "commit")
 _CLIENT_CONFIGS = ("batch.size", "linger.ms", "enable.idempotence", "isolation.level", "transaction.timeout.ms")
 """The client configs that the views need. Others, such as passwords and environments, stay out of HTML files."""
 

@@ -245,6 +245,8 @@ class LogCompacted(TraceEvent, frozen=True):
     """A replica compacted its log, which was dirty from `first_dirty_offset` on, up to `end_offset`.
 
     The active segment begins at `active_offset`. Sizes are of the whole log, before and after.
+    `kept` has the first and end offset of each range that remains between `kept_from` and `end_offset`. Only the newest
+    ranges are listed, and `kept_from` is -1 if none are.
     """
 
     topic: str
@@ -254,6 +256,8 @@ class LogCompacted(TraceEvent, frozen=True):
     active_offset: int
     before_bytes: int
     after_bytes: int
+    kept: tuple[int, ...] = ()
+    kept_from: int = -1
 
 
 class HighWatermarkAdvanced(TraceEvent, frozen=True):
@@ -422,6 +426,12 @@ class NodeFaulted(TraceEvent, frozen=True):
 
     target: str
     state: str
+
+
+class WritebackConfigured(TraceEvent, frozen=True):
+    """The simulated operating systems write unsynced data to disk within `delay_us`."""
+
+    delay_us: int
 
 
 class PhaseBegan(TraceEvent, frozen=True):

@@ -23,6 +23,7 @@ from fencepost.base.trace.events import (
     PartitionMetadataApplied,
     Traced,
     TraceEvent,
+    WritebackConfigured,
 )
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.security.credentials import ACL_CONFIGS, SASL_CONFIGS
@@ -40,6 +41,7 @@ from fencepost.rpc.controller_pb2_grpc import ControllerStub
 from fencepost.runtime.links import LinkRule
 from fencepost.runtime.node_rules import NodeRule
 from fencepost.runtime.sim import Latency, Machine, Process, ProcessState, Simulation
+from fencepost.runtime.sim.disk import WRITEBACK_AGE_MAX
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.runtime import Runtime
 
@@ -173,6 +175,8 @@ class SimTarget:
 
     async def start(self) -> None:
         """Start all nodes and topics; return when every ISR is full. Raises LabError when that takes too long."""
+        delay_us = round(self.spec.storage_writeback_ms * 1000 * WRITEBACK_AGE_MAX)
+        self._simulation.emit(LAB, WritebackConfigured(delay_us))
         for name in self.spec.first_names:
             self._boot(name)
         try:

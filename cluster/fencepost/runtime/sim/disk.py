@@ -25,6 +25,9 @@ UNLIMITED_BYTES = 2**40
 WRITEBACK_MARKS_MAX = 16
 """The resolution at which the age of dirty bytes is tracked, in marks per writeback period."""
 
+WRITEBACK_AGE_MAX = 1 + 1 / WRITEBACK_MARKS_MAX
+"""The age at which every byte is durable, in writeback periods."""
+
 OLD_NAME_CHANCE = 0.5
 """The probability that a power loss reverts an unsynced `put`."""
 
@@ -63,7 +66,7 @@ class SimFile:
 
     def write_back(self, now: float, writeback_s: float) -> None:
         """Make old dirty bytes durable. All bytes of a mark count as being as old as its newest one."""
-        age_s = writeback_s * (1 + 1 / WRITEBACK_MARKS_MAX)
+        age_s = writeback_s * WRITEBACK_AGE_MAX
         while self.marks and self.marks[0][0] + age_s <= now:
             self.durable_bytes = max(self.durable_bytes, int(self.marks.popleft()[1]))
 

@@ -55,6 +55,7 @@ class Client(Strict):
     acks: Annotated[Literal[0, 1, "all"], BeforeValidator(_acks)] = "all"
     count: int | None = Field(default=None, ge=1, description="Stop after this many records.")
     keys: Annotated[int | list[ConfigText], BeforeValidator(_keys)] | None = None
+    values: list[ConfigText | None] = Field(default_factory=list, description="Used in turn; null is a tombstone.")
     partitioner: Literal["round-robin", "sticky"] = Field(default="round-robin", description="Without keys.")
     tombstones: Share = 0.0
     size: RecordSize = Field(default=0, description="Pad each value to this size.")
@@ -89,7 +90,7 @@ class Client(Strict):
             raise ValueError("transactional-id and transaction (how long each stays open) must be used together")
         if self.produce is None:
             self._reject("a producer: produce: TOPIC", "transactional_id keys count size format timestamp poison")
-            self._reject("a producer: produce: TOPIC", "partitioner")
+            self._reject("a producer: produce: TOPIC", "partitioner values")
         if not self.is_transactional:
             self._reject("a client with transactions", "abort_every")
         return self
@@ -110,6 +111,14 @@ class Client(Strict):
             raise ValueError("transaction must be longer than 0s")
         if self.is_enabled("enable.auto.commit"):
             self._reject("manual commits: leave it out with enable.auto.commit", "commit")
+        return self
+
+    @model_validator(mode="after")
+    def _values_agree(self) -> Client:
+        if self.values and (self.size or self.format != "text"):
+            raise ValueError("values are sent as written: leave out size and format")
+        if None in self.values and self.keys is None:
+            raise ValueError("a null value needs keys, because a tombstone deletes a key")
         return self
 
     @model_validator(mode="after")

@@ -102,6 +102,9 @@ class RecordSource:
             return POISON + name.encode(), ""
         if key and self._rng.random() < client.tombstones:
             return None, ""
+        if client.values:
+            text = client.values[number % len(client.values)]
+            return (None, "") if text is None else (text.encode(), text)
         if client.format == "text":
             return name.encode().ljust(client.size, b"."), ""
         order = sample_order(name, key, number)

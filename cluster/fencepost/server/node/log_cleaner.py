@@ -12,7 +12,7 @@ from fencepost.base.ports import DiskError
 from fencepost.base.trace.events import CompactionAbandoned, CompactionBegan, LogCompacted, TraceEvent
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import Partition, Replicas
-from fencepost.server.storage import DirtyRange, compact, dirty_range
+from fencepost.server.storage import DirtyRange, KeptOffsets, compact, dirty_range
 
 PAUSE_MS = 2
 """The pause between compaction steps, which take a few milliseconds each, so that clients are served."""
@@ -55,17 +55,19 @@ class LogCleaner:
         topic, number = partition.topic_partition
         before_bytes = log.size_bytes
         self._trace(CompactionBegan(topic, number, dirty.first_offset, dirty.end_offset))
-        if await self._compact(partition, dirty):
+        kept = KeptOffsets()
+        if await self._compact(partition, dirty, kept):
             end_offset, active_offset = log.cleaning.cleaned_offset or 0, log.segments[-1].base_offset
             sizes = before_bytes, log.size_bytes
-            self._trace(LogCompacted(topic, number, dirty.first_offset, end_offset, active_offset, *sizes))
+            remaining = tuple(offset for bounds in kept.ranges for offset in bounds), kept.complete_from
+            self._trace(LogCompacted(topic, number, dirty.first_offset, end_offset, active_offset, *sizes, *remaining))
         else:
             self._trace(CompactionAbandoned(topic, number))
 
-    async def _compact(self, partition: Partition, dirty: DirtyRange) -> bool:
+    async def _compact(self, partition: Partition, dirty: DirtyRange, kept: KeptOffsets) -> bool:
         """Run a compaction, and return whether it completed."""
         log = partition.log
-        steps = compact(log, dirty, self._runtime.clock.wall_ms())
+        steps = compact(log, dirty, self._runtime.clock.wall_ms(), kept)
         try:
             # The topic may be deleted or the disk may fail between steps, after which the log must not be used.
             while partition.is_online:

@@ -17,6 +17,7 @@ It preserves:
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Sequence
 
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -45,7 +46,27 @@ _KEY_OVERHEAD_BYTES = 150
 """The memory used by one offset map entry, excluding the key itself."""
 
 
-def compact(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
+_KEPT_RANGES_MAX = 200
+
+
+class KeptOffsets:
+    """The offsets that a compaction retained, for the trace. `ranges` is complete from the offset `complete_from`."""
+
+    def __init__(self) -> None:
+        self.ranges: deque[list[int]] = deque()
+        self.complete_from = 0
+
+    def add(self, offset: int) -> None:
+        """Add an offset above all earlier ones."""
+        if self.ranges and self.ranges[-1][1] == offset:
+            self.ranges[-1][1] += 1
+            return
+        self.ranges.append([offset, offset + 1])
+        if len(self.ranges) > _KEPT_RANGES_MAX:
+            self.complete_from = self.ranges.popleft()[1]
+
+
+def compact(log: Log, dirty: DirtyRange, now_ms: int, kept: KeptOffsets | None = None) -> Iterator[str | None]:
     """Compact the dirty range of a log. Yields None to let other tasks run, or a path that the caller must sync.
 
     The caller may stop at any yield. Compaction aborts if the log is truncated or segments are deleted meanwhile.
@@ -54,7 +75,7 @@ def compact(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
     """
     invalidations = log.cleaning.invalidations
     try:
-        for step in _compaction_steps(log, dirty, now_ms):
+        for step in _compaction_steps(log, dirty, now_ms, kept or KeptOffsets()):
             yield step
             if log.cleaning.invalidations != invalidations:
                 log.cleaning.discard_unfinished()
@@ -64,14 +85,14 @@ def compact(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
         raise
 
 
-def _compaction_steps(log: Log, dirty: DirtyRange, now_ms: int) -> Iterator[str | None]:
+def _compaction_steps(log: Log, dirty: DirtyRange, now_ms: int, kept: KeptOffsets) -> Iterator[str | None]:
     settings = log.settings
     offset_map = _OffsetMap(settings.cleaning.key_memory_bytes)
     aborted = _AbortedTransactions(log)
     yield from _build_offset_map(log, dirty, offset_map, aborted)
     end_offset = min(dirty.end_offset, offset_map.end_offset)
     closed = [segment for segment in log.cleaning.closed_segments if segment.next_offset <= dirty.end_offset]
-    cleaner = _SegmentCleaner(log, offset_map, aborted, now_ms)
+    cleaner = _SegmentCleaner(log, offset_map, aborted, now_ms, kept)
     for sources in group_segments(closed, end_offset, settings.segment_bytes, settings.index_bytes_max):
         cleaned = log.cleaning.begin_segment(sources[0].base_offset, settings)
         yield from cleaner.rewrite(sources, cleaned)
@@ -183,7 +204,10 @@ def _records_with_yields(batch: bytes, header: BatchHeader) -> Iterator[Record |
 class _SegmentCleaner:
     """Filters batches in log order and writes those that are retained (Kafka: `Cleaner.cleanInto`)."""
 
-    def __init__(self, log: Log, offset_map: _OffsetMap, aborted: _AbortedTransactions, now_ms: int) -> None:
+    def __init__(
+        self, log: Log, offset_map: _OffsetMap, aborted: _AbortedTransactions, now_ms: int, kept: KeptOffsets
+    ) -> None:
+        self._kept = kept
         self._offset_map = offset_map
         self._aborted = aborted
         self._now_ms = now_ms
@@ -227,7 +251,10 @@ class _SegmentCleaner:
     def _filter_batch(self, batch: bytes, header: BatchHeader, *, is_last: bool) -> LongWork[bytes | None]:
         """Return the filtered batch: the same object if it is unchanged, or None if it is discarded."""
         if header.is_control:
-            return self._filter_marker(batch, header, is_last=is_last)
+            marker = self._filter_marker(batch, header, is_last=is_last)
+            if marker is not None:
+                self._kept.add(header.base_offset)
+            return marker
         if header.is_transactional:
             self._ongoing[header.producer_id] = None
         count, has_tombstones = 0, False
@@ -237,6 +264,7 @@ class _SegmentCleaner:
                     yield
                 elif self._should_retain(record, header):
                     count += 1
+                    self._kept.add(record.offset)
                     has_tombstones = has_tombstones or record.value is None
         if not count:
             is_needed = is_last or header.last_offset in self._last_offsets

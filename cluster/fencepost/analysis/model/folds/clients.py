@@ -16,7 +16,7 @@ from typing import Any
 from fencepost.analysis.model.event_text import is_routine_error
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.folds.transactions import TransactionFold
-from fencepost.base.trace import clients, events
+from fencepost.base.trace import clients, events, groups
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import ClientFaulted
 
@@ -34,6 +34,8 @@ class ClientFold:
         self._out = out
         self._cluster = out.cluster
         self._transactions = transactions
+        self._unread: dict[tuple[str, str], tuple[int, int]] = {}
+        """By workload and partition: how many records of its last fetch are unprocessed, and the offset after it."""
         self._checksums: OrderedDict[tuple[str, str, int], tuple[int, clients.ProduceAppended]] = OrderedDict()
 
     def handlers(self) -> Handlers:
@@ -51,6 +53,8 @@ class ClientFold:
             clients.ProduceAppended: self._on_appended,
             clients.ProduceCompleted: self._on_completed,
             clients.RecordsFetched: self._on_fetched,
+            clients.OffsetListed: self._on_start_offset,
+            groups.OffsetFetched: self._on_start_offset,
             clients.RequestFailed: self._on_request_failed,
             clients.LoginFailed: lambda traced, event: self._put_error(traced, event.client, "login", event.error),
         }
@@ -92,7 +96,18 @@ class ClientFold:
         self._add_row(event, "read", event.offset)
         if not event.final:
             self._put(traced.node, read=self._cluster.client(traced.node).consumed, external=None)
-            self._put_position(traced.node, event, event.offset + 1)
+            key = traced.node, f"{event.topic}-{event.partition}"
+            unread, end = self._unread.pop(key, (0, 0))
+            if unread > 1:
+                self._unread[key] = unread - 1, end
+            # After the last record of a fetch, the position passes the markers and aborted records that follow it.
+            self._put_position(traced.node, event, max(event.offset + 1, end if unread == 1 else 0))
+
+    def _on_start_offset(self, traced: Traced, event: clients.OffsetListed | groups.OffsetFetched) -> None:
+        """Give a workload its first position. Other clients also look up offsets that they do not read from."""
+        is_known = f"position/{event.topic}-{event.partition}/{event.client}" in self._out.state
+        if event.offset >= 0 and not is_known and self._out.is_workload(event.client):
+            self._put_position(event.client, event, event.offset)
 
     def _put_position(self, client: str, event: Any, position: int) -> None:
         self._out.include(f"client/{client}/reads", event.topic)
@@ -156,6 +171,15 @@ class ClientFold:
         if self._out.is_external(event.client) and not self._out.is_hidden(event.client):
             self._put(event.client, read=self._cluster.observed_client(event.client).consumed)
             self._put_position(event.client, event, event.last_offset + 1)
+        elif self._out.is_workload(event.client):
+            partition = f"{event.topic}-{event.partition}"
+            position = self._out.state.get(f"position/{partition}/{event.client}")
+            unread, _ = self._unread.pop((event.client, partition), (0, 0))
+            unread = event.count + (0 if position == event.first_offset else unread)
+            if unread:
+                self._unread[event.client, partition] = unread, event.last_offset + 1
+            elif position == event.first_offset:
+                self._put_position(event.client, event, event.last_offset + 1)
 
     def _on_request_failed(self, traced: Traced, event: clients.RequestFailed) -> None:
         if not is_routine_error(event):

@@ -19,8 +19,8 @@ Handlers = Mapping[type[TraceEvent], Handler]
 class Mark:
     """A point on the timeline.
 
-    `kind` is fault, heal, step, election, isr, cut, loss, controller, fenced, rebalance, abort or phase. `subject` is
-    its partition or group, and `node` the node that a fault or heal affects.
+    `kind` is fault, heal, step, election, isr, cut, loss, controller, fenced, rebalance, abort, cleanup or phase.
+    `subject` is its partition or group, and `node` the node that a fault or heal affects.
     """
 
     kind: str
@@ -98,6 +98,10 @@ class FrameBuilder:
         """Advance the `topology` counter, so that the Cluster view redraws its matrix."""
         if "topology" not in self.frame.changes:
             self.put("topology", self.state.get("topology", 0) + 1)
+
+    def is_workload(self, client: str) -> bool:
+        """Whether a client is one of the scenario's built-in workloads."""
+        return client in self._workloads
 
     def is_external(self, client: str) -> bool:
         """Whether only the brokers report on a client."""

@@ -1,5 +1,6 @@
 """The state keys of nodes, the controller quorum and faults.
 
+writeback            the time in which the operating system writes unsynced data to disk; in the simulator only
 phase                start, faults, heal, recover, read-back or end
 faults               the active ones: [[id, verb, targets, since, sides, text], ...]
 nodes, controller    all names, and the active controller
@@ -46,6 +47,7 @@ class NodeFold:
             events.BrokerStateChanged: self._on_broker_state,
             events.PartitionMetadataApplied: self._on_metadata,
             events.TopicConfigApplied: self._on_topic_config,
+            events.WritebackConfigured: lambda _, event: self._out.put("writeback", event.delay_us),
             events.PhaseBegan: self._on_phase,
             events.StepFired: self._on_step_fired,
             events.StepEnded: self._on_step_ended,

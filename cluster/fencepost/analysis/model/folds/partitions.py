@@ -2,7 +2,8 @@
 
     partitions, health         all names, and the number of users' partitions in each state of health
     partition/orders-0/...     elected, leader, epoch, replicas, isr, elr, min-isr, health, waits, alone, lost, headline
-    replica/orders-0/b1/...    role, epoch, epochs, start, end, hw, flushed, only, doomed, cut, sees
+    replica/orders-0/b1/...    role, epoch, epochs, start, end, hw, flushed, only, doomed, cut, sees, followers,
+                               compacted
 
 `elected` is the leader in the newest metadata, and `leader` the same while its process exists. `waits` names the
 replicas that hold back the high watermark. `alone` counts acknowledged records that have a single copy, and `lost` has
@@ -10,7 +11,9 @@ replicas that hold back the high watermark. `alone` counts acknowledged records 
 
 `epochs` are [first offset, epoch] pairs, as in Kafka's leader epoch checkpoint. `only` is [first, end, acknowledged] of
 what no other replica has, `doomed` is [first, end] of what the leader does not have, and `cut` is [first, end, epoch,
-cause] of what was removed last. `sees` is [leader, epoch] as the replica's node believes.
+cause] of what was removed last. `sees` is [leader, epoch] as the replica's node believes. `followers` has the
+log end offsets that a leader knows of, by node. `compacted` is {from, end, kept}: between those two offsets, only the
+[first, end] ranges of `kept` remain. What remains below `from` is not known.
 """
 
 from __future__ import annotations
@@ -115,10 +118,11 @@ class PartitionFold:
         return {
             events.BatchAppended: self._on_appended,
             events.HighWatermarkAdvanced: self._on_high_watermark,
-            events.FollowerProgressed: lambda _, event: self._put_waits(self._track(event)),
+            events.FollowerProgressed: self._on_follower,
+            events.LogCompacted: self._on_compacted,
             events.LogFlushed: self._on_flushed,
             events.LogTruncated: self._on_truncated,
-            events.LogStartMoved: lambda traced, event: self._put_replica(self._track(event), traced.node),
+            events.LogStartMoved: self._on_log_start,
             events.PartitionRoleChanged: self._on_role,
             events.IsrChangeRequested: self._on_isr,
             events.IsrChangeAnswered: self._on_isr,
@@ -162,6 +166,32 @@ class PartitionFold:
             if tracked.status is not None and tracked.status.stalled_by:
                 self._changed[tracked] = None
 
+    def _on_follower(self, traced: Traced, event: events.FollowerProgressed) -> None:
+        tracked = self._track(event)
+        self._put_followers(tracked, traced.node)
+        self._put_waits(tracked)
+
+    def _put_followers(self, tracked: _Tracked, node: str) -> None:
+        known = {self._cluster.name(number): end for number, end in tracked.partition.replicas[node].followers.items()}
+        self._put(f"replica/{tracked.name}/{node}/followers", known or None)
+
+    def _on_compacted(self, traced: Traced, event: events.LogCompacted) -> None:
+        tracked = self._track(event)
+        kept = [list(bounds) for bounds in zip(event.kept[::2], event.kept[1::2], strict=True)]
+        known_from = event.end_offset if event.kept_from < 0 else event.kept_from
+        self._put(
+            f"replica/{tracked.name}/{traced.node}/compacted",
+            {"from": known_from, "end": event.end_offset, "kept": kept},
+        )
+        if self._cluster.leader(tracked.partition.key) == traced.node:
+            self._out.mark("cleanup", f"compacted below {event.end_offset}", tracked.name)
+
+    def _on_log_start(self, traced: Traced, event: events.LogStartMoved) -> None:
+        tracked = self._track(event)
+        self._put_replica(tracked, traced.node)
+        if event.role == "leader":
+            self._out.mark("cleanup", f"deleted below {event.log_start_offset}", tracked.name)
+
     def _on_flushed(self, traced: Traced, event: events.LogFlushed) -> None:
         self._put(f"replica/{self._track(event).name}/{traced.node}/flushed", event.end_offset)
 
@@ -176,6 +206,9 @@ class PartitionFold:
         epoch = next((epoch for start, epoch in reversed(runs) if start <= first), -1)
         self._put(f"replica/{tracked.name}/{node}/cut", [first, end, epoch, cause])
         self._out.frame.records.append((tracked.name, first, end, epoch, "", "remove"))
+        compacted = self._out.state.get(f"replica/{tracked.name}/{node}/compacted")
+        if compacted and compacted["end"] > first:  # new records will take these offsets
+            self._put(f"replica/{tracked.name}/{node}/compacted", {**compacted, "end": first})
         verb = "restarts without" if cause == "disk" else "truncates"
         self._out.mark("cut", f"{node} {verb} {span(first, end)}", tracked.name)
 
@@ -197,6 +230,7 @@ class PartitionFold:
         replica = tracked.partition.replicas[node]
         for key, value in replica_keys(replica).items():
             self._put(f"replica/{tracked.name}/{node}/{key}", value)
+        self._put_followers(tracked, node)
         tracked.last_run[node] = replica.log.starts[-1] if replica.log.starts else -1
         self._grown[tracked] = None
 

@@ -21,6 +21,7 @@ const SIGNS = {
   abort: CIRCLE,
   fenced: CIRCLE,
   isr: CIRCLE,
+  cleanup: CIRCLE,
   step: CIRCLE,
 };
 

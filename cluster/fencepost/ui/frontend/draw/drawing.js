@@ -15,10 +15,17 @@ export const diamondPath = (x, y, r) => `M${x} ${y - r}l${r} ${r}l${-r} ${r}l${-
 /** @param {number} x @param {number} y @param {number} width @param {number} height */
 export const boxPath = (x, y, width, height) => `M${x} ${y}h${width}v${height}h${-width}Z`;
 
+/** The legend's entries for the records that some logs no longer have. @param {Replica[]} logs */
+export const cleanupLegend = (logs) => ({
+  ...(logs.some((log) => log.start) && { "deleted from the start": "deleted" }),
+  ...(logs.some((log) => log.compacted) && { "removed by compaction": "compacted" }),
+  ...(logs.some((log) => (log.compacted?.from ?? 0) > log.start) && { "possibly removed": "uncertain" }),
+});
+
 export class Drawing {
   /** Later layers are on top. @type {Record<string, VNode[]>} */
   layers = { back: [], links: [], cells: [], marks: [], messages: [], nodes: [], text: [], top: [] };
-  /** Named places that the lesson guide can point at. @type {Map<string, Point>} */
+  /** Named places that the lesson guide can point at. The marker goes above, unless `isBelow`. @type {Map<string, Point & {isBelow?: boolean}>} */
   anchors = new Map();
 
   /** @param {number} width */
@@ -107,6 +114,11 @@ export class Drawing {
     this.path(`M${x} ${y}l7 11h-14Z`, style);
   }
 
+  /** The head of an arrow that points down, or to the right. @param {Point} tip */
+  arrowhead({ x, y }, isDown = false) {
+    this.path(isDown ? `M${x} ${y}l-7 -12h14Z` : `M${x} ${y}l-12 -7v14Z`, "solid soft");
+  }
+
   /** A row of sample cells that wraps. Returns the y below it. @param {number} top @param {Record<string, string>} entries */
   legend(top, entries) {
     let x = 0;
@@ -117,7 +129,9 @@ export class Drawing {
         x = 0;
         y += 22;
       }
-      this.rect(x + 1, y, 15, 15, `sample ${style}`);
+      if (style === "known") this.path(diamondPath(x + 8, y + 8, 7), style);
+      else if (style === "synced") this.path(`M${x + 1} ${y + 8}h15`, style);
+      else this.rect(x + 1, y, 15, 15, `sample ${style}`);
       this.text(x + 22, y + 12, text, "small soft");
       x += width;
     }
@@ -129,8 +143,10 @@ export class Drawing {
     const at = this.anchors.get(anchor);
     if (!at) return;
     const x = clamp(at.x, 26, this.width - 26);
-    this.path(`${boxPath(x - 26, at.y - 25, 52, 18)}M${at.x - 5} ${at.y - 8}h10l-5 7Z`, "callout", "top");
-    this.add("top", "text", { x, y: at.y - 12, class: "name leads small" }, text);
+    const side = at.isBelow ? 1 : -1;
+    const middle = at.y + side * 16;
+    this.path(`${boxPath(x - 26, middle - 9, 52, 18)}M${at.x} ${at.y + side}l5 ${side * 7}h-10Z`, "callout", "top");
+    this.add("top", "text", { x, y: middle + 4, class: "name leads small" }, text);
   }
 
   group() {

@@ -2,8 +2,8 @@
 
 import { count, listed } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { epochAt } from "../model/state.js";
-import { crossPath, epochStyle, textWidth } from "./drawing.js";
+import { absenceAt, epochAt } from "../model/state.js";
+import { crossPath, diamondPath, epochStyle, textWidth } from "./drawing.js";
 import { offsetAxis } from "./offset-axis.js";
 
 /**
@@ -13,6 +13,7 @@ import { offsetAxis } from "./offset-axis.js";
  * @property {number} pitch
  * @property {number} height Of one log.
  * @property {number} cell The width of one record.
+ * @property {(replica: Replica) => number} [durableEnd] Without it, only what the broker synced counts as on disk.
  * @property {number[]} [keep] More offsets to keep in view.
  * @property {(place: Place, replica: Replica) => {style: string, label: string, props: Props}} [decorate]
  */
@@ -28,6 +29,12 @@ export function roleOf({ leader, elected, epoch, isr, elr, hw }, replica) {
   if (believedLeader && elected && believedLeader !== elected) return `still follows ${believedLeader}`;
   return `follower, ${membership}${!leader && replica.hw < Math.min(hw, replica.end) ? `; its own high watermark is ${replica.hw}` : ""}`;
 }
+
+/**
+ * A follower's log end as of its last fetch that reached the leader. The lowest one in the ISR is the high watermark.
+ * @param {Partition} partition @param {Replica} replica @returns {number | undefined}
+ */
+const knownEnd = ({ leader, log }, { node }) => (leader ? log.followers[node] : undefined);
 
 /** The part of a log that needs a caption. @param {Partition} partition @param {Replica} replica */
 function tailOf(partition, { removed, divergent, unreplicated, up, node }) {
@@ -60,15 +67,21 @@ function tailOf(partition, { removed, divergent, unreplicated, up, node }) {
 }
 
 /** @param {Drawing} d @param {Partition} partition @param {Replica} replica @param {OffsetAxis} axis @param {number} y @param {LogLayout} layout */
-function drawLog(d, partition, replica, axis, y, { left, height, decorate }) {
-  const { start, end, removed, up, flushed } = replica;
+function drawLog(d, partition, replica, axis, y, { left, height, decorate, durableEnd }) {
+  const { start, end, removed, up } = replica;
+  const durable = durableEnd?.(replica) ?? replica.flushed;
   const { size } = axis;
   const tail = tailOf(partition, replica);
   const last = removed?.end ?? end;
   let strikes = "";
   let hasLabels = false;
-  for (const offset of axis.offsets(start, last)) {
+  for (const offset of axis.offsets(0, last)) {
     const x = axis.x(offset);
+    const absence = absenceAt(replica, offset);
+    if (absence) {
+      d.cell({ x, y, width: size, height }, absence);
+      continue;
+    }
     const isRemoved = offset >= end;
     const inTail = tail && offset >= tail.first;
     const epoch = isRemoved ? removed?.epoch : epochAt(replica, offset);
@@ -97,10 +110,10 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate }) {
   axis.drawFolds(d, y + height / 2 + 3, last);
   for (const window of axis.windows) {
     const from = Math.max(start, window.first);
-    const synced = Math.min(flushed, end, window.end);
+    const synced = Math.min(durable, end, window.end);
     if (synced > from) d.path(`M${axis.x(from) + 1} ${y + height - 2}H${axis.x(synced) - 1}`, "synced");
     for (const [i, { first, epoch }] of hasLabels ? [] : replica.epochs.entries()) {
-      const begin = Math.max(first, from);
+      const begin = Math.max(first, from, replica.compacted?.end ?? 0);
       const until = Math.min(replica.epochs[i + 1]?.first ?? end, tail?.first ?? end, window.end);
       if ((until - begin) * size > 58)
         d.text(axis.x(begin) + 5, y + height / 2 + 4, `epoch ${epoch}`, "small bold inert");
@@ -111,10 +124,23 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate }) {
     d.text(
       axis.x(last) + 7,
       y + height / 2 + 12,
-      flushed >= end ? "all synced" : `synced ${flushed}`,
+      durable >= end
+        ? "all on disk"
+        : durableEnd
+          ? `${end - Math.max(start, durable)} in page cache`
+          : `synced ${durable}`,
       "tiny soft halo",
     );
-  const role = `${left ? "" : `${replica.node} `}${roleOf(partition, replica)}`;
+  if (replica.node === partition.log.node) {
+    d.anchors.set("page-cache", { x: (axis.x(Math.max(start, durable)) + axis.x(end)) / 2, y: y + height / 2 });
+    d.anchors.set("log-start", { x: axis.x(start), y: y + height / 2 });
+  }
+  const known = knownEnd(partition, replica);
+  if (known !== undefined) {
+    d.path(diamondPath(axis.x(known), y + height / 2, 7), "known", "top");
+    d.anchors.set(`known-${replica.node}`, { x: axis.x(known), y: y + height / 2 - 6 });
+  }
+  const role = `${left ? "" : `${replica.node} `}${roleOf(partition, replica)}${known === undefined ? "" : ` · ◆ leader knows of ${known}`}`;
   d.text(left, y - 5, role, `halo ${up ? (partition.leader === replica.node ? "bold" : "") : "bold fault"}`);
   const earlier = !tail && replica.lastRemoval;
   if (earlier) {
@@ -136,12 +162,16 @@ export function drawReplicaLogs(d, partition, layout) {
     ...replicas.map((replica) => replica.lastRemoval?.first),
     partition.log.epochs.at(-1)?.first,
   ].flatMap((offset) => offset || []);
-  const axis = offsetAxis([hw, ...keep, ...tails, ...ends, lastStable, ...history], left, d.width - left - 84, cell);
+  const known = replicas.flatMap((replica) => knownEnd(partition, replica) ?? []);
+  const durable = layout.durableEnd?.(partition.log);
+  const cleaned = [partition.log.start, partition.log.compacted?.end, durable].flatMap((offset) => offset || []);
+  const points = [hw, ...keep, ...tails, ...ends, ...known, lastStable, ...cleaned, ...history];
+  const axis = offsetAxis(points, left, d.width - left - 104, cell);
   const bottom = top + (replicas.length - 1) * pitch + height;
   let free = 0;
   for (const offset of axis.offsets(0, Infinity)) {
     const x = axis.x(offset) + cell / 2;
-    if (x < free || (offset % 5 && !axis.windows.some((window) => window.first === offset))) continue;
+    if (x < free || (cell < 30 && offset % 5 && !axis.windows.some((window) => window.first === offset))) continue;
     d.text(x, top - 23, offset, "tiny soft middle");
     free = x + textWidth(String(offset), 12) + 12;
   }
@@ -151,10 +181,14 @@ export function drawReplicaLogs(d, partition, layout) {
   d.path(`M${axis.x(hw)} ${top - 20}V${bottom + 3}`, "watermark");
   d.label(axis.x(hw), top - 38, `high watermark ${hw}${reason}`, "bold", 0.5);
   d.anchors.set("high-watermark", { x: axis.x(hw), y: top + height + 26 });
+  if (partition.log.start) {
+    const { start } = partition.log;
+    d.label(axis.x(start) - 3, bottom + 30, `↑ log start ${start}: earlier records were deleted`, "small bold halo");
+  }
   if (lastStable < hw) {
     d.path(`M${axis.x(lastStable)} ${top - 20}V${bottom + 3}`, "watermark dashed");
     d.label(axis.x(lastStable), bottom + 17, `last stable offset ${lastStable}`, "small bold halo", 1);
     d.anchors.set("last-stable-offset", { x: axis.x(lastStable), y: top + 2 });
   }
-  return bottom + 24;
+  return bottom + (partition.log.start ? 38 : 24);
 }

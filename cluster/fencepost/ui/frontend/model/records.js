@@ -5,6 +5,14 @@ import { bisect, listAt } from "./arrays.js";
 /** @param {Place} place */
 export const placeKey = ({ partition, offset, epoch }) => `${partition}@${offset}/${epoch}`;
 
+/** The key and value at a place, as far as the trace has them. @param {Records} records @param {Place} place */
+export function contentAt(records, place) {
+  const record = records.at(place);
+  if (record) return { key: record.key ?? "", value: record.tombstone ? "null" : record.decoded || `#${record.number}` };
+  const batch = records.batchAt(place);
+  return batch?.first === place.offset ? { key: batch.key ?? "", value: batch.value ?? "" } : { key: "", value: "" };
+}
+
 export class Records {
   /** Records of the built-in workloads, which have unique names. @type {Map<string, SentRecord>} */ byName = new Map();
   /** By partition and client, in order of sending. @type {Map<string, SentRecord[]>} */ #sent = new Map();

@@ -1,6 +1,7 @@
 // Named access to the flat state that the server's folds produce.
 
 import { naturalOrder } from "../format.js";
+import { sum } from "./arrays.js";
 
 /** @param {string} partition */
 export const topicOf = (partition) => partition.slice(0, partition.lastIndexOf("-"));
@@ -32,6 +33,9 @@ export function partitionNames(get, internal = false) {
   return [...all.filter((name) => !isInternal(name)), ...(internal ? all.filter(isInternal) : [])];
 }
 
+/** @param {Get} get @param {string} topic */
+export const partitionsOf = (get, topic) => partitionNames(get, true).filter((name) => topicOf(name) === topic);
+
 /** @param {Get} get @param {"broker" | "controller"} role */
 export const nodesWith = (get, role) => names(get, "nodes").filter((node) => get(`node/${node}/roles`)?.includes(role));
 
@@ -42,6 +46,43 @@ export const epochAt = (log, offset) => log.epochs.findLast((run) => run.first <
 /** @param {Replica} replica @param {Place} place */
 export const holds = (replica, { offset, epoch }) =>
   replica.start <= offset && offset < replica.end && epochAt(replica, offset) === epoch;
+
+/**
+ * Why a log has no record at an offset below its end: "deleted" from its start, or "compacted". "uncertain" is in a
+ * compacted range whose remaining records were not traced. Empty if the record exists.
+ * @param {Replica} replica @param {number} offset
+ */
+export function absenceAt({ start, compacted }, offset) {
+  if (offset < start) return "deleted";
+  if (!compacted || offset >= compacted.end) return "";
+  if (offset < compacted.from) return "uncertain";
+  return compacted.kept.some(([first, end]) => first <= offset && offset < end) ? "" : "compacted";
+}
+
+/** How many records compaction removed from a log, as far as that is known. @param {Replica} replica */
+export function compactedCount({ start, compacted }) {
+  if (!compacted) return 0;
+  const from = Math.max(start, compacted.from);
+  const kept = compacted.kept.map(([first, end]) => Math.max(0, Math.min(end, compacted.end) - Math.max(first, from)));
+  return Math.max(0, compacted.end - from - sum(kept));
+}
+
+/**
+ * The offset below which a replica's records survive a power loss: synced by the broker, or written back by the
+ * operating system.
+ * @param {Player} player @param {string} partition @param {Replica} replica
+ */
+export function durableEnd(player, partition, { node, end, flushed, state }) {
+  const delay = player.get("writeback");
+  if (delay === undefined) return Math.min(flushed, end);
+  const now = (state === "powered off" && player.change(`node/${node}/state`)?.t) || player.time;
+  const then = player.indexAt(now - delay);
+  const written = player.change(`replica/${partition}/${node}/end`, then)?.value ?? 0;
+  const cuts = player
+    .history(`replica/${partition}/${node}/cut`)
+    .filter(({ index }) => then < index && index <= player.at);
+  return Math.min(end, Math.max(flushed, Math.min(written, ...cuts.map(({ value }) => value?.[0] ?? 0))));
+}
 
 /** @param {Get} get @param {string} partition @param {string} node */
 function replicaOf(get, partition, node) {
@@ -64,6 +105,9 @@ function replicaOf(get, partition, node) {
     hw: Number(field("hw") ?? 0),
     flushed: Number(field("flushed") ?? 0),
     epochs: epochsOf(field("epochs")),
+    /** A leader's view of its followers' log ends. @type {Record<string, number>} */
+    followers: field("followers") ?? {},
+    /** @type {{from: number, end: number, kept: number[][]} | null} */ compacted: field("compacted") ?? null,
     /** Acknowledged records that no other replica has. */
     unreplicated: acked ? { first: onlyFirst, end: onlyEnd, acked } : null,
     /** Records that the leader does not have. */
@@ -115,6 +159,16 @@ export function partitionOf(get, name) {
   };
 }
 
+/**
+ * The length that a log reaches before the run heals, which sets the size of its records, so that they do not shrink
+ * while it grows.
+ * @param {Player} player @param {string} name
+ */
+export function finalEnd(player, name) {
+  const healing = player.history("phase").find((change) => change.value === "heal");
+  return Math.max(...[healing ? player.stateAt(healing.index) : player.latest, player.get].map((get) => partitionOf(get, name).log.end));
+}
+
 /** @param {Partition} partition @param {number} offset @returns {Place} */
 export const placeIn = (partition, offset) => ({
   partition: partition.name,
@@ -154,6 +208,18 @@ export function clientOf(player, name, get = player.get) {
 export function clientsOf(player) {
   const workloads = Object.keys(player.head.clients ?? {});
   return [...new Set([...workloads, ...names(player.get, "clients")])].map((name) => clientOf(player, name));
+}
+
+/** The consumers' positions in a partition, by name. Of a group, only the current owner has one. @param {Player} player @param {string} partition */
+export function positionsIn(player, partition) {
+  /** @type {Map<string, number>} */ const positions = new Map();
+  for (const name of names(player.get, "clients")) {
+    const position = player.get(`position/${partition}/${name}`);
+    if (typeof position !== "number") continue;
+    const owner = player.get(`owner/${partition}/${player.get(`client/${name}/group`)}`);
+    if (!owner || owner.client === name) positions.set(name, position);
+  }
+  return positions;
 }
 
 /** The active faults. @param {Get} get */

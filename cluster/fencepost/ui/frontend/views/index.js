@@ -5,7 +5,17 @@ import { groupView } from "./group.js";
 import { metricsView } from "./metrics.js";
 import { partitionView } from "./partition.js";
 import { quorumView } from "./quorum.js";
+import { recordsView } from "./records.js";
 import { topicView } from "./topic.js";
 import { transactionsView } from "./transactions.js";
 
-export const VIEWS = [clusterView, topicView, partitionView, groupView, transactionsView, quorumView, metricsView];
+export const VIEWS = [
+  clusterView,
+  topicView,
+  partitionView,
+  groupView,
+  transactionsView,
+  quorumView,
+  metricsView,
+  recordsView,
+];

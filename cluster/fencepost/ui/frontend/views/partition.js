@@ -1,7 +1,7 @@
 // Partition view: what does each replica hold? Clients, brokers and messages are left of the logs.
 
 import { button, h } from "../draw/dom.js";
-import { crossPath, epochStyle } from "../draw/drawing.js";
+import { cleanupLegend, crossPath, epochStyle } from "../draw/drawing.js";
 import { drawReplicaLogs, roleOf } from "../draw/replica-logs.js";
 import { count, duration, number, SECOND } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
@@ -12,7 +12,9 @@ import {
   blockingFault,
   clientsOf,
   degradingFault,
+  durableEnd,
   faultsOf,
+  finalEnd,
   holds,
   isUp,
   partitionNames,
@@ -176,13 +178,18 @@ export const partitionView = {
       .filter((offset) => offset < highest);
     // Offsets are reused, so record numbers say more where two runs or two copies are compared.
     const showsNumbers = Boolean(session.other || newest);
+    const pitch = session.other ? 64 : clamp((scene.height - 170) / partition.replicas.length, 68, 260);
+    const left = narrow ? 46 : 310;
+    const longest = player.isComplete ? finalEnd(player, focus) : Infinity;
+    const smallest = showsNumbers ? 27 : narrow ? 12 : pitch > 90 ? 24 : 19;
     const layout = {
-      left: narrow ? 46 : 310,
+      left,
       top: 52,
-      pitch: session.other ? 64 : clamp((scene.height - 60) / partition.replicas.length, 68, 80),
-      height: session.other ? 26 : 32,
-      cell: showsNumbers ? 27 : narrow ? 12 : 19,
+      pitch,
+      height: session.other ? 26 : clamp(pitch - 58, 32, 150),
+      cell: session.other ? smallest : clamp(Math.floor((d.width - left - 104) / (longest + 1)), smallest, 60),
       keep,
+      durableEnd: (/** @type {Replica} */ replica) => durableEnd(player, focus, replica),
     };
     let height = drawReplicaLogs(d, partition, {
       ...layout,
@@ -213,16 +220,19 @@ export const partitionView = {
     if (!narrow) {
       height = Math.max(
         height,
-        drawClients(d, scene, partition, places, 44, (partition.replicas.length - 1) * layout.pitch),
+        drawClients(d, scene, partition, places, 44, Math.max(layout.height, (partition.replicas.length - 1) * pitch)),
       );
       drawLinks(d, scene, partition, places);
       drawMessages(d, scene, partition, places);
     }
     if (!session.other)
       height = d.legend(height + 4, {
-        "committed (one color per leader epoch)": "e0",
+        "committed (a color per epoch)": "e0",
         "above the high watermark": "e0 open",
         "lost or at risk": "danger",
+        "on disk": "synced",
+        ...(partition.replicas.length > 1 && { "log end that the leader knows of": "known" }),
+        ...cleanupLegend(partition.replicas),
         ...(newest && { "duplicate (cells show record numbers)": "duplicate" }),
       });
 
@@ -303,5 +313,5 @@ export const partitionView = {
       },
     ];
   },
-  shows: (mark, focus) => mark.subject === focus && ["election", "isr", "cut", "loss"].includes(mark.kind),
+  shows: (mark, focus) => mark.subject === focus && ["election", "isr", "cut", "loss", "cleanup"].includes(mark.kind),
 };

@@ -1,12 +1,24 @@
 // Topic view: where does my record go? From left to right: key, batch, broker, log.
 
 import { button, h } from "../draw/dom.js";
-import { textWidth } from "../draw/drawing.js";
+import { cleanupLegend, textWidth } from "../draw/drawing.js";
 import { offsetAxis } from "../draw/offset-axis.js";
 import { count, duration, listed, naturalOrder, number, shorten } from "../format.js";
 import { bisect, clamp, sum } from "../model/arrays.js";
 import { placeKey } from "../model/records.js";
-import { clientsOf, numberOf, partitionNames, partitionOf, placeIn, topicOf } from "../model/state.js";
+import {
+  absenceAt,
+  clientsOf,
+  compactedCount,
+  finalEnd,
+  numberOf,
+  partitionNames,
+  partitionOf,
+  partitionsOf,
+  placeIn,
+  positionsIn,
+  topicOf,
+} from "../model/state.js";
 import { inspector } from "./inspector.js";
 import { recordBrowser } from "./record-browser.js";
 
@@ -21,8 +33,8 @@ const PAGE = 12;
 /** The producer that is drawn, and the page of partitions. */
 const shown = { producer: "", page: 0 };
 
-/** @param {Get} get @param {string} topic */
-const partitionsOf = (get, topic) => partitionNames(get, true).filter((name) => topicOf(name) === topic);
+/** @param {Client} producer */
+const lingerOf = ({ config }) => Number(config["linger.ms"] ?? 0);
 
 /** @param {Scene} scene @param {string} name @param {Client | undefined} producer */
 function rowOf({ player, get }, name, producer) {
@@ -89,9 +101,9 @@ function drawBatch(d, { x, y }, labels, style) {
 }
 
 /** @param {Drawing} d @param {Scene} scene @param {Client} producer @param {Row} row @param {Point} at @param {(record?: SentRecord) => string} labelOf */
-function drawOpenBatch(d, { player }, { config }, { open }, { x, y }, labelOf) {
-  const limit = Number(config["batch.size"] ?? 16384);
-  const linger = Number(config["linger.ms"] ?? 0);
+function drawOpenBatch(d, { player }, producer, { open }, { x, y }, labelOf) {
+  const limit = Number(producer.config["batch.size"] ?? 16384);
+  const linger = lingerOf(producer);
   const bytes =
     open.length &&
     BATCH_HEADER_BYTES +
@@ -116,31 +128,66 @@ function drawOpenBatch(d, { player }, { config }, { open }, { x, y }, labelOf) {
   d.meter(x + 126, y + 15, 116, waited / Math.max(1, linger));
 }
 
-/** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Point} at @param {Place | undefined} selected @param {(record?: SentRecord) => string} labelOf */
-function drawLog(d, { player, session }, { partition, recentBatches }, { x, y }, selected, labelOf) {
-  const { name, log, hw, leader, elected } = partition;
-  const left = x + 46;
-  const size = clamp(textWidth(String(log.end), 11) + 8, 28, 60);
-  const selectedOffset = selected?.partition === name ? Math.min(selected.offset, log.end) : null;
-  const axis = offsetAxis([log.end, selectedOffset ?? log.end], left, d.width - left, size);
-  d.node({ x: x + 19, y }, 17, elected ?? "–", leader ? "leads" : "down", elected ? session.target(elected) : {});
-  d.text(left, y - 20, `Partition ${numberOf(name)}`, "small bold");
-  d.text(left + 82, y - 20, `next offset ${log.end}`, "small soft");
-  d.anchors.set(name, { x: x + 19, y: y - 16 });
-  for (const offset of axis.offsets(log.start, log.end)) {
+/** Consumers at the same position share a pointer. @param {Drawing} d @param {Map<string, number>} positions @param {OffsetAxis} axis @param {number} y */
+function drawConsumers(d, positions, axis, y) {
+  let free = 0;
+  const byPlace = Map.groupBy(positions.keys(), (name) => axis.x(positions.get(name) ?? 0));
+  for (const [x, consumers] of [...byPlace].sort(([a], [b]) => a - b)) {
+    const label = shorten(listed(consumers, 3), 26);
+    const width = textWidth(label, 13) + 14;
+    const left = Math.max(free, Math.min(x - width / 2, d.width - width));
+    free = left + width + 4;
+    d.pointer(x, y);
+    d.path(`M${x} ${y + 10}L${left + width / 2} ${y + 17}`, "span");
+    d.rect(left, y + 17, width, 19, "node leads", { rx: 9 }, "nodes");
+    d.text(left + width / 2, y + 31, label, "name leads small");
+    for (const name of consumers.filter((one) => !d.anchors.has(one)))
+      d.anchors.set(name, { x: left + width / 2, y: y + 36, isBelow: true });
+  }
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Box} box The place of the first record. @param {Place | undefined} selected @param {(record?: SentRecord) => string} labelOf */
+function drawLog(d, { player, session }, { partition, recentBatches }, box, selected, labelOf) {
+  const { name, log, hw } = partition;
+  const { x: left, y, height } = box;
+  const size = clamp(textWidth(String(log.end), 11) + 8, box.width, 60);
+  const isHeld = selected?.partition === name && placeKey(placeIn(partition, selected.offset)) === placeKey(selected);
+  const selectedOffset = isHeld ? Math.min(selected.offset, log.end) : null;
+  const positions = positionsIn(player, name);
+  const points = [log.end, selectedOffset ?? log.end, ...positions.values(), log.start || log.end];
+  const axis = offsetAxis(points, left, d.width - left - 8, size);
+  const bottom = y + height;
+  d.text(left, y - 5, `Partition ${numberOf(name)}`, "small bold");
+  d.text(left + 82, y - 5, `${log.start ? `log start ${log.start}, ` : ""}next offset ${log.end}`, "small soft");
+  d.anchors.set(name, { x: left + 240, y: y + 2 });
+  for (const offset of axis.offsets(0, log.end)) {
     const place = placeIn(partition, offset);
     const record = player.records.at(place);
+    const style = absenceAt(log, offset) || `e0 ${offset < hw ? "" : "open"}`;
     d.cell(
-      { x: axis.x(offset), y: y - 15, width: size, height: 30 },
-      `e0 ${offset < hw ? "" : "open"} ${offset === selectedOffset ? "selected" : ""}`,
+      { x: axis.x(offset), y, width: size, height },
+      `${style} ${offset === selectedOffset ? "selected" : ""}`,
       labelOf(record),
       { onclick: () => session.select(record?.name ?? placeKey(place)) },
     );
-    d.text(axis.x(offset) + size / 2, y + 30, offset, "tiny soft middle");
+    d.text(axis.x(offset) + size / 2, bottom + 15, offset, "tiny soft middle");
+    d.anchors.set(`${name}@${offset}`, { x: axis.x(offset) + size / 2, y });
   }
-  axis.drawFolds(d, y + 3, log.end);
+  axis.drawFolds(d, y + height / 2 + 3, log.end);
   const batches = recentBatches.filter(({ first, end }) => end <= log.end && axis.x(end) - axis.x(first) >= size);
-  d.path(batches.map(({ first, end }) => `M${axis.x(first) + 2} ${y + 15}v3H${axis.x(end) - 2}v-3`).join(""), "brace");
+  d.path(batches.map(({ first, end }) => `M${axis.x(first) + 2} ${bottom}v3H${axis.x(end) - 2}v-3`).join(""), "brace");
+  drawConsumers(d, positions, axis, bottom + 2);
+}
+
+/** One box for each broker, around the partitions that it leads. @param {Drawing} d @param {Scene} scene @param {Row[]} rows @param {number} x @param {number} top @param {number} pitch */
+function drawBrokers(d, { session }, rows, x, top, pitch) {
+  for (const [name, led] of Map.groupBy(rows, (row) => row.partition.elected)) {
+    const y = top + rows.indexOf(led[0]) * pitch;
+    const height = led.length * pitch - 4;
+    const style = led[0].partition.leader ? "leads" : "down";
+    d.panel(x, y, d.width - x, height);
+    d.node({ x: x + 23, y: y + height / 2 }, 17, name ?? "–", style, name ? session.target(name) : {});
+  }
 }
 
 /** @param {Scene} scene @param {Row[]} rows @param {Client | undefined} producer @param {ReturnType<typeof keysOf>} keys @returns {Headline} */
@@ -152,6 +199,18 @@ function headlineOf({ get, focus }, rows, producer, keys) {
       text: `${listed(offline)} ${offline.length === 1 ? "has" : "have"} no leader.`,
       detail: "Records for a partition without a leader wait in the producer.",
       tone: "loss",
+    };
+  const deleted = sum(all.map(({ log }) => log.start));
+  const compacted = sum(all.map(({ log }) => compactedCount(log)));
+  if (compacted)
+    return {
+      text: `Compaction has removed ${all.some(({ log }) => (log.compacted?.from ?? 0) > log.start) ? "at least " : ""}${count(compacted)} from ${focus}.`,
+      detail: "The newest record of each key remains, at its original offset.",
+    };
+  if (deleted)
+    return {
+      text: `${count(deleted)} ${deleted === 1 ? "has" : "have"} been deleted from the start of ${focus}.`,
+      detail: "The remaining records keep their offsets. Deletion does not wait for consumers.",
     };
   const linger = Number(producer?.config["linger.ms"] ?? 0);
   const [fullest] = rows.toSorted((a, b) => b.pending.length - a.pending.length);
@@ -211,8 +270,8 @@ function drawKeys(d, keys, yOf, bottom) {
   }
 }
 
-/** @param {Scene} scene */
-function consumers({ player, session, focus, marker }) {
+/** @param {Drawing} d @param {Scene} scene */
+function consumers(d, { player, session, focus, marker }) {
   const reading = clientsOf(player).filter((client) => client.reads.includes(focus));
   return h(
     "p.row",
@@ -225,7 +284,7 @@ function consumers({ player, session, focus, marker }) {
           {},
           h("b", session.target(name), `Consumer ${name}`),
           ` has ${external ? "fetched" : "read"} ${count(read)}`,
-          marker?.anchor === name && h("span.step-marker", {}, marker.text),
+          marker?.anchor === name && !d.anchors.has(name) && h("span.step-marker", {}, marker.text),
         ),
       ),
   );
@@ -249,7 +308,8 @@ export const topicView = {
     const rows = partitions
       .slice((shown.page % pages) * PAGE)
       .slice(0, PAGE)
-      .map((name) => rowOf(scene, name, producer));
+      .map((name) => rowOf(scene, name, producer))
+      .sort((a, b) => naturalOrder(a.partition.elected ?? "", b.partition.elected ?? ""));
     const keys = keysOf(scene, rows, producer);
     /** @param {SentRecord} [record] */
     const labelOf = (record) =>
@@ -257,15 +317,19 @@ export const topicView = {
         ? (keys.get(record.key ?? "")?.letter ?? `${producers.length > 1 ? record.client[0] : "#"}${record.number}`)
         : "";
     const isWide = d.width >= 900;
-    const isStacked = producer && !isWide && Boolean(producer.config["linger.ms"]);
-    const pitch = isStacked
-      ? 118
-      : clamp((scene.height - 120) / Math.max(1, rows.length), 66, producer && isWide ? 100 : 66);
-    const top = producer && isWide ? 24 : 4;
-    const bottom = top + rows.length * pitch + 4;
+    const showsBatches = Boolean(producer && ["linger.ms", "batch.size"].some((name) => name in producer.config));
+    const isStacked = showsBatches && !isWide;
+    const below = rows.some((row) => positionsIn(player, row.partition.name).size) ? 46 : 24;
+    const top = producer && isWide ? 28 : 4;
+    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : 150);
+    const least = 48 + below + (isStacked ? 46 : 0);
+    const pitch = clamp(spare / Math.max(1, rows.length), least, least + 240);
+    const cellHeight = clamp(pitch - least + 18, 28, 110);
+    const bottom = top + rows.length * pitch;
     /** @param {Row} row */
-    const yOf = (row) => top + rows.indexOf(row) * pitch + (isStacked ? 32 : pitch / 2);
-    const edge = producer && isWide ? (keys.size ? 440 : 340) : 0;
+    const yOf = (row) => top + rows.indexOf(row) * pitch + (pitch - least) / 2 + 34;
+    const edge = producer && isWide ? (keys.size ? 200 : 130) + (showsBatches ? 240 : 0) : 0;
+    const brokers = isWide ? edge + 150 : 0;
     const [newest] = rows.filter((row) => row.partition.log.end).sort((a, b) => (b.batch?.t ?? 0) - (a.batch?.t ?? 0));
     const chosen = player.records.find(session.selected).places.findLast((place) => topicOf(place.partition) === focus);
     const selected =
@@ -274,37 +338,48 @@ export const topicView = {
         ? placeIn(newest.partition, Math.min(newest.partition.log.end, newest.batch?.end ?? Infinity) - 1)
         : undefined);
     // Drawn first: elements are reused by position, and the logs change less often than the batches.
-    for (const row of rows) drawLog(d, scene, row, { x: isWide ? edge + 150 : 0, y: yOf(row) }, selected, labelOf);
+    drawBrokers(d, scene, rows, brokers, top, pitch);
+    const longest = Math.max(...rows.map((row) => finalEnd(player, row.partition.name)));
+    const fitting = clamp(Math.floor((d.width - brokers - 58) / (longest + 1)), 28, 60);
+    for (const row of rows) {
+      const box = {
+        x: brokers + 50,
+        y: yOf(row) - cellHeight / 2,
+        width: Math.min(cellHeight, fitting),
+        height: cellHeight,
+      };
+      drawLog(d, scene, row, box, selected, labelOf);
+    }
     if (producer && isWide) {
-      d.panel(1, 1, edge, bottom - 2, "frame");
+      d.panel(1, 1, edge, bottom - 5, "frame");
       d.add(
         "nodes",
         "text",
         { x: 12, y: 21, class: "bold", ...session.target(producer.name) },
         `Producer ${shorten(producer.name, 8)}`,
       );
-      d.add(
-        "nodes",
-        "text",
-        { x: edge - 10, y: 21, class: "small end", ...session.target(producer.name) },
-        `batch.size ${producer.config["batch.size"] ?? 16384}, linger.ms ${producer.config["linger.ms"] ?? 0} ▾`,
-      );
+      if (showsBatches)
+        d.add(
+          "nodes",
+          "text",
+          { x: edge - 10, y: 21, class: "small end", ...session.target(producer.name) },
+          `batch.size ${producer.config["batch.size"] ?? 16384}, linger.ms ${lingerOf(producer)} ▾`,
+        );
+      else if (!keys.size) d.text(12, 42, `${number(producer.sent)} sent`, "soft");
       drawKeys(d, keys, yOf, bottom);
-      const isBatching = rows.some((row) => row.open.length);
-      d.anchors.set(
-        producer.name,
-        isBatching ? { x: edge - 196, y: top + pitch / 2 - 14 } : { x: edge, y: bottom + 34 },
-      );
+      const isBatching = showsBatches && rows.some((row) => row.open.length);
+      d.anchors.set(producer.name, isBatching ? { x: edge - 196, y: yOf(rows[0]) - 16 } : { x: edge + 30, y: 26 });
     }
     for (const row of rows) {
       const y = yOf(row);
       const { batch, partition, isInFlight } = row;
-      if (producer && (isWide || isStacked))
-        drawOpenBatch(d, scene, producer, row, isWide ? { x: edge - 252, y } : { x: 46, y: y + 58 }, labelOf);
+      const stacked = { x: 50, y: y + cellHeight / 2 + below + 16 };
+      if (producer && showsBatches)
+        drawOpenBatch(d, scene, producer, row, isWide ? { x: edge - 252, y } : stacked, labelOf);
       if (!isWide) continue;
-      if (producer)
+      if (producer && (showsBatches || keys.size))
         d.text(
-          edge - 260,
+          edge - (showsBatches ? 260 : 20),
           y + 5,
           keys.size ? numberOf(partition.name) : "open batch",
           keys.size ? "bold end" : "small soft end",
@@ -344,12 +419,14 @@ export const topicView = {
           ),
         ],
       ),
-      consumers(scene),
+      consumers(d, scene),
       player.isLive
         ? recordBrowser(scene, partitions, chosen)
         : selected && inspector(scene, selected, partitions.length),
     ];
-    return { height: bottom, headline: headlineOf(scene, rows, producer, keys), details };
+    const legend = cleanupLegend(rows.map((row) => row.partition.log));
+    const height = Object.keys(legend).length ? d.legend(bottom + 2, legend) : bottom;
+    return { height, headline: headlineOf(scene, rows, producer, keys), details };
   },
   lanes: ({ player, focus }) =>
     partitionsOf(player.latest, focus)
@@ -361,5 +438,5 @@ export const topicView = {
           return { from, to: t, text: `${count(end - first)}, waited ${duration(t - from)}`, tone: "tick" };
         }),
       })),
-  shows: (mark, focus) => mark.kind === "loss" && topicOf(mark.subject) === focus,
+  shows: (mark, focus) => ["loss", "cleanup"].includes(mark.kind) && topicOf(mark.subject) === focus,
 };

@@ -1,0 +1,261 @@
+// Records view: what is in a topic, and who has read what? A picture for beginners, without brokers or batches.
+
+import { h } from "../draw/dom.js";
+import { cleanupLegend, textWidth } from "../draw/drawing.js";
+import { offsetAxis } from "../draw/offset-axis.js";
+import { count, listed, number, shorten } from "../format.js";
+import { sum } from "../model/arrays.js";
+import { contentAt } from "../model/records.js";
+import {
+  absenceAt,
+  clientsOf,
+  compactedCount,
+  finalEnd,
+  numberOf,
+  partitionOf,
+  partitionsOf,
+  placeIn,
+  positionsIn,
+  topicOf,
+} from "../model/state.js";
+import { topicView } from "./topic.js";
+
+/** @typedef {{client: Client, style: string, pointers: Map<string, number>}} Reader */
+/** @typedef {{left: number, right: number, cell: number, height: number}} RowLayout */
+
+const PARTITIONS_MAX = 6;
+const CARDS_MAX = 4;
+const CARD_WIDTH = 136;
+const GAP = 48;
+const PILL_HEIGHT = 28;
+
+/** @param {Scene} scene @param {Partition[]} partitions @returns {Reader[]} */
+function readersOf({ player, focus }, partitions) {
+  const positions = partitions.map(({ name }) => positionsIn(player, name));
+  return clientsOf(player)
+    .filter((client) => client.reads.includes(focus))
+    .map((client, i) => {
+      const pointers = new Map();
+      for (const [p, { name }] of partitions.entries())
+        if (positions[p].has(client.name)) pointers.set(name, positions[p].get(client.name));
+      return { client, pointers, style: !client.up ? "down" : i % 2 ? "" : "leads" };
+    });
+}
+
+/** @param {string} name */
+const pillWidth = (name) => textWidth(shorten(name, 11), 16) + 24;
+
+/** A consumer's name, by the middle of its top edge. @param {Drawing} d @param {Point} at @param {Reader} reader */
+function drawPill(d, { x, y }, { client, style }) {
+  const width = pillWidth(client.name);
+  d.rect(x - width / 2, y, width, PILL_HEIGHT, `node ${style}`, { rx: PILL_HEIGHT / 2 }, "nodes");
+  d.text(x, y + 19, shorten(client.name, 11), `name ${style}`);
+}
+
+/** Pointers that would overlap are put side by side. @param {Drawing} d @param {string} partition @param {Reader[]} readers @param {OffsetAxis} axis @param {number} y @param {RowLayout} layout */
+function drawPointers(d, partition, readers, axis, y, { left, right }) {
+  const pointers = readers
+    .filter((reader) => reader.pointers.has(partition))
+    .map((reader) => ({ reader, x: axis.x(reader.pointers.get(partition) ?? 0), width: pillWidth(reader.client.name) }))
+    .sort((a, b) => a.x - b.x);
+  let free = left - 20;
+  for (const [i, { reader, x, width }] of pointers.entries()) {
+    const needed = sum(pointers.slice(i).map((one) => one.width + 6));
+    const sharing = sum(pointers.slice(i).map((one) => (one.x === x ? one.width + 6 : 0))) - 6;
+    const middle = Math.max(free, Math.min(x - sharing / 2, right + 20 - needed)) + width / 2;
+    free = middle + width / 2 + 6;
+    d.path(`M${x} ${y + 2}l9 15h-18Z`, reader.style === "leads" ? "solid" : "hollow");
+    d.path(`M${x} ${y + 17}L${middle} ${y + 26}`, "span");
+    drawPill(d, { x: middle, y: y + 26 }, reader);
+    const name = reader.client.name;
+    if (!d.anchors.has(name)) d.anchors.set(name, { x: middle, y: y + 26 + PILL_HEIGHT, isBelow: true });
+  }
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {number} offset @param {Box} box */
+function drawRecord(d, { player }, partition, offset, box) {
+  const absence = absenceAt(partition.log, offset);
+  const { key, value } = contentAt(player.records, placeIn(partition, offset));
+  const style = absence || `e0 ${offset < partition.hw ? "" : "open"}`;
+  const middle = box.x + box.width / 2;
+  const isSmall = box.width < 60;
+  const lines = [...(key ? [key] : []), value].map((text) => shorten(text, (box.width - 4) / (isSmall ? 6.2 : 7.4)));
+  const isTall = box.height >= 48 + 16 * lines.length;
+  const top = box.y + (box.height - (isTall ? 28 : 16) - lines.length * 16) / 2 + (isTall ? 20 : 12);
+  const tone = absence && absence !== "uncertain" ? "soft" : "";
+  const title = h("title", {}, `Offset ${offset}: ${key ? `${key} = ` : ""}${value}${absence && ` (${absence})`}`);
+  d.add("cells", "rect", { ...box, x: box.x + 2, width: box.width - 4, rx: 3, class: `cell ${style}` }, title);
+  d.text(middle, top, offset, `name ${tone} ${isTall && textWidth(String(offset), 32) < box.width - 4 ? "huge" : ""}`);
+  for (const [i, text] of lines.entries()) {
+    const weight = key && !i ? "bold" : "";
+    d.text(middle, top + (isTall ? 22 : 16) + i * 16, text, `middle inert ${weight} ${isSmall ? "tiny" : ""} ${tone && "soft struck"}`);
+  }
+  d.anchors.set(`${partition.name}@${offset}`, { x: middle, y: box.y });
+}
+
+/** Returns the x at which the next record goes. @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {Reader[]} readers @param {number} y @param {RowLayout} layout */
+function drawPartition(d, scene, partition, readers, y, layout) {
+  const { left, right, cell, height } = layout;
+  const { name, log, leader } = partition;
+  const positions = readers.flatMap((reader) => reader.pointers.get(name) ?? []);
+  const points = [log.end + 1, ...positions.map((offset) => Math.min(offset, log.end)), log.start || log.end];
+  const axis = offsetAxis(points, left, right - left, cell);
+  d.text(left, y - 9, `Partition ${numberOf(name)}${leader ? "" : ": offline"}`, `big bold ${leader ? "" : "loss"}`);
+  d.anchors.set(name, { x: left + 150, y: y + 2 });
+  for (const offset of axis.offsets(0, log.end))
+    drawRecord(d, scene, partition, offset, { x: axis.x(offset), y, width: cell, height });
+  axis.drawFolds(d, y + height / 2, log.end);
+  const next = axis.x(log.end) + cell / 2;
+  d.rect(next - cell / 2 + 2, y, cell - 4, height, "slot", { rx: 3 });
+  for (const [i, text] of (cell < 52 ? ["", "next"] : ["new", "records", "go here"]).entries())
+    d.text(next, y + height / 2 - 10 + i * 14, text, "small soft middle");
+  drawPointers(d, name, readers, axis, y + height, layout);
+  return next;
+}
+
+/** The middles of a column of cards, and their height. @param {number} cards @param {number} height */
+function cardColumn(cards, height) {
+  const pitch = Math.min(150, height / Math.max(1, cards));
+  return { size: pitch - 14, middle: (/** @type {number} */ i) => height / 2 + (i - (cards - 1) / 2) * pitch };
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Client} client @param {Point} at The middle of the left edge. @param {number} size @param {string} role @param {string} figure */
+function drawCard(d, { session }, client, { x, y }, size, role, figure) {
+  const props = { rx: 8, ...session.target(client.name) };
+  const spread = Math.min(38, size / 2 - 14);
+  d.rect(x + 1, y - size / 2, CARD_WIDTH - 2, size, `node ${client.up ? "" : "down"}`, props, "cells");
+  d.text(x + CARD_WIDTH / 2, y - spread + 4, role, "middle inert");
+  d.text(x + CARD_WIDTH / 2, y + spread + 4, figure, `middle inert ${client.up ? "soft" : "fault"}`);
+  if (!d.anchors.has(client.name)) d.anchors.set(client.name, { x: x + CARD_WIDTH / 2, y: y - size / 2 });
+}
+
+/** @param {Client} client */
+const written = ({ up, state, acks, sent, acked }) =>
+  up ? `has written ${number(acks === "0" ? sent : acked)}` : state;
+
+/** @param {Client} client */
+function read({ up, state, read, brokers, external }) {
+  if (!up) return state;
+  return read || brokers.length ? `has ${external ? "fetched" : "read"} ${number(read)}` : "not connected";
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Client[]} producers @param {Point[]} slots @param {number} height */
+function drawProducers(d, scene, producers, slots, height) {
+  const { size, middle } = cardColumn(producers.length, height);
+  const trunk = CARD_WIDTH + GAP / 2;
+  for (const [i, client] of producers.entries()) {
+    drawCard(d, scene, client, { x: 0, y: middle(i) }, size, "Producer", written(client));
+    d.text(CARD_WIDTH / 2, middle(i) + 6, shorten(client.name, 11), "name big");
+    for (const { x, y } of slots)
+      d.path(`M${CARD_WIDTH} ${middle(i)}H${trunk}V${y - 32}H${x}v20`, "link flow", "links");
+  }
+  for (const slot of producers.length ? slots : []) d.arrowhead({ x: slot.x, y: slot.y - 2 }, true);
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Reader[]} readers @param {number} height */
+function drawConsumers(d, scene, readers, height) {
+  const { size, middle } = cardColumn(readers.length, height);
+  const x = d.width - CARD_WIDTH;
+  for (const [i, reader] of readers.entries()) {
+    const { client } = reader;
+    const y = middle(i);
+    const isShared = client.group && readers.some((one) => one !== reader && one.client.group === client.group);
+    const role = isShared ? `In group ${shorten(client.group, 8)}` : "Consumer";
+    drawCard(d, scene, client, { x, y }, size, role, read(client));
+    drawPill(d, { x: x + CARD_WIDTH / 2, y: y - PILL_HEIGHT / 2 }, reader);
+    d.path(
+      `M${x - GAP} ${height / 2}h${GAP / 2 - 4}V${y}H${x - 12}`,
+      `link ${client.up ? "flow" : "blocked"}`,
+      "links",
+    );
+    d.arrowhead({ x, y });
+  }
+}
+
+/** @param {string} topic @param {Partition[]} partitions @param {Reader[]} readers @returns {Headline} */
+function headlineOf(topic, partitions, readers) {
+  const logs = partitions.map((partition) => partition.log);
+  const appended = sum(logs.map((log) => log.end));
+  const deleted = sum(logs.map((log) => log.start));
+  const compacted = sum(logs.map(compactedCount));
+  const hasPointers = readers.some((reader) => reader.pointers.size);
+  const detail = [
+    deleted && `The oldest ${deleted === 1 ? "record was" : `${count(deleted)} were`} deleted.`,
+    compacted && `Compaction removed ${count(compacted)}.`,
+    (deleted || compacted) && "The others keep their numbers.",
+    !deleted && !compacted && "New records are added at the end.",
+    hasPointers && "Each pointer shows how far a consumer has read.",
+  ]
+    .filter(Boolean)
+    .join(" ");
+  if (!appended) return { text: `The topic ${topic} is empty.`, detail };
+  const isExact = logs.every((log) => (log.compacted?.from ?? 0) <= log.start);
+  const held = `${isExact ? "" : "at most "}${count(appended - deleted - compacted)}`;
+  const where = partitions.length > 1 ? ` in ${partitions.length} partitions` : "";
+  return { text: `The topic ${topic} holds ${held}${where}.`, detail };
+}
+
+/** @type {View} */
+export const recordsView = {
+  name: "records",
+  title: "Records",
+  subject: "topic",
+  subjects: topicView.subjects,
+  empty: topicView.empty,
+  render(d, scene) {
+    const { player, get, focus, narrow, session } = scene;
+    const all = partitionsOf(get, focus).map((name) => partitionOf(get, name));
+    const partitions = all.slice(0, PARTITIONS_MAX);
+    const producers = clientsOf(player).filter((client) => client.writes.includes(focus));
+    const readers = readersOf(scene, partitions);
+    const from = narrow || !producers.length ? 0 : CARD_WIDTH + GAP;
+    const to = narrow || !readers.length ? d.width : d.width - CARD_WIDTH - GAP;
+    const legend = cleanupLegend(partitions.map((partition) => partition.log));
+    const top = narrow ? 4 : 36;
+    const above = narrow ? 30 : 42;
+    const below = readers.length ? 60 : 12;
+    const available = scene.height - top - (narrow ? 30 : 40);
+    const pitch = Math.max(above + 52 + below, available / Math.max(1, partitions.length));
+    const longest = Math.max(1, ...partitions.map(({ name }) => finalEnd(player, name)));
+    const fitting = Math.floor((to - from - 40) / (longest + 1));
+    const layout = {
+      left: from + 20,
+      right: to - 20,
+      cell: fitting >= (narrow ? 30 : 40) ? Math.min(fitting, 110) : narrow ? 44 : 64,
+      height: Math.min(pitch - above - below, 160),
+    };
+    const height = top + Math.max(1, partitions.length) * pitch + 4;
+    d.rect(from, 0, to - from, height, "wash", { rx: 10 }, "back");
+    if (!narrow) d.text(layout.left, 28, `Topic ${shorten(focus, 40)}`, "big");
+    d.anchors.set(focus, { x: layout.left + textWidth(`Topic ${focus}`, 18) + 40, y: 34 });
+    const slots = partitions.map((partition, i) => {
+      const y = top + i * pitch + above + (pitch - above - below - layout.height) / 2;
+      return { x: drawPartition(d, scene, partition, readers.slice(0, CARDS_MAX), y, layout), y };
+    });
+    if (!narrow) {
+      drawProducers(d, scene, producers.slice(0, CARDS_MAX), slots, height);
+      drawConsumers(d, scene, readers.slice(0, CARDS_MAX), height);
+    }
+    const undrawn = [
+      ...producers.slice(narrow ? 0 : CARDS_MAX).map((client) => ({ client, text: written(client) })),
+      ...readers.slice(narrow ? 0 : CARDS_MAX).map(({ client }) => ({ client, text: read(client) })),
+    ];
+    const hidden = all.slice(PARTITIONS_MAX).map((partition) => partition.name);
+    return {
+      height: Object.keys(legend).length ? d.legend(height + 8, legend) : height,
+      headline: headlineOf(focus, all, readers),
+      details: [
+        h(
+          "p.row",
+          {},
+          undrawn.map(({ client, text }) =>
+            h("span", {}, h("b", session.target(client.name), client.name), ` ${text}`),
+          ),
+        ),
+        hidden.length > 0 && h("p.soft", {}, `Not shown: ${listed(hidden)}. The Topic view has all partitions.`),
+      ],
+    };
+  },
+  lanes: () => [],
+  shows: (mark, focus) => mark.kind === "cleanup" && topicOf(mark.subject) === focus,
+};
