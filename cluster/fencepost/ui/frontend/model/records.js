@@ -8,7 +8,8 @@ export const placeKey = ({ partition, offset, epoch }) => `${partition}@${offset
 /** The key and value at a place, as far as the trace has them. @param {Records} records @param {Place} place */
 export function contentAt(records, place) {
   const record = records.at(place);
-  if (record) return { key: record.key ?? "", value: record.tombstone ? "null" : record.decoded || `#${record.number}` };
+  if (record)
+    return { key: record.key ?? "", value: record.tombstone ? "null" : record.decoded || `#${record.number}` };
   const batch = records.batchAt(place);
   return batch?.first === place.offset ? { key: batch.key ?? "", value: batch.value ?? "" } : { key: "", value: "" };
 }

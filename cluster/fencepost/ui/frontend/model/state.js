@@ -166,7 +166,11 @@ export function partitionOf(get, name) {
  */
 export function finalEnd(player, name) {
   const healing = player.history("phase").find((change) => change.value === "heal");
-  return Math.max(...[healing ? player.stateAt(healing.index) : player.latest, player.get].map((get) => partitionOf(get, name).log.end));
+  return Math.max(
+    ...[healing ? player.stateAt(healing.index) : player.latest, player.get].map(
+      (get) => partitionOf(get, name).log.end,
+    ),
+  );
 }
 
 /** @param {Partition} partition @param {number} offset @returns {Place} */

@@ -88,7 +88,12 @@ function drawRecord(d, { player }, partition, offset, box) {
   d.text(middle, top, offset, `name ${tone} ${isTall && textWidth(String(offset), 32) < box.width - 4 ? "huge" : ""}`);
   for (const [i, text] of lines.entries()) {
     const weight = key && !i ? "bold" : "";
-    d.text(middle, top + (isTall ? 22 : 16) + i * 16, text, `middle inert ${weight} ${isSmall ? "tiny" : ""} ${tone && "soft struck"}`);
+    d.text(
+      middle,
+      top + (isTall ? 22 : 16) + i * 16,
+      text,
+      `middle inert ${weight} ${isSmall ? "tiny" : ""} ${tone && "soft struck"}`,
+    );
   }
   d.anchors.set(`${partition.name}@${offset}`, { x: middle, y: box.y });
 }
