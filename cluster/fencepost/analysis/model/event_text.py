@@ -12,11 +12,12 @@ from typing import Any
 from msgspec import Struct
 from msgspec.structs import replace
 
+from fencepost.analysis.model.entities import Group
 from fencepost.analysis.model.faults import sides_of
 from fencepost.analysis.model.wording import count, listed, span
 from fencepost.base.ids import NO_NODE
-from fencepost.base.trace import clients, events, faults, groups, transactions
-from fencepost.base.trace.event import TraceEvent
+from fencepost.base.trace import clients, events, faults, groups, shares, transactions
+from fencepost.base.trace.event import Traced, TraceEvent
 
 ROUTINE, NOTABLE, MAJOR = 0, 1, 2
 """Weights. Event lists omit routine events and emphasize major ones."""
@@ -54,6 +55,20 @@ def phrase(event: TraceEvent, name: Name) -> Phrase | None:
     if said is not None and said.weight and getattr(event, "topic", "").startswith("__"):
         return replace(said, weight=ROUTINE)
     return said
+
+
+def concerns(traced: Traced) -> str:
+    """Return what an event is about: `group:g1`, `orders-0`, `client:p1` or `quorum`. Empty for the whole cluster."""
+    event: Any = traced.event
+    if hasattr(event, "group"):
+        return f"group:{event.group}"
+    if hasattr(event, "partition"):
+        return _partition(event)
+    if isinstance(event, events.RaftRoleChanged | events.RaftVoted):
+        return "quorum"
+    if isinstance(event, transactions.TransactionResolved):
+        return f"client:{traced.node}"
+    return f"client:{event.client}" if hasattr(event, "client") else ""
 
 
 def sentence(node: str, phrases: Sequence[Phrase]) -> tuple[str, int, str]:
@@ -141,9 +156,20 @@ def _fired(event: events.StepFired, name: Name) -> Phrase:
     return Phrase(step_text(event), MAJOR, "lab", subject=f"{event.step}:")
 
 
+def generation_text(group: groups.GroupStateChanged | Group) -> str:
+    """Return a classic group's generation, or the epoch of a KIP-848 or share group, which has no leader."""
+    has_epoch = not group.leader and group.state in ("Stable", "Assigning", "Reconciling")
+    return f"{'epoch' if has_epoch else 'generation'} {group.generation}"
+
+
 def _group(event: groups.GroupStateChanged, name: Name) -> Phrase:
-    state = f"{event.state} (generation {event.generation}, {count(len(event.members), 'member')})"
+    state = f"{event.state} ({generation_text(event)}, {count(len(event.members), 'member')})"
     return Phrase(f"moves group {event.group} to {state}", NOTABLE, "control")
+
+
+def _assigned(event: groups.ConsumerAssigned | shares.ShareMemberAssigned, name: Name) -> Phrase:
+    partitions = listed(event.partitions) if event.partitions else "no partition"
+    return Phrase(f"assigns {partitions} to {event.client or event.member}", NOTABLE, "control")
 
 
 def _marker(event: transactions.TransactionEnded, name: Name) -> Phrase:
@@ -218,6 +244,8 @@ _TEXTS: Mapping[type[TraceEvent], Callable[[Any, Name], Phrase | None]] = {
     clients.HandshakeFailed: lambda event, _: Phrase(f"closes a client's connection: {event.reason}", NOTABLE, "bad"),
     clients.LoginFailed: lambda event, _: Phrase(f"rejects the login of {event.client}: {event.error}", NOTABLE, "bad"),
     groups.GroupStateChanged: _group,
+    groups.ConsumerAssigned: _assigned,
+    shares.ShareMemberAssigned: _assigned,
     groups.OffsetCommitted: lambda event, _: Phrase(
         f"commits offset {event.offset} of {_partition(event)} for {event.group}"
     ),

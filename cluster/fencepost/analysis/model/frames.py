@@ -10,13 +10,14 @@ from heapq import merge
 from itertools import groupby
 from operator import attrgetter
 
-from fencepost.analysis.model.event_text import Phrase, phrase, sentence
+from fencepost.analysis.model.event_text import Phrase, concerns, phrase, sentence
 from fencepost.analysis.model.folds.clients import ClientFold
 from fencepost.analysis.model.folds.frame import Frame, FrameBuilder, Handler, Mark
 from fencepost.analysis.model.folds.groups import GroupFold
 from fencepost.analysis.model.folds.metrics import MetricFold
 from fencepost.analysis.model.folds.nodes import NodeFold
 from fencepost.analysis.model.folds.partitions import PartitionFold
+from fencepost.analysis.model.folds.shares import ShareFold
 from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.analysis.model.messages import ImpliedMessages, Message, traced_message
 from fencepost.base.trace.events import Traced
@@ -61,6 +62,7 @@ class Frames:
             transactions,
             ClientFold(out, transactions),
             GroupFold(out, transactions),
+            ShareFold(out),
         )
         for fold in folds:
             for event_type, handler in fold.handlers().items():
@@ -88,8 +90,10 @@ class Frames:
                     handler(traced, event)
                 if self._implied is not None:
                     self._messages += self._implied.on_event(traced)
-                if (said := phrase(event, cluster.name)) is not None:
-                    phrases.append(said)
+                if (described := phrase(event, cluster.name)) is not None:
+                    phrases.append(described)
+                    if described.weight:
+                        frame.about[concerns(traced)] = None
             self._partitions.settle()
             if phrases:
                 frame.text, frame.weight, frame.tone = sentence(node, phrases)

@@ -17,6 +17,15 @@ class ShareEvent(TraceEvent, frozen=True):
     partition: int
 
 
+class ShareMemberAssigned(TraceEvent, frozen=True):
+    """A coordinator sent a member its partitions, which other members may have too."""
+
+    group: str
+    member: str
+    partitions: tuple[str, ...]
+    client: str
+
+
 class ShareStateReset(ShareEvent, frozen=True):
     """An administrator moves a share partition's start offset, or deletes its state."""
 

@@ -17,7 +17,7 @@ from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.entities import Partition, Replica
 from fencepost.analysis.model.faults import effect
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace import clients, events, groups, transactions
+from fencepost.base.trace import clients, events, groups, shares, transactions
 from fencepost.base.trace.events import Traced, TraceEvent
 
 _RECENT_APPENDS = 16
@@ -65,6 +65,7 @@ _CLUSTER_KEYS: dict[type[TraceEvent], tuple[str, ...]] = {
     groups.GroupAssigned: ("group", "member"),
     groups.ConsumerAssigned: ("group", "member"),
     groups.ConsumerReported: ("group", "member"),
+    shares.ShareMemberAssigned: ("group", "member"),
     groups.OffsetFetched: _COMMIT,
     groups.OffsetLoaded: _COMMIT,
     groups.OffsetCommitAsked: _COMMIT,
@@ -159,6 +160,8 @@ class TraceCompactor:
                 return (traced.node, event.connection) in state.observed[event.client].connections
             case groups.GroupAssigned() | groups.ConsumerAssigned() | groups.ConsumerReported():
                 return event.member in state.groups[event.group].owned
+            case shares.ShareMemberAssigned():
+                return event.member in state.group(event.group).members
             case events.StepFired() | events.StepEnded():
                 return event.step not in obsolete_steps
         return True

@@ -24,12 +24,14 @@ type Point = { x: number; y: number };
 type Box = Point & { width: number; height: number };
 type Offsets = { first: number; end: number };
 
-type Frame = { t: number; node: string; weight: number; text: string; tone: string };
+type Frame = { t: number; node: string; weight: number; text: string; tone: string; about?: string[] };
 type Mark = { index: number; t: number; kind: string; text: string; subject: string; node: string };
 type Message = { left: number; arrived: number; from: string; to: string; kind: string; epoch: number };
 /** Offsets are reused after a truncation, so a record is identified by its leader epoch too. */
 type Place = { partition: string; offset: number; epoch: number };
 type RecordEvent = Offsets & { index: number; node: string; epoch: number; action: string };
+type ShareState = { state: string; member: string; deliveries: number; until?: number; is_last?: boolean };
+type Member = { id: string; label: string; client: Client; problem: string; since: number };
 type Batch = Offsets & {
   t: number;
   epoch: number;

@@ -53,6 +53,7 @@ class ClientFold:
             clients.ProduceAppended: self._on_appended,
             clients.ProduceCompleted: self._on_completed,
             clients.RecordsFetched: self._on_fetched,
+            clients.ShareRecordsFetched: self._on_share_fetched,
             clients.OffsetListed: self._on_start_offset,
             groups.OffsetFetched: self._on_start_offset,
             clients.RequestFailed: self._on_request_failed,
@@ -180,6 +181,10 @@ class ClientFold:
                 self._unread[event.client, partition] = unread, event.last_offset + 1
             elif position == event.first_offset:
                 self._put_position(event.client, event, event.last_offset + 1)
+
+    def _on_share_fetched(self, traced: Traced, event: clients.ShareRecordsFetched) -> None:
+        self._put(event.client, read=self._cluster.observed_client(event.client).consumed)
+        self._out.include(f"client/{event.client}/reads", event.topic)
 
     def _on_request_failed(self, traced: Traced, event: clients.RequestFailed) -> None:
         if not is_routine_error(event):

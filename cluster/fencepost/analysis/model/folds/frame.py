@@ -38,8 +38,8 @@ class Frame:
     """Everything that one node did at one instant. `weight` and `tone` are those of `event_text`.
 
     A row of `records` is (partition, first offset, end offset, epoch, record name, action[, details]), with -1 and ""
-    where unknown. The actions are send, batch, store, ack, fail, unknown, read, remove and lose. `messages` arrived or
-    were dropped since the previous frame.
+    where unknown. The actions are send, batch, store, ack, fail, unknown, read, remove, lose and share. `messages`
+    arrived or were dropped since the previous frame. `about` has the subjects of its notable events.
     """
 
     time_us: int
@@ -48,6 +48,7 @@ class Frame:
     text: str = ""
     tone: str = ""
     changes: dict[str, Any] = field(default_factory=dict)
+    about: dict[str, None] = field(default_factory=dict)
     marks: list[Mark] = field(default_factory=list)
     records: list[tuple[Any, ...]] = field(default_factory=list)
     messages: list[Message] = field(default_factory=list)
@@ -57,6 +58,8 @@ class Frame:
         row: dict[str, Any] = {"t": self.time_us, "node": self.node}
         if self.weight:
             row["weight"], row["tone"] = self.weight, self.tone
+            if "" not in self.about:
+                row["about"] = list(self.about)
         if self.text:
             row["text"] = self.text
         if self.changes:

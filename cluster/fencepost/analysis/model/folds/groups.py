@@ -1,13 +1,18 @@
 """The state keys of consumer groups.
 
     groups                   all group IDs
-    group/g1/...             state, generation, coordinator, leader, members, roster, owned, partitions, external
+    group/g1/...             protocol, state, generation, coordinator, leader, members, roster, owned, partitions,
+                             external
+    member/g1/ID             the client ID of a share group's member
     client/w1/...            group, session-timeout
-    owner/orders-0/g1        a member of the roster: {id, client, label}
+    owner/orders-0/g1        a member of the roster: {id, client, label}, and whether it `is_revoking`
     committed/orders-0/g1    the committed offset
     cursor/orders-0/g1       the position of the member that read the partition last
     repeated/orders-0/g1     {total, ranges} of the records that were processed again; only the newest ranges
     skipped/orders-0/g1      the same for records that the group passed over
+
+`protocol` is consumer (KIP-848) or share, and absent for a classic group. A KIP-848 member owns a partition from its
+assignment until it reports that it has revoked it.
 
 Brokers cannot see processing, so for an `external` group these describe fetches. A fetch does not name its group: it
 is attributed by client ID and partition, and ignored if that matches several groups.
@@ -21,12 +26,14 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fencepost.analysis.model.entities import Group
+from fencepost.analysis.model.event_text import generation_text
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import groups
-from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.trace.clients import OffsetListed, RecordsFetched
 from fencepost.base.trace.events import RecordConsumed, TopicDeleted, Traced
+from fencepost.base.trace.shares import ShareMemberAssigned
 
 Range = tuple[int, int]
 
@@ -63,6 +70,15 @@ class _Progress:
     repeated: list[Range] = field(default_factory=list)
 
 
+@dataclass(slots=True)
+class _Member:
+    """A member of a KIP-848 or share group."""
+
+    client: str = ""
+    assigned: tuple[str, ...] = ()
+    reported: tuple[str, ...] = ()
+
+
 class GroupFold:
     """Follows membership, ownership and progress."""
 
@@ -70,12 +86,16 @@ class GroupFold:
         self._out = out
         self._transactions = transactions
         self._progress: dict[tuple[str, str], _Progress] = {}
+        self._members: dict[str, dict[str, _Member]] = defaultdict(dict)
         self._readers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)  # groups, by client and partition
 
     def handlers(self) -> Handlers:
-        assignments = groups.GroupAssigned, groups.ConsumerAssigned, groups.ConsumerReported, groups.ConsumerGone
+        assignments = groups.ConsumerAssigned, groups.ConsumerReported, ShareMemberAssigned
         return {
-            **dict.fromkeys((groups.GroupStateChanged, *assignments), self._on_group),
+            **dict.fromkeys((groups.GroupStateChanged, groups.GroupAssigned), self._on_group),
+            **dict.fromkeys(assignments, self._on_member),
+            groups.ConsumerGone: self._on_member_gone,
+            OffsetListed: self._on_listed,
             **dict.fromkeys((groups.OffsetCommitted, groups.TxnOffsetResolved, groups.OffsetRemoved), self._on_offset),
             groups.JoinRequested: self._on_join,
             RecordConsumed: self._on_consumed,
@@ -86,12 +106,37 @@ class GroupFold:
     def _on_join(self, traced: Traced, event: groups.JoinRequested) -> None:
         self._out.put(f"client/{event.client}/session-timeout", event.session_timeout_ms * 1000)
 
+    def _on_member(
+        self, traced: Traced, event: groups.ConsumerAssigned | groups.ConsumerReported | ShareMemberAssigned
+    ) -> None:
+        member = self._members[event.group].setdefault(event.member, _Member())
+        if isinstance(event, groups.ConsumerReported):
+            member.reported = event.partitions
+        else:
+            member.assigned, member.client = event.partitions, event.client or member.client
+        if isinstance(event, ShareMemberAssigned):
+            self._out.put(f"member/{event.group}/{event.member}", event.client)
+        self._out.put(
+            f"group/{event.group}/protocol", "share" if isinstance(event, ShareMemberAssigned) else "consumer"
+        )
+        self._on_group(traced, event)
+
+    def _on_member_gone(self, traced: Traced, event: groups.ConsumerGone) -> None:
+        self._members[event.group].pop(event.member, None)
+        self._on_group(traced, event)
+
     def _on_group(self, traced: Traced, event: Any) -> None:
         out, group = self._out, self._out.cluster.group(event.group)
-        prefix, roster = f"group/{group.name}/", _roster(group)
+        prefix, modern = f"group/{group.name}/", self._members[group.name]
+        if group.leader:  # only a classic group has one
+            out.put(prefix + "protocol", None)
+        protocol = out.state.get(prefix + "protocol")
+        roster = _roster(group, modern if protocol else None)
+        owned = {member: list(partitions) for member, partitions in group.owned.items()}
+        owned |= {key: list(dict.fromkeys((*one.assigned, *one.reported))) for key, one in modern.items()}
         out.include("groups", group.name)
         if group.members and group.generation > max(0, out.state.get(prefix + "generation", 0)):
-            out.mark("rebalance", f"generation {group.generation}", group.name)
+            out.mark("rebalance", generation_text(group), group.name)
         keys = {
             "state": group.state,
             "generation": group.generation,
@@ -99,17 +144,28 @@ class GroupFold:
             "leader": group.leader,
             "members": list(group.members),
             "roster": roster,
-            "owned": {member: list(partitions) for member, partitions in group.owned.items()},
+            "owned": owned,
         }
         for key, value in keys.items():
             out.put(prefix + key, value)
-        owners = {partition: member for member in roster for partition in group.owned.get(member["id"], ())}
-        for partition, member in owners.items():
-            out.include(prefix + "partitions", partition)
+        owners: dict[str, dict[str, Any]] = {}
+        for member in roster:
             out.put(f"client/{member['client']}/group", group.name)
-            self._readers[member["client"], partition][group.name] = None
+            for partition in owned.get(member["id"], ()):
+                out.include(prefix + "partitions", partition)
+                if protocol != "share":
+                    is_revoking = member["id"] in modern and partition not in modern[member["id"]].assigned
+                    owners[partition] = {**member, "is_revoking": True} if is_revoking else member
+                    self._readers[member["client"], partition][group.name] = None
         for partition in out.state.get(prefix + "partitions", ()):
             out.put(f"owner/{partition}/{group.name}", owners.get(partition))
+
+    def _on_listed(self, traced: Traced, event: OffsetListed) -> None:
+        """A member that has neither a committed offset nor a position starts at the offset that it looks up."""
+        out, partition = self._out, f"{event.topic}-{event.partition}"
+        for group in self._readers.get((event.client, partition), ()):
+            if all(out.state.get(f"{kind}/{partition}/{group}") is None for kind in ("cursor", "committed")):
+                out.put(f"cursor/{partition}/{group}", event.offset if event.offset >= 0 else None)
 
     def _on_offset(self, traced: Traced, event: Any) -> None:
         out, key = self._out, TopicPartition(event.topic, event.partition)
@@ -174,10 +230,14 @@ class GroupFold:
         progress.skipped = _without(progress.skipped, [(first, end)])
 
 
-def _roster(group: Group) -> list[dict[str, str]]:
+def _roster(group: Group, modern: dict[str, _Member] | None) -> list[dict[str, str]]:
     """Return the members under the IDs that assignments use, labelled by client ID and numbered if they share one."""
     clients: dict[str, str] = {}
     for member in group.members:
+        if modern is not None:
+            if member in modern:
+                clients[member] = modern[member].client or "joining"
+            continue
         stem = member[:-_MEMBER_SUFFIX] or member
         key = stem if stem in group.owned else member
         clients[key] = group.clients.get(key) or stem

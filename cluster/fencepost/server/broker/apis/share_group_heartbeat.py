@@ -8,11 +8,12 @@ GROUP_ID_NOT_FOUND for a group of another type.
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.trace.shares import ShareMemberAssigned
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.consumer_group_heartbeat import heartbeat_fields
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.request import Request
-from fencepost.server.groups import HeartbeatResponse, ShareHeartbeat
+from fencepost.server.groups import HeartbeatResponse, ShareHeartbeat, named
 
 
 async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
@@ -36,4 +37,7 @@ async def handle(context: BrokerContext, request: Request, message: Message) -> 
         )
     except KafkaError as error:
         result = HeartbeatResponse(error.code, error.message or None, message.member_id)
+    if context.tracer.enabled and result.assignment is not None:
+        partitions = tuple(map(str, named(result.assignment, context.image())))
+        context.tracer.emit(ShareMemberAssigned(group_id, message.member_id, partitions, request.client_id or ""))
     return heartbeat_fields(result)

@@ -10,7 +10,8 @@ export const valueAt = ({ points }, time) => points[bisect(points, (point) => po
 
 /** @param {Drawing} d @param {Player} player @param {Box} box @param {string} title @param {Series[]} series */
 export function drawChart(d, player, box, title, series) {
-  const { start, length, zero, time } = player;
+  const { start, zero, time } = player;
+  const length = zero + Math.max(...d.shared("length", [player.length - zero]));
   const left = box.x + 42;
   const right = box.x + box.width;
   const top = box.y + 24;
@@ -20,7 +21,8 @@ export function drawChart(d, player, box, title, series) {
   const visible = series.map(({ points }) =>
     points.slice(Math.max(0, bisect(points, (point) => point.t <= start) - 1)),
   );
-  const peak = Math.ceil(visible.flat().reduce((most, point) => Math.max(most, point.value ?? 0), 1));
+  const own = visible.flat().reduce((most, point) => Math.max(most, point.value ?? 0), 1);
+  const peak = Math.ceil(Math.max(...d.shared(`peak of ${title}`, [own])));
   for (const { from, to } of player.segments(["faults"], (get) => (faultsOf(get).length ? { text: "" } : null))) {
     d.rect(x(from), top, Math.max(1, x(to) - x(from)), bottom - top, "band fault", {}, "back");
   }
@@ -39,7 +41,7 @@ export function drawChart(d, player, box, title, series) {
       if (value !== null) path += isDrawing ? `V${y}` : `M${x(t)} ${y}`;
       isDrawing = value !== null;
     }
-    d.path(isDrawing ? `${path}H${right}` : path, `series ${one.style ?? ""}`);
+    d.path(isDrawing ? `${path}H${x(player.length)}` : path, `series ${one.style ?? ""}`);
     const value = valueAt(one, time);
     const label = `${one.name} ${value === null ? "–" : number(value)}`.trim();
     d.text(edge, box.y + 14, label, `small bold end ${one.style ?? ""}`);

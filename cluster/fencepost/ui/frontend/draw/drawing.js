@@ -1,8 +1,9 @@
 // Collects the SVG shapes of one frame in layers. Styles are the class names of drawing.css.
 
 import { shorten } from "../format.js";
-import { clamp } from "../model/arrays.js";
+import { clamp, listAt } from "../model/arrays.js";
 import { h } from "./dom.js";
+import { offsetAxis } from "./offset-axis.js";
 
 /** An estimate that needs no layout. @param {string} text */
 export const textWidth = (text, size = 14) => text.length * size * 0.54;
@@ -25,12 +26,30 @@ export const cleanupLegend = (logs) => ({
 export class Drawing {
   /** Later layers are on top. @type {Record<string, VNode[]>} */
   layers = { back: [], links: [], cells: [], marks: [], messages: [], nodes: [], text: [], top: [] };
-  /** Named places that the lesson guide can point at. The marker goes above, unless `isBelow`. @type {Map<string, Point & {isBelow?: boolean}>} */
+  /** Named places that the lesson guide can point at. The marker goes above, unless a `side` is given. @type {Map<string, Point & {side?: "below" | "right"}>} */
   anchors = new Map();
 
-  /** @param {number} width */
-  constructor(width) {
+  /**
+   * The panels of a comparison have one `pool`, and are drawn twice, so that each sees the other's numbers.
+   * @param {number} width @param {Map<string, number[][]>} pool @param {number} index The panel.
+   */
+  constructor(width, pool = new Map(), index = 0) {
     this.width = width;
+    this.pool = pool;
+    this.index = index;
+  }
+
+  /** Returns the numbers that all panels have given for a key, in turns. @param {string} key @param {number[]} numbers */
+  shared(key, numbers) {
+    const panels = listAt(this.pool, key);
+    panels[this.index] = numbers;
+    const most = Math.max(...panels.flatMap((own) => [own.length]));
+    return Array.from({ length: most }, (_, i) => panels.flatMap((own) => own[i] ?? [])).flat();
+  }
+
+  /** An offset axis that is the same in all panels. @param {string} key @param {number[]} points @param {number} left @param {number} width @param {number} size */
+  axis(key, points, left, width, size) {
+    return offsetAxis(this.shared(key, points), left, width, Math.min(...this.shared(`${key} size`, [size])));
   }
 
   /** @param {string} layer @param {string} tag @param {Props} props @param {(VNode | string)[]} children */
@@ -142,10 +161,12 @@ export class Drawing {
   callout(anchor, text) {
     const at = this.anchors.get(anchor);
     if (!at) return;
-    const x = clamp(at.x, 26, this.width - 26);
-    const side = at.isBelow ? 1 : -1;
-    const middle = at.y + side * 16;
-    this.path(`${boxPath(x - 26, middle - 9, 52, 18)}M${at.x} ${at.y + side}l5 ${side * 7}h-10Z`, "callout", "top");
+    const sign = at.side ? 1 : -1;
+    const isRight = at.side === "right";
+    const x = isRight ? at.x + 34 : clamp(at.x, 26, this.width - 26);
+    const middle = isRight ? at.y : at.y + sign * 16;
+    const tip = isRight ? `M${at.x + 1} ${at.y}l7 5v-10Z` : `M${at.x} ${at.y + sign}l5 ${sign * 7}h-10Z`;
+    this.path(boxPath(x - 26, middle - 9, 52, 18) + tip, "callout", "top");
     this.add("top", "text", { x, y: middle + 4, class: "name leads small" }, text);
   }
 

@@ -4,7 +4,6 @@ import { count, listed } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import { absenceAt, epochAt } from "../model/state.js";
 import { crossPath, diamondPath, epochStyle, textWidth } from "./drawing.js";
-import { offsetAxis } from "./offset-axis.js";
 
 /**
  * @typedef {object} LogLayout
@@ -152,7 +151,7 @@ function drawLog(d, partition, replica, axis, y, { left, height, decorate, durab
 
 /** Returns the y below the last log. @param {Drawing} d @param {Partition} partition @param {LogLayout} layout */
 export function drawReplicaLogs(d, partition, layout) {
-  const { left, top, pitch, height, cell, keep = [] } = layout;
+  const { left, top, pitch, height, keep = [] } = layout;
   const { replicas, hw, lastStable, waitsFor } = partition;
   const tails = replicas
     .flatMap((replica) => tailOf(partition, replica) ?? [])
@@ -166,7 +165,8 @@ export function drawReplicaLogs(d, partition, layout) {
   const durable = layout.durableEnd?.(partition.log);
   const cleaned = [partition.log.start, partition.log.compacted?.end, durable].flatMap((offset) => offset || []);
   const points = [hw, ...keep, ...tails, ...ends, ...known, lastStable, ...cleaned, ...history];
-  const axis = offsetAxis(points, left, d.width - left - 104, cell);
+  const axis = d.axis(partition.name, points, left, d.width - left - 104, layout.cell);
+  const cell = axis.size;
   const bottom = top + (replicas.length - 1) * pitch + height;
   let free = 0;
   for (const offset of axis.offsets(0, Infinity)) {

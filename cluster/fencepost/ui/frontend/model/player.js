@@ -48,8 +48,8 @@ export class Player {
   }
 
   /** @param {Json} frame */
-  #add({ t, node, weight = 0, text = "", tone = "", changes, marks = [], records = [], messages = [] }) {
-    const index = this.frames.push({ t, node, weight, text, tone }) - 1;
+  #add({ t, node, weight = 0, text = "", tone = "", about, changes, marks = [], records = [], messages = [] }) {
+    const index = this.frames.push({ t, node, weight, text, tone, about }) - 1;
     this.length = Math.max(this.length, t);
     for (const key in changes) listAt(this.#history, key).push({ index, t, value: changes[key] });
     if (changes?.phase === "faults") this.zero = t;

@@ -2,6 +2,9 @@
 
 import { bisect, listAt } from "./arrays.js";
 
+/** Enough for the 2,000 records that a share partition has in flight by default. */
+const SHARE_CHANGES_MAX = 5000;
+
 /** @param {Place} place */
 export const placeKey = ({ partition, offset, epoch }) => `${partition}@${offset}/${epoch}`;
 
@@ -22,12 +25,17 @@ export class Records {
   /** By partition, in time order. @type {Map<string, Batch[]>} */ #batches = new Map();
   /** @type {Map<string, RecordEvent[]>} */ #touches = new Map();
   /** @type {Map<string, Place[]>} */ #repeated = new Map();
+  /** By partition and group. @type {Map<string, (Offsets & ShareState & {index: number})[]>} */ #shares = new Map();
   /** @type {Map<string, number>} */ #counts = new Map();
 
   /** @param {Json} row @param {number} index @param {number} t @param {string} node */
   add([partition, first, end, epoch, name, action, detail], index, t, node) {
     if (action === "batch") {
       this.#addBatch(partition, { t, first, end, epoch, ...detail });
+      return;
+    }
+    if (action === "share") {
+      listAt(this.#shares, `${partition}/${detail.group}`).push({ index, first, end, ...detail });
       return;
     }
     if (!name) {
@@ -128,6 +136,22 @@ export class Records {
     if (record) return record.places.filter((one) => one.partition === place.partition && one.offset < place.offset);
     const batch = this.batchAt(place);
     return batch?.repeats ? [{ ...batch.repeats, offset: batch.repeats.offset + place.offset - batch.first }] : [];
+  }
+
+  /**
+   * The state of each record from an offset on that a share group had received by a frame.
+   * @param {string} partition @param {string} group @param {number} index @param {number} time @param {number} from
+   */
+  shareStates(partition, group, index, time, from) {
+    const changes = listAt(this.#shares, `${partition}/${group}`);
+    const last = bisect(changes, (change) => change.index <= index);
+    /** @type {Map<number, ShareState>} */ const states = new Map();
+    for (const change of changes.slice(Math.max(0, last - SHARE_CHANGES_MAX), last)) {
+      const isExpired = (change.until ?? Infinity) <= time;
+      const state = isExpired ? { ...change, state: change.is_last ? "archived" : "released" } : change;
+      for (let offset = Math.max(from, change.first); offset < change.end; offset++) states.set(offset, state);
+    }
+    return states;
   }
 
   /** Resolves a selection, which is a record's name or a place key. @param {string} selection */

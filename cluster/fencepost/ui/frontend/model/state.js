@@ -196,7 +196,7 @@ export function clientOf(player, name, get = player.get) {
     /** @type {string[]} */ writes: field("writes") ?? [workload.produce ?? workload.to].filter(Boolean),
     /** @type {string[]} */ reads: field("reads") ?? [workload.consume ?? workload.transact].filter(Boolean),
     /** @type {string[]} */ brokers: field("brokers") ?? [],
-    /** @type {string} */ group: field("group") ?? workload.group ?? "",
+    /** @type {string} */ group: field("group") ?? workload.group ?? workload["share-group"] ?? "",
     acks: String(field("acks") ?? workload.acks ?? "all"),
     isolation: String(field("isolation") ?? config["isolation.level"] ?? "read_uncommitted"),
     sent: Number(field("sent") ?? 0),

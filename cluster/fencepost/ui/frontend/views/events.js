@@ -30,15 +30,15 @@ function eventList({ player, session }, indexes) {
   );
 }
 
-/** @param {Scene} scene */
-export function recentEvents(scene) {
+/** Events of the whole cluster, and those about some subjects. @param {Scene} scene @param {string[]} subjects */
+export function recentEvents(scene, subjects) {
   const { notable, at, frames, start } = scene.player;
   const end = bisect(notable, (index) => index <= at);
   const newest = notable
-    .slice(Math.max(0, end - 200), end)
-    .filter((index) => frames[index].t > start)
+    .slice(Math.max(0, end - 1000), end)
+    .filter((index) => frames[index].t > start && (frames[index].about?.some((one) => subjects.includes(one)) ?? true))
     .reverse();
-  const recent = [...Map.groupBy(newest, (index) => frames[index].text).values()].slice(0, 6).map(([index]) => index);
+  const recent = [...Map.groupBy(newest, (index) => frames[index].text).values()].slice(0, 5).map(([index]) => index);
   return h("section.wide", {}, recent.length > 0 && h("h2", {}, "Recent events"), eventList(scene, recent));
 }
 

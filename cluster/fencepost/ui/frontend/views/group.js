@@ -1,12 +1,24 @@
 // Group view: which member reads which partition, and what will be repeated or skipped?
 
 import { h, table } from "../draw/dom.js";
-import { crossPath, textWidth } from "../draw/drawing.js";
-import { offsetAxis } from "../draw/offset-axis.js";
+import { cleanupLegend, crossPath, textWidth } from "../draw/drawing.js";
 import { are, count, duration, listed, naturalOrder, number, SECOND, seconds, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { blockingFault, clientOf, clientsOf, faultsOf, isRunning, isUp, names, partitionOf } from "../model/state.js";
+import {
+  absenceAt,
+  blockingFault,
+  clientOf,
+  clientsOf,
+  faultsOf,
+  finalEnd,
+  isRunning,
+  isUp,
+  names,
+  numberOf,
+  partitionOf,
+} from "../model/state.js";
 import { recentEvents } from "./events.js";
+import { renderShareGroup, shareLag } from "./share-group.js";
 
 /** @typedef {ReturnType<typeof groupOf>} Group */
 /** @typedef {Group["rows"][number]} Row */
@@ -20,12 +32,16 @@ function progressOf(get, group, name) {
   const { hw, log } = partitionOf(get, name);
   /** @type {number | null} */ const committed = get(`committed/${name}/${group}`) ?? null;
   /** @type {number | null} */ const position = get(`cursor/${name}/${group}`) ?? null;
-  return { hw, start: log.start, committed, position, lag: Math.max(0, hw - (committed ?? position ?? log.start)) };
+  return { hw, log, committed, position, lag: Math.max(0, hw - (committed ?? position ?? log.start)) };
 }
 
 /** @param {Get} get @param {string} group */
 export const groupLag = (get, group) =>
-  sum(names(get, `group/${group}/partitions`).map((name) => progressOf(get, group, name).lag));
+  sum(
+    names(get, `group/${group}/partitions`).map((name) =>
+      get(`group/${group}/protocol`) === "share" ? shareLag(get, group, name) : progressOf(get, group, name).lag,
+    ),
+  );
 
 /** @param {Get} get @param {string} key @returns {{total: number, ranges: Offsets[]}} */
 const rangesAt = (get, key) => get(key) ?? { total: 0, ranges: [] };
@@ -47,12 +63,14 @@ function groupOf({ player, get, focus }) {
     .sort((a, b) => naturalOrder(a.label, b.label));
   const rows = names(get, `group/${focus}/partitions`).map((name) => {
     const progress = progressOf(get, focus, name);
-    const owner = members.find((member) => member.id === get(`owner/${name}/${focus}`)?.id);
+    const { id, is_revoking: isRevoking = false } = get(`owner/${name}/${focus}`) ?? {};
+    const owner = members.find((member) => member.id === id);
     const { position, committed } = progress;
     const isAbandoned = owner ? Boolean(owner.problem) : !members.length;
     return {
       name,
       owner,
+      isRevoking,
       ...progress,
       /** Records that the next owner will repeat (positive) or skip (negative). */
       gap: isAbandoned && position !== null && committed !== null ? position - committed : 0,
@@ -65,6 +83,15 @@ function groupOf({ player, get, focus }) {
     members,
     rows,
     coordinator,
+    /** Clients of the group that have run, but are not members now. */
+    former: clientsOf(player).filter(
+      (client) =>
+        client.group === focus &&
+        !client.external &&
+        (client.read || client.brokers.length || !client.up) &&
+        !roster.some((member) => member.client === client.name),
+    ),
+    protocol: String(field("protocol") ?? "classic"),
     state: String(field("state") || "Empty"),
     generation: Math.max(0, field("generation") ?? 0),
     external: Boolean(field("external")),
@@ -72,7 +99,7 @@ function groupOf({ player, get, focus }) {
 }
 
 /** @param {Scene} scene @param {Group} group @returns {Headline} */
-function headlineOf({ get, player }, { name, members, rows, state, coordinator, external }) {
+function headlineOf({ get, player }, { name, members, rows, state, coordinator, external, protocol }) {
   const lag = sum(rows.map((row) => row.lag));
   const lagText = `The lag is ${count(lag)}.`;
   const will = external ? "may" : "will";
@@ -96,6 +123,16 @@ function headlineOf({ get, player }, { name, members, rows, state, coordinator, 
       text: `${absent.label} ${absent.problem === "killed" ? "was" : "is"} ${absent.problem}${outlook ? `: ${outlook}` : `, but still owns ${listed(owned)}`}.`,
       detail: `It keeps ${listed(owned)} until its session times out. The next owner starts at the committed offset.`,
       tone: "loss",
+    };
+  }
+  const moving = rows.filter((row) => row.isRevoking || !row.owner).map((row) => row.name);
+  if (protocol === "consumer" && REBALANCING.includes(state)) {
+    const staying = rows.length - moving.length;
+    return {
+      text: moving.length
+        ? `${listed(moving)} ${are(moving.length)} moving to a new owner.`
+        : `${name} has a new assignment, which each member gets with its next heartbeat.`,
+      detail: `A partition is assigned only after its previous owner has revoked it.${staying ? ` Reading continues in ${count(staying, "partition")}.` : ""}`,
     };
   }
   if (REBALANCING.includes(state))
@@ -142,48 +179,53 @@ function headlineOf({ get, player }, { name, members, rows, state, coordinator, 
 }
 
 /** @param {Row} row @param {number} offset */
-function cellStyle({ committed, position, gap, repeated, skipped }, offset) {
+function cellStyle({ log, committed, position, gap, repeated, skipped }, offset) {
   /** @param {Offsets} range */
   const contains = ({ first, end }) => first <= offset && offset < end;
   const bounds = [committed ?? 0, position ?? 0];
   if (skipped.ranges.some(contains)) return "removed";
+  if (absenceAt(log, offset)) return absenceAt(log, offset);
   if (gap && contains({ first: Math.min(...bounds), end: Math.max(...bounds) })) return "danger";
   if (repeated.ranges.some(contains)) return "duplicate";
   return offset < (committed ?? 0) ? "e0 dim" : "e0";
 }
 
-/** @param {Drawing} d @param {Row} row @param {number} left @param {number} y @param {boolean} external */
-function drawLog(d, row, left, y, external) {
-  const { hw, start, committed, position, gap, lag } = row;
+/** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Box} box @param {boolean} external */
+function drawLog(d, { player }, row, { x: left, y, width, height }, external) {
+  const { hw, committed, position, gap, lag } = row;
+  const bottom = y + height;
+  const fitting = Math.floor(width / (finalEnd(player, row.name) + 1));
   const marked = [row.skipped, row.repeated]
     .flatMap(({ ranges }) => ranges.slice(-1))
     .flatMap(({ first, end }) => [first, end]);
-  const axis = offsetAxis(
+  const axis = d.axis(
+    row.name,
     [hw, committed ?? hw, position ?? hw, ...marked],
     left,
-    d.width - left - 112,
-    clamp(textWidth(String(hw), 11) + 6, 26, 56),
+    width,
+    clamp(Math.max(textWidth(String(hw), 11) + 6, Math.min(fitting, height)), 26, 56),
   );
-  for (const offset of axis.offsets(start, hw))
-    d.cell({ x: axis.x(offset), y, width: axis.size, height: 26 }, cellStyle(row, offset), String(offset));
-  axis.drawFolds(d, y + 16, hw);
-  d.text(axis.x(hw) + 8, y + 17, `end ${hw}`, "small soft");
-  d.text(d.width, y + 18, number(lag), `end ${row.owner?.problem ? "bold loss" : ""}`);
-  d.anchors.set(row.name, { x: axis.x(committed ?? position ?? hw) + 42, y: y + 2 });
+  for (const offset of axis.offsets(0, hw))
+    d.cell({ x: axis.x(offset), y, width: axis.size, height }, cellStyle(row, offset), String(offset));
+  axis.drawFolds(d, y + height / 2 + 3, hw);
+  d.text(axis.x(hw) + 8, y + height / 2 + 4, `end ${hw}`, "small soft");
+  d.text(d.width, y + height / 2 + 5, number(lag), `end ${row.owner?.problem ? "bold loss" : ""}`);
+  d.anchors.set(row.name, { x: axis.x(committed ?? position ?? hw) + 12, y: y - 11, side: "right" });
   if (committed !== null) {
-    d.path(`M${axis.x(committed) - 1} ${y + 28}v-44l12 5l-10 5v34Z`, "solid");
-    const fits = axis.x(committed) > 104;
+    d.path(`M${axis.x(committed) - 1} ${bottom + 2}V${y - 16}l12 5l-10 5V${bottom + 2}Z`, "solid");
+    const fits = axis.x(committed) > left + 60;
     d.text(axis.x(committed) + (fits ? -6 : 16), y - 4, `committed ${committed}`, `small bold ${fits ? "end" : ""}`);
+    if (!fits) d.anchors.set(row.name, { x: axis.x(committed) + 104, y: y - 11, side: "right" });
   }
   if (position === null) return;
   const x = axis.x(position);
-  if (committed !== null) d.path(`M${axis.x(committed)} ${y + 27}H${x}`, `synced ${gap ? "loss" : ""}`);
-  d.pointer(x, y + 28, row.owner && !row.owner.problem ? "solid" : "hollow");
-  d.text(x + 10, y + 40, `${external ? "fetched to" : "position"} ${position}`, "small");
+  if (committed !== null) d.path(`M${axis.x(committed)} ${bottom + 1}H${x}`, `synced ${gap ? "loss" : ""}`);
+  d.pointer(x, bottom + 2, row.owner && !row.owner.problem ? "solid" : "hollow");
+  d.text(x + 10, bottom + 14, `${external ? "fetched to" : "position"} ${position}`, "small");
   if (gap)
     d.label(
       x - 12,
-      y + 41,
+      bottom + 15,
       `${Math.abs(gap)} ${external ? "may" : "will"} be ${gap > 0 ? "processed again" : "skipped"}`,
       "small bold loss halo",
       1,
@@ -191,10 +233,12 @@ function drawLog(d, row, left, y, external) {
 }
 
 /** Returns the y below the last member. @param {Drawing} d @param {Scene} scene @param {Group} group @param {Map<Row, Point>} logs */
-function drawMembers(d, { player, session }, { members }, logs) {
+function drawMembers(d, { player, session, narrow }, { members, former, rows }, logs) {
   const placed = members
     .map((member) => {
-      const ends = [...logs].filter(([row]) => row.owner === member).map(([, end]) => end);
+      const ends = [...logs]
+        .filter(([row]) => row.owner === member)
+        .map(([{ isRevoking }, end]) => ({ ...end, isRevoking }));
       return { member, ends, ideal: ends.length ? sum(ends.map((end) => end.y)) / ends.length : 0 };
     })
     .sort((a, b) => (a.ideal || Infinity) - (b.ideal || Infinity));
@@ -202,17 +246,23 @@ function drawMembers(d, { player, session }, { members }, logs) {
   for (const { member, ends, ideal } of placed.slice(0, LOGS_MAX)) {
     const { client, problem, since, label } = member;
     const y = Math.max(free + (ends.length ? 0 : 16), ideal);
-    const width = d.client({ x: 0, y }, label, !problem, session.target(client.name));
+    const width = d.client({ x: 0, y }, label, !problem, session.target(client.name), narrow ? 5 : 14);
+    const owned = rows.filter((row) => row.owner === member).length;
     for (const end of ends) {
-      d.curve({ x: width, y }, end, problem ? "blocked" : "strong");
+      d.curve({ x: width, y }, end, problem || end.isRevoking ? "blocked" : "strong");
       if (problem) d.path(crossPath((width + end.x) / 2, (y + end.y) / 2, 5), "cross fault");
     }
     free = y + (problem ? 68 : 54);
+    if (narrow) {
+      d.text(0, y + 28, problem || (owned ? "" : "idle"), `tiny halo ${problem ? "bold fault" : "soft"}`);
+      free = y + 46;
+      continue;
+    }
     if (!problem) {
       d.text(
         0,
         y + 29,
-        `${ends.length ? count(ends.length, "partition") : "no partition"}${client.external ? "" : `, ${number(client.read)} processed`}`,
+        `${owned ? count(owned, "partition") : "no partition"}${client.external ? "" : `, ${number(client.read)} processed`}`,
         "small soft halo",
       );
       continue;
@@ -223,6 +273,11 @@ function drawMembers(d, { player, session }, { members }, logs) {
       d.meter(0, y + 33, 150, (player.time - since) / timeout);
       d.text(0, y + 50, `session ends within ${duration(since + timeout - player.time)}`, "tiny soft");
     }
+  }
+  for (const { name, up, state } of former.slice(0, 3)) {
+    d.client({ x: 0, y: free + 8 }, name, false, session.target(name), narrow ? 5 : 14);
+    d.text(0, free + 36, `${up || narrow ? "" : `${state}, `}not a member`, "tiny soft halo");
+    free += 54;
   }
   return free - 8;
 }
@@ -235,7 +290,9 @@ export const groupView = {
   subjects: (player) => [
     ...new Set([
       ...names(player.latest, "groups"),
-      ...Object.values(player.head.clients ?? {}).flatMap((workload) => workload.group ?? []),
+      ...Object.values(player.head.clients ?? {}).flatMap(
+        (workload) => workload.group ?? workload["share-group"] ?? [],
+      ),
     ]),
   ],
   empty: {
@@ -245,48 +302,53 @@ export const groupView = {
   render(d, scene) {
     const { narrow } = scene;
     const group = groupOf(scene);
+    const title = [
+      !narrow && `${group.protocol === "share" ? "Share group" : "Group"} ${shorten(group.name, 40)}`,
+      group.protocol === "consumer" && "KIP-848",
+      group.state,
+      `${group.protocol === "classic" ? "generation" : "epoch"} ${group.generation}`,
+      group.coordinator && `coordinator ${group.coordinator}`,
+    ]
+      .filter(Boolean)
+      .join(" · ");
+    d.text(0, 14, title, "soft");
+    d.anchors.set(group.name, { x: textWidth(title, 13), y: 10, side: "right" });
+    const clients = [...group.members.map((member) => member.client), ...group.former];
+    const subjects = [
+      `group:${group.name}`,
+      ...group.rows.map((row) => row.name),
+      ...clients.map((client) => `client:${client.name}`),
+    ];
+    const events = !scene.session.other && recentEvents(scene, subjects);
+    if (group.protocol === "share") return { ...renderShareGroup(d, scene, group.members, 24), details: events };
     const rows = group.rows.length > LOGS_MAX ? group.rows.toSorted((a, b) => b.lag - a.lag) : group.rows;
     const drawn = [...Map.groupBy(rows.slice(0, LOGS_MAX), (row) => row.owner).values()].flat();
-    const pitch = narrow ? 78 : clamp((scene.height - 70) / Math.max(1, drawn.length), 58, 96);
-    const left = narrow ? 0 : 200 + Math.min(150, Math.max(0, ...drawn.map((row) => textWidth(row.name))));
-    d.text(
-      0,
-      14,
-      [
-        !narrow && `Group ${shorten(group.name, 40)}`,
-        group.state,
-        `generation ${group.generation}`,
-        group.coordinator && `coordinator ${group.coordinator}`,
-      ]
-        .filter(Boolean)
-        .join(" · "),
-      "soft",
-    );
+    const pitch = clamp((scene.height - (events ? 150 : 70)) / Math.max(1, drawn.length), narrow ? 54 : 58, 260);
+    const size = clamp(pitch - 56, narrow ? 22 : 26, 120);
+    const start = narrow ? 76 : 184;
+    const longest = Math.max(0, ...drawn.map((row) => textWidth(row.name)));
+    const left = start + (narrow ? 30 : 16 + Math.min(150, longest));
     d.text(d.width, 14, "Lag", "bold end");
     /** @type {Map<Row, Point>} */ const logs = new Map();
     for (const [i, row] of drawn.entries()) {
-      const y = (narrow ? 56 : 46) + i * pitch;
-      if (narrow)
-        d.text(
-          0,
-          y - 19,
-          `${row.name} → ${row.owner ? `${row.owner.label} ${row.owner.problem}` : "no owner"}`,
-          `small bold ${row.owner?.problem ? "fault" : ""}`,
-        );
-      else d.text(left - 8, y + 18, row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name, "bold end");
-      drawLog(d, row, left, y, group.external);
-      logs.set(row, { x: 184, y: y + 13 });
+      const y = 32 + i * pitch + (pitch - size) / 2 - 2;
+      const name = narrow ? `-${numberOf(row.name)}` : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
+      const note = row.isRevoking ? "revoking" : !row.owner && group.members.length ? "no owner" : "";
+      d.text(left - 8, y + size / 2 + 5, name, "bold end");
+      d.text(left - 8, y + size / 2 + 19, note, "tiny bold end halo");
+      drawLog(d, scene, row, { x: left, y, width: d.width - left - (narrow ? 86 : 112), height: size }, group.external);
+      logs.set(row, { x: start, y: y + size / 2 });
     }
-    const bottom = Math.max(
-      106 + Math.max(0, drawn.length - 1) * pitch,
-      narrow ? 0 : drawMembers(d, scene, group, logs),
-    );
-    const height = d.legend(bottom, {
-      "before the committed offset": "e0 dim",
-      "not committed by the group yet": "e0",
-      [group.external ? "fetched twice" : "processed twice"]: "duplicate",
-      skipped: "removed",
-    });
+    const bottom = Math.max(36 + Math.max(1, drawn.length) * pitch, drawMembers(d, scene, group, logs));
+    const height = scene.session.other
+      ? bottom
+      : d.legend(bottom, {
+          "before the committed offset": "e0 dim",
+          "not committed by the group yet": "e0",
+          [group.external ? "fetched twice" : "processed twice"]: "duplicate",
+          skipped: "removed",
+          ...cleanupLegend(drawn.map((row) => row.log)),
+        });
     const rest = rows
       .slice(LOGS_MAX)
       .map((row) => [
@@ -302,7 +364,7 @@ export const groupView = {
       details: [
         group.external &&
           h("p.soft", {}, "Brokers see what a client fetches, not what it processes. Its real position may be lower."),
-        !scene.session.other && recentEvents(scene),
+        events,
         rest.length > 0 && table(["Partition", "Owner", "Position", "Committed", "Lag"], rest),
       ],
     };
@@ -315,7 +377,10 @@ export const groupView = {
         name,
         segments: player.segments([`owner/${name}/${focus}`, `group/${focus}/state`, ...clientStates], (get) => {
           const owner = get(`owner/${name}/${focus}`);
-          if (REBALANCING.includes(get(`group/${focus}/state`))) return { text: "rebalance", tone: "hatched" };
+          const protocol = get(`group/${focus}/protocol`);
+          const isPaused = !protocol || (protocol === "consumer" && (!owner || owner.is_revoking));
+          if (isPaused && REBALANCING.includes(get(`group/${focus}/state`)))
+            return { text: "rebalance", tone: "hatched" };
           if (!owner) return null;
           return isRunning(get(`client/${owner.client}/state`))
             ? { text: owner.label }

@@ -178,7 +178,7 @@ export const partitionView = {
       .filter((offset) => offset < highest);
     // Offsets are reused, so record numbers say more where two runs or two copies are compared.
     const showsNumbers = Boolean(session.other || newest);
-    const pitch = session.other ? 64 : clamp((scene.height - 170) / partition.replicas.length, 68, 260);
+    const pitch = clamp((scene.height - (session.other ? 110 : 170)) / partition.replicas.length, 64, 260);
     const left = narrow ? 46 : 310;
     const longest = player.isComplete ? finalEnd(player, focus) : Infinity;
     const smallest = showsNumbers ? 27 : narrow ? 12 : pitch > 90 ? 24 : 19;
@@ -186,7 +186,7 @@ export const partitionView = {
       left,
       top: 52,
       pitch,
-      height: session.other ? 26 : clamp(pitch - 58, 32, 150),
+      height: clamp(pitch - 58, 28, 150),
       cell: session.other ? smallest : clamp(Math.floor((d.width - left - 104) / (longest + 1)), smallest, 60),
       keep,
       durableEnd: (/** @type {Replica} */ replica) => durableEnd(player, focus, replica),
@@ -266,7 +266,10 @@ export const partitionView = {
       h(
         "div.columns",
         {},
-        session.selected ? historyPanel(scene) : !session.other && recentEvents(scene),
+        session.selected
+          ? historyPanel(scene)
+          : !session.other &&
+              recentEvents(scene, [focus, ...clientsAt(scene, partition).map(({ name }) => `client:${name}`)]),
         !session.other && !session.source.predict && checksPanel(scene),
       ),
     ];

@@ -2,7 +2,6 @@
 
 import { h } from "../draw/dom.js";
 import { crossPath, epochStyle } from "../draw/drawing.js";
-import { offsetAxis } from "../draw/offset-axis.js";
 import { count, duration, listed, SECOND, seconds } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import { blockingFault, epochAt, epochsOf, faultsOf, isUp, names, nodesWith, stateOf } from "../model/state.js";
@@ -206,7 +205,7 @@ export const quorumView = {
     const { voters, sides, majority } = quorum;
     const left = narrow ? 0 : 500;
     const end = Math.max(1, ...voters.map((voter) => voter.end));
-    const axis = offsetAxis([end, ...voters.map((voter) => voter.commit + 1)], left, d.width - left - 112, 26);
+    const axis = d.axis("quorum", [end, ...voters.map((voter) => voter.commit + 1)], left, d.width - left - 112, 26);
     const pitch = narrow ? 86 : clamp((scene.height - 60 - sides.length * 30) / voters.length, 50, 90);
     const heartbeats = player.inFlight(4 * SECOND).filter((one) => one.kind === "entry" && one.arrived <= player.time);
     if (!narrow) d.text(290, 14, "Role, vote and timer", "bold");

@@ -2,7 +2,6 @@
 
 import { h } from "../draw/dom.js";
 import { cleanupLegend, textWidth } from "../draw/drawing.js";
-import { offsetAxis } from "../draw/offset-axis.js";
 import { count, listed, number, shorten } from "../format.js";
 import { sum } from "../model/arrays.js";
 import { contentAt } from "../model/records.js";
@@ -68,7 +67,7 @@ function drawPointers(d, partition, readers, axis, y, { left, right }) {
     d.path(`M${x} ${y + 17}L${middle} ${y + 26}`, "span");
     drawPill(d, { x: middle, y: y + 26 }, reader);
     const name = reader.client.name;
-    if (!d.anchors.has(name)) d.anchors.set(name, { x: middle, y: y + 26 + PILL_HEIGHT, isBelow: true });
+    if (!d.anchors.has(name)) d.anchors.set(name, { x: middle, y: y + 26 + PILL_HEIGHT, side: "below" });
   }
 }
 
@@ -100,13 +99,14 @@ function drawRecord(d, { player }, partition, offset, box) {
 
 /** Returns the x at which the next record goes. @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {Reader[]} readers @param {number} y @param {RowLayout} layout */
 function drawPartition(d, scene, partition, readers, y, layout) {
-  const { left, right, cell, height } = layout;
+  const { left, right, height } = layout;
   const { name, log, leader } = partition;
   const positions = readers.flatMap((reader) => reader.pointers.get(name) ?? []);
   const points = [log.end + 1, ...positions.map((offset) => Math.min(offset, log.end)), log.start || log.end];
-  const axis = offsetAxis(points, left, right - left, cell);
+  const axis = d.axis(name, points, left, right - left, layout.cell);
+  const cell = axis.size;
   d.text(left, y - 9, `Partition ${numberOf(name)}${leader ? "" : ": offline"}`, `big bold ${leader ? "" : "loss"}`);
-  d.anchors.set(name, { x: left + 150, y: y + 2 });
+  d.anchors.set(name, { x: left + textWidth(`Partition ${numberOf(name)}`, 18), y: y - 15, side: "right" });
   for (const offset of axis.offsets(0, log.end))
     drawRecord(d, scene, partition, offset, { x: axis.x(offset), y, width: cell, height });
   axis.drawFolds(d, y + height / 2, log.end);
@@ -232,7 +232,7 @@ export const recordsView = {
     const height = top + Math.max(1, partitions.length) * pitch + 4;
     d.rect(from, 0, to - from, height, "wash", { rx: 10 }, "back");
     if (!narrow) d.text(layout.left, 28, `Topic ${shorten(focus, 40)}`, "big");
-    d.anchors.set(focus, { x: layout.left + textWidth(`Topic ${focus}`, 18) + 40, y: 34 });
+    d.anchors.set(focus, { x: layout.left + textWidth(`Topic ${focus}`, 18), y: 22, side: "right" });
     const slots = partitions.map((partition, i) => {
       const y = top + i * pitch + above + (pitch - above - below - layout.height) / 2;
       return { x: drawPartition(d, scene, partition, readers.slice(0, CARDS_MAX), y, layout), y };

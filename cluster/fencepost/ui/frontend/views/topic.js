@@ -2,7 +2,6 @@
 
 import { button, h } from "../draw/dom.js";
 import { cleanupLegend, textWidth } from "../draw/drawing.js";
-import { offsetAxis } from "../draw/offset-axis.js";
 import { count, duration, listed, naturalOrder, number, shorten } from "../format.js";
 import { bisect, clamp, sum } from "../model/arrays.js";
 import { placeKey } from "../model/records.js";
@@ -142,7 +141,7 @@ function drawConsumers(d, positions, axis, y) {
     d.rect(left, y + 17, width, 19, "node leads", { rx: 9 }, "nodes");
     d.text(left + width / 2, y + 31, label, "name leads small");
     for (const name of consumers.filter((one) => !d.anchors.has(one)))
-      d.anchors.set(name, { x: left + width / 2, y: y + 36, isBelow: true });
+      d.anchors.set(name, { x: left + width / 2, y: y + 36, side: "below" });
   }
 }
 
@@ -150,16 +149,17 @@ function drawConsumers(d, positions, axis, y) {
 function drawLog(d, { player, session }, { partition, recentBatches }, box, selected, labelOf) {
   const { name, log, hw } = partition;
   const { x: left, y, height } = box;
-  const size = clamp(textWidth(String(log.end), 11) + 8, box.width, 60);
   const isHeld = selected?.partition === name && placeKey(placeIn(partition, selected.offset)) === placeKey(selected);
   const selectedOffset = isHeld ? Math.min(selected.offset, log.end) : null;
   const positions = positionsIn(player, name);
   const points = [log.end, selectedOffset ?? log.end, ...positions.values(), log.start || log.end];
-  const axis = offsetAxis(points, left, d.width - left - 8, size);
+  const axis = d.axis(name, points, left, d.width - left - 8, clamp(textWidth(String(log.end), 11) + 8, box.width, 60));
+  const { size } = axis;
   const bottom = y + height;
   d.text(left, y - 5, `Partition ${numberOf(name)}`, "small bold");
-  d.text(left + 82, y - 5, `${log.start ? `log start ${log.start}, ` : ""}next offset ${log.end}`, "small soft");
-  d.anchors.set(name, { x: left + 240, y: y + 2 });
+  const bounds = `${log.start ? `log start ${log.start}, ` : ""}next offset ${log.end}`;
+  d.text(left + 82, y - 5, bounds, "small soft");
+  d.anchors.set(name, { x: left + 82 + textWidth(bounds, 12), y: y - 10, side: "right" });
   for (const offset of axis.offsets(0, log.end)) {
     const place = placeIn(partition, offset);
     const record = player.records.at(place);
@@ -368,7 +368,10 @@ export const topicView = {
       else if (!keys.size) d.text(12, 42, `${number(producer.sent)} sent`, "soft");
       drawKeys(d, keys, yOf, bottom);
       const isBatching = showsBatches && rows.some((row) => row.open.length);
-      d.anchors.set(producer.name, isBatching ? { x: edge - 196, y: yOf(rows[0]) - 16 } : { x: edge + 30, y: 26 });
+      d.anchors.set(
+        producer.name,
+        isBatching ? { x: edge - 196, y: yOf(rows[0]) - 16 } : { x: 60, y: 26, side: "below" },
+      );
     }
     for (const row of rows) {
       const y = yOf(row);

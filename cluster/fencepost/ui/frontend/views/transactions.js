@@ -1,7 +1,6 @@
 // Transactions view: why is my consumer stuck? Transactions are above the log, and what consumers get is below it.
 
 import { textWidth } from "../draw/drawing.js";
-import { offsetAxis } from "../draw/offset-axis.js";
 import { count, duration, shorten } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { clientOf, clientsOf, faultsOf, partitionNames, partitionOf, placeIn } from "../model/state.js";
@@ -139,7 +138,8 @@ export const transactionsView = {
     const spans = spansOf(get, focus);
     const left = narrow ? 50 : 210;
     const aborted = spans.findLast((span) => span.outcome === "aborted");
-    const axis = offsetAxis(
+    const axis = d.axis(
+      focus,
       [lastStable, hw, log.end, ...(aborted ? [aborted.marker ?? hw, aborted.first] : [])],
       left,
       d.width - left - 16,

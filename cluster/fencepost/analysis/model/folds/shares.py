@@ -1,0 +1,129 @@
+"""The state keys and record rows of share groups (KIP-932).
+
+    share/orders-0/g1    {start, finished}: the start offset, and how many later records are acknowledged or archived
+
+A `share` row gives a range of offsets a new state in one group. Its details are {group, state, member, deliveries}, and
+for a lock its `until` time and whether it `is_last`, so that its expiry archives the record.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from itertools import groupby
+from typing import Any, NamedTuple
+
+from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
+from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.trace import shares
+from fencepost.base.trace.event import Traced
+
+_FINAL_STATES = {"accept": "acknowledged", "reject": "rejected", "gap": "gap"}
+
+
+class _Lock(NamedTuple):
+    member: str
+    deliveries: int
+    is_last: bool
+
+
+@dataclass(slots=True)
+class _SharePartition:
+    start: int = 0
+    locks: dict[int, _Lock] = field(default_factory=dict)
+    finished: Ranges = field(default_factory=Ranges)
+
+
+class ShareFold:
+    """Follows the locks and acknowledgements of each share partition."""
+
+    def __init__(self, out: FrameBuilder) -> None:
+        self._out = out
+        self._partitions: dict[shares.ShareEvent, _SharePartition] = {}
+
+    def handlers(self) -> Handlers:
+        return {
+            shares.SharePartitionLoaded: self._on_loaded,
+            shares.ShareRecordsAcquired: self._on_acquired,
+            shares.ShareRecordsAcknowledged: self._on_acknowledged,
+            shares.ShareSessionClosed: self._on_session_closed,
+            shares.ShareStartOffsetStored: self._on_start_offset,
+            shares.ShareStateReset: self._on_reset,
+        }
+
+    def _partition(self, event: shares.ShareEvent) -> _SharePartition:
+        key = shares.ShareEvent(event.group, event.topic, event.topic_id, event.partition)
+        return self._partitions.setdefault(key, _SharePartition())
+
+    def _on_loaded(self, traced: Traced, event: shares.SharePartitionLoaded) -> None:
+        self._release(event, list(self._partition(event).locks))  # locks exist only in the leader's memory
+        self._on_start_offset(traced, event)
+
+    def _on_start_offset(
+        self, traced: Traced, event: shares.SharePartitionLoaded | shares.ShareStartOffsetStored
+    ) -> None:
+        partition = self._partition(event)
+        partition.start = max(0, event.start_offset)
+        partition.locks = {offset: lock for offset, lock in partition.locks.items() if offset >= partition.start}
+        self._put_progress(event)
+
+    def _on_reset(self, traced: Traced, event: shares.ShareStateReset) -> None:
+        self._partition(event).finished = Ranges()
+        end = self._out.cluster.partition(event.topic, event.partition).led.end
+        self._add_row(event, range(end), "new", _Lock("", 0, is_last=False))
+
+    def _on_acquired(self, traced: Traced, event: shares.ShareRecordsAcquired) -> None:
+        partition, offsets = self._partition(event), range(event.first_offset, event.last_offset + 1)
+        lock = _Lock(event.member, event.delivery_count, event.delivery_count >= event.delivery_limit)
+        partition.locks |= dict.fromkeys(offsets, lock)
+        partition.finished.remove(offsets.start, offsets.stop)
+        self._add_row(event, offsets, "acquired", lock, until=traced.time_us + event.lock_ms * 1000)
+        self._put_progress(event)
+
+    def _on_acknowledged(self, traced: Traced, event: shares.ShareRecordsAcknowledged) -> None:
+        if event.is_confirmed:
+            return
+        partition, offsets = self._partition(event), range(event.first_offset, event.last_offset + 1)
+        if event.acknowledgement == "release":
+            self._release(event, [offset for offset in offsets if offset in partition.locks])
+            return
+        unknown = _Lock(event.member, 1, is_last=False)  # acquired before the trace began
+        for lock, group in groupby(offsets, key=lambda offset: partition.locks.get(offset, unknown)):
+            run = list(group)
+            span = range(run[0], run[-1] + 1)
+            if event.acknowledgement == "renew":
+                self._add_row(event, span, "acquired", lock, until=traced.time_us + event.lock_ms * 1000)
+            else:
+                self._add_row(event, span, _FINAL_STATES[event.acknowledgement], lock)
+        if event.acknowledgement != "renew":
+            partition.finished.add(offsets.start, offsets.stop)
+            for offset in offsets:
+                partition.locks.pop(offset, None)
+            self._put_progress(event)
+
+    def _on_session_closed(self, traced: Traced, event: shares.ShareSessionClosed) -> None:
+        locks = self._partition(event).locks
+        self._release(event, [offset for offset, lock in locks.items() if lock.member == event.member])
+
+    def _release(self, event: shares.ShareEvent, offsets: list[int]) -> None:
+        partition = self._partition(event)
+        released = [(offset, partition.locks.pop(offset)) for offset in sorted(offsets)]
+        for (_, lock), group in groupby(enumerate(released), key=lambda one: (one[1][0] - one[0], one[1][1])):
+            run = [offset for _, (offset, _) in group]
+            self._add_row(event, range(run[0], run[-1] + 1), "archived" if lock.is_last else "released", lock)
+            if lock.is_last:
+                partition.finished.add(run[0], run[-1] + 1)
+        self._put_progress(event)
+
+    def _add_row(self, event: shares.ShareEvent, offsets: range, state: str, lock: _Lock, **more: Any) -> None:
+        client = self._out.state.get(f"member/{event.group}/{lock.member}", "")
+        details = {"group": event.group, "state": state, **lock._asdict(), "member": client, **more}
+        name = f"{event.topic}-{event.partition}"
+        self._out.frame.records.append((name, offsets.start, offsets.stop, -1, "", "share", details))
+
+    def _put_progress(self, event: shares.ShareEvent) -> None:
+        out, partition, name = self._out, self._partition(event), f"{event.topic}-{event.partition}"
+        partition.finished = partition.finished.within(partition.start)
+        out.include("groups", event.group)
+        out.include(f"group/{event.group}/partitions", name)
+        out.put(f"group/{event.group}/protocol", "share")
+        out.put(f"share/{name}/{event.group}", {"start": partition.start, "finished": len(partition.finished)})

@@ -1,0 +1,115 @@
+// The Group view of a share group: which member has a lock on which record, and which records are finished?
+
+import { textWidth } from "../draw/drawing.js";
+import { are, count, listed, number, shorten } from "../format.js";
+import { clamp, sum } from "../model/arrays.js";
+import { clientOf, finalEnd, names, partitionOf } from "../model/state.js";
+
+/** @typedef {ReturnType<typeof rowOf>} Row */
+
+const LOGS_MAX = 6;
+const MEMBERS_MAX = 8;
+/** @type {Record<string, string>} */
+const STYLES = {
+  new: "e0 open",
+  acquired: "e1",
+  released: "e1 open",
+  acknowledged: "e0",
+  rejected: "danger",
+  archived: "danger",
+  gap: "marker",
+  passed: "deleted",
+};
+
+/** The records that a share group has not finished. @param {Get} get @param {string} group @param {string} name */
+export function shareLag(get, group, name) {
+  const { hw } = partitionOf(get, name);
+  const { start = hw, finished = 0 } = get(`share/${name}/${group}`) ?? {};
+  return Math.max(0, hw - start - finished);
+}
+
+/** @param {Scene} scene @param {string} name */
+function rowOf({ player, get, focus }, name) {
+  const { hw } = partitionOf(get, name);
+  /** @type {number} */ const start = get(`share/${name}/${focus}`)?.start ?? hw;
+  const states = player.records.shareStates(name, focus, player.at, player.time, Math.max(0, start - 200));
+  const locked = [...states].filter(([offset, { state }]) => offset >= start && state === "acquired");
+  return { name, hw, start, states, locked, lag: shareLag(get, focus, name) };
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Box} box */
+function drawLog(d, { player }, { name, hw, start, states, locked, lag }, { x: left, y, width, height }) {
+  const fitting = Math.floor(width / (finalEnd(player, name) + 1));
+  const size = clamp(fitting, Math.max(30, textWidth(String(hw), 11) + 8), 64);
+  const newest = Math.max(start, ...locked.map(([offset]) => offset + 1));
+  const axis = d.axis(name, [start, newest, hw], left, width, size);
+  d.text(left, y - 8, `${name} · ${number(lag)} not finished`, "bold");
+  d.anchors.set(name, { x: left + textWidth(`${name} · ${number(lag)} not finished`, 15), y: y - 13, side: "right" });
+  for (const offset of axis.offsets(0, hw)) {
+    const { state = offset < start ? "passed" : "new", member = "", deliveries = 0 } = states.get(offset) ?? {};
+    const middle = axis.x(offset) + axis.size / 2;
+    const sign = { acknowledged: "✓", rejected: "✕", archived: "✕" }[state] ?? "";
+    d.cell({ x: axis.x(offset), y, width: axis.size, height }, STYLES[state]);
+    d.text(middle, y + 15, offset, "small middle inert");
+    if (state !== "released") d.text(middle, y + height / 2 + 6, shorten(member, axis.size / 7), "name small");
+    d.text(middle, y + height - 6, `${sign}${deliveries > 1 ? ` ${deliveries}×` : ""}`, "name small");
+    d.anchors.set(`${name}@${offset}`, { x: middle, y: y + height, side: "below" });
+  }
+  axis.drawFolds(d, y + height / 2, hw);
+  d.pointer(axis.x(start), y + height + 1);
+  d.label(axis.x(start) + 10, y + height + 13, `start offset ${start}`, "small halo");
+}
+
+/** @param {string} group @param {Row[]} rows @param {Member[]} members @returns {Headline} */
+function headlineOf(group, rows, members) {
+  const lag = sum(rows.map((row) => row.lag));
+  const unfinished = `${count(lag)} ${are(lag)} not finished.`;
+  const locks = rows.flatMap((row) => row.locked.map(([, lock]) => lock));
+  const absent = members.find(({ problem, client }) => problem && locks.some((lock) => lock.member === client.name));
+  if (absent)
+    return {
+      text: `${absent.label} ${absent.problem === "killed" ? "was" : "is"} ${absent.problem}, and still has ${count(locks.filter((lock) => lock.member === absent.client.name).length, "lock")}.`,
+      detail: "When a lock expires, its record is delivered again. The other members continue with later records.",
+    };
+  if (!members.length) return { text: `${group} has no members.`, detail: unfinished };
+  const labels = members.map((member) => member.label);
+  return {
+    text: `${listed(labels)} ${members.length > 1 ? "share" : "reads"} ${count(rows.length, "partition")}, with ${count(locks.length)} locked.`,
+    detail: `A member locks each record that it gets, and then accepts, releases or rejects it. ${unfinished}`,
+  };
+}
+
+/** @param {Drawing} d @param {Scene} scene @param {Member[]} members @param {number} top */
+export function renderShareGroup(d, scene, members, top) {
+  const { get, focus, narrow, session, player } = scene;
+  const rows = names(get, `group/${focus}/partitions`).map((name) => rowOf(scene, name));
+  const drawn = rows.slice(0, LOGS_MAX);
+  const cards = members.slice(0, MEMBERS_MAX);
+  const pitch = clamp((scene.height - top - (session.other ? 60 : 150)) / Math.max(1, drawn.length), 98, 300);
+  const extent = Math.max(drawn.length * pitch, cards.length * 52);
+  const left = narrow ? 100 : 230;
+  const height = Math.min(pitch - 48, 110);
+  /** @param {number} i */
+  const middleOf = (i) => top + ((i + 0.5) * extent) / drawn.length;
+  for (const [i, row] of drawn.entries())
+    drawLog(d, scene, row, { x: left, y: middleOf(i) - height / 2, width: d.width - left, height });
+  for (const [i, { id, label, problem, client }] of cards.entries()) {
+    const y = top + ((i + 0.4) * extent) / cards.length;
+    const width = d.client({ x: 0, y }, label, !problem, session.target(client.name), narrow ? 6 : 14);
+    const locks = sum(rows.map((row) => row.locked.filter(([, lock]) => lock.member === client.name).length));
+    const delivered = narrow ? "" : `, ${number(clientOf(player, client.name).read)} received`;
+    d.text(0, y + 29, problem || `${locks} locked${delivered}`, `small halo ${problem ? "bold fault" : "soft"}`);
+    /** @type {string[] | undefined} */ const assigned = get(`group/${focus}/owned`)?.[id];
+    for (const [r, row] of drawn.entries())
+      if (assigned?.includes(row.name))
+        d.curve({ x: width, y }, { x: left - 4, y: middleOf(r) }, problem ? "blocked" : "strong");
+  }
+  const legend = {
+    "not delivered yet": STYLES.new,
+    locked: STYLES.acquired,
+    "available again": STYLES.released,
+    "✓ accepted": STYLES.acknowledged,
+    "✕ rejected, or delivered too often": STYLES.archived,
+  };
+  return { height: d.legend(top + extent + 4, legend), headline: headlineOf(focus, rows, members) };
+}
