@@ -7,7 +7,7 @@ from typing import Literal
 
 FILE_NAME = "fencepost-test.yaml"
 
-Kind = Literal["text", "number", "switch", "path", "names", "texts", "pairs", "command", "data"]
+Kind = Literal["text", "number", "switch", "path", "paths", "names", "texts", "pairs", "command", "data"]
 """`names` may be separated by commas, `pairs` are NAME=VALUE or a mapping, and `data` exists only in the file."""
 
 
@@ -30,10 +30,24 @@ class Setting:
 # fmt: off
 GROUPS: dict[str, tuple[Setting, ...]] = {
     "The service": (
-        Setting("run", "data", "", "The command that starts the service.", "[python, billing.py]"),
+        Setting("run", "data", "", "The command that starts the service, or a mapping from names to several commands.",
+                "[python, billing.py]"),
+        Setting("name", "text", "NAME", "The service's name in reports.", "billing"),
         Setting("env", "pairs", "NAME=VALUE", "Set a variable, such as X={bootstrap}.",
                 '{KAFKA: "{bootstrap}", PORT: "{port}"}', "env"),
         Setting("grace", "text", "TIME", "Time from SIGTERM to SIGKILL. Default: 10s.", "30s", "grace"),
+    ),
+    "Databases and other dependencies": (
+        Setting("setup", "command", "COMMAND", "Run this before each schedule.", '[createdb, "{unique}"]', "setup"),
+        Setting("teardown", "command", "COMMAND", "Run this after each schedule.", '[dropdb, "{unique}"]', "teardown"),
+        Setting("dependency", "pairs", "NAME=HOST:PORT", "Make a server fail. The service finds it at {NAME}.",
+                '{db: "localhost:5432"}', "dependencies"),
+    ),
+    "Containers": (
+        Setting("compose", "paths", "FILE", "Instead of a command: a Compose file. Repeatable.", "compose.yaml"),
+        Setting("service", "names", "NAMES", "The Compose services under test.", "[orders, billing]"),
+        Setting("support", "names", "NAMES", "Other services to start, besides their depends_on.", "redis"),
+        Setting("replace", "names", "NAMES", "Kafka services that are not recognized by themselves.", "broker"),
     ),
     "Input": (
         Setting("input", "names", "TOPIC", "The topic that the service reads.", "orders"),

@@ -16,6 +16,7 @@ _TYPES: Mapping[str, Any] = {
     "number": int | None,
     "switch": bool | None,
     "path": Path | None,
+    "paths": list[Path] | None,
     **dict.fromkeys(("names", "texts", "pairs"), list[str] | None),
 }
 _FLAGS = {each.name.replace("-", "_"): each for each in SETTINGS.values() if each.kind != "data"}

@@ -63,7 +63,8 @@ def test(
     3 inconclusive, 4 could not start.
     """
     from fencepost.scenario.suite import options, schedules, settings_file
-    from fencepost.scenario.suite.program_keys import program_keys
+    from fencepost.scenario.suite.dependency_schedules import FOLDER, dependency_schedules
+    from fencepost.scenario.suite.program_keys import has_registry, program_keys
 
     path = config or Path(FILE_NAME)
     if init:
@@ -71,6 +72,7 @@ def test(
         say(f"Wrote {path}. Describe your service in it, and run `fencepost test`.")
     if copy_suite is not None:
         _copy(sorted(schedules.STANDARD_SUITE.glob("*.yaml")), copy_suite)
+        _copy(sorted(schedules.STANDARD_SUITE.glob(f"{FOLDER}/*.yaml")), copy_suite / FOLDER)
         say(f"Edit them, and add --suite {shlex.quote(str(copy_suite))} to your test command.")
     if copy_example is not None:
         _copy(sorted(schedules.EXAMPLE.glob("*.py")), copy_example)
@@ -84,20 +86,21 @@ def test(
     if command:
         settings.override("run", command)
     values = settings.values
-    available = schedules.load_suite(values.get("suite", schedules.STANDARD_SUITE))
+    suite = values.get("suite", schedules.STANDARD_SUITE)
+    available = schedules.load_suite(suite)
+    available += dependency_schedules(suite, values.get("dependency", ()), has_registry=has_registry(values))
     if list_:
         _list(available, as_json=as_json)
         return
-    if not values.get("run"):
-        remedy = f"Put it after --: {_USAGE}\nOr write a settings file with `fencepost test --init`."
-        raise LabError("The command that starts the service is missing.", remedy, USAGE)
     port, jobs = values.get("port", 0), values.get("jobs")
     if port and jobs not in (None, 1):
         raise LabError("Only one cluster at a time can use --port.", "Remove --jobs.", USAGE)
     client = program_keys(settings)
     selected = schedules.select(available, *(values.get(name, ()) for name in ("only", "include", "skip")))
+    name = values.get("name") or (None if "run" in client else (settings.directory or Path.cwd()).name)
+    topics, outage = values.get("topic", ()), values.get("outage")
     service = options.make_service(
-        client, selected, topics=values.get("topic", ()), outage=values.get("outage"), port=port, label=settings.label
+        client, selected, topics=topics, outage=outage, port=port, name=name, label=settings.label
     )
     repeated = [*(["--config", str(config)] if config else []), *repeatable_flags(flags)]
     raise typer.Exit(_run(service, selected, repeated, jobs=jobs, directory=values.get("report"), as_json=as_json))
@@ -137,7 +140,7 @@ def _run(
     finally:  # an earlier test's green report must not survive an error or an interrupt
         screen.clear()
         report = SuiteReport(
-            service.name, verify, options, service.client["run"], list(outcomes.values()), screen.elapsed_s
+            service.name, verify, options, service.client.get("run", ()), list(outcomes.values()), screen.elapsed_s
         )
         report.save(directory)
     if as_json:

@@ -9,15 +9,35 @@ from typing import Annotated, Literal
 
 from pydantic import BeforeValidator, Field, field_validator, model_validator
 
-from fencepost.scenario.language.field_types import ConfigText, DurationUs, Flag, PerSecond, Strict, TextList
+from fencepost.base.limits import PORT_MAX
+from fencepost.scenario.language.field_types import (
+    ConfigText,
+    DurationUs,
+    Flag,
+    Identifier,
+    PerSecond,
+    Strict,
+    TextList,
+)
 
 Guarantee = Literal["at-least-once", "at-most-once", "exactly-once"]
 Format = Literal["string", "json", "avro", "protobuf"]
-Capability = Literal["input", "output", "group", "commits", "transactions", "transactional-commits", "scale-out"]
+Capability = Literal[
+    "input", "output", "group", "commits", "transactions", "transactional-commits", "scale-out", "registry"
+]
 Injection = Literal["aborted", "duplicate", "malformed"]
 
 PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes")
 """Numeric condition functions that take a program's name, such as `working(billing)`."""
+
+PROGRAM_KEYS = ("run", "processes", "compose")
+"""A client with one of these keys is a program."""
+
+REGISTRY = "registry"
+ANY_PORT = "auto"
+"""In place of a dependency's address: a free local port, on which the set-up command starts it."""
+
+_PLACEHOLDERS = ("bootstrap", "broker", REGISTRY, "dir", "unique", "instance", "port", "id", "uuid", "n", "value")
 
 
 def _command(given: object) -> object:
@@ -86,19 +106,82 @@ class Verify(Strict):
         return self
 
 
+class Compose(Strict):
+    """Faults affect `services`. `support` also runs, as does everything that either depends on.
+
+    `replace` names the Kafka services that Fencepost does not recognize by their image or their settings.
+    """
+
+    files: TextList = Field(min_length=1)
+    services: TextList = Field(min_length=1)
+    support: TextList = Field(default_factory=list)
+    replace: TextList = Field(default_factory=list)
+
+
 class Program(Strict):
     """A client that is an external command. It gets SIGKILL if it is still running `grace` after SIGTERM."""
 
-    run: Command
+    run: Command = Field(default_factory=list)
+    processes: dict[Identifier, Command] = Field(default_factory=dict)
+    compose: Compose | None = None
+    setup: Command | None = None
+    teardown: Command | None = None
+    dependencies: dict[Identifier, str] = Field(default_factory=dict)
     instances: int = Field(default=1, ge=1, le=32)
     env: dict[str, ConfigText] = Field(default_factory=dict)
     cwd: str | None = None
     grace: DurationUs = 10_000_000
     verify: Verify | None = None
 
+    @field_validator("dependencies")
+    @classmethod
+    def _valid_dependencies(cls, given: dict[str, str]) -> dict[str, str]:
+        for name, address in given.items():
+            match = re.fullmatch(r"([\w.-]+|\[[\da-fA-F:]+\]):(\d{1,5})", address, re.ASCII)
+            if address != ANY_PORT and not (match and 0 < int(match[2]) <= PORT_MAX):
+                raise ValueError(f"{address!r} is not an address: write HOST:PORT, or {ANY_PORT} for a free port")
+            if name in _PLACEHOLDERS:
+                raise ValueError(f"{{{name}}} is another placeholder: choose a different name")
+        return given
+
+    @model_validator(mode="after")
+    def _starts_in_one_way(self) -> Program:
+        if sum(bool(getattr(self, key)) for key in PROGRAM_KEYS) != 1:
+            raise ValueError("give either a command to run, several processes, or a Compose file")
+        if both := self.processes.keys() & {*self.dependencies, "broker"}:
+            raise ValueError(f"{{{min(both)}.port}} would have two meanings: rename the process")
+        return self
+
+    @property
+    def commands(self) -> list[list[str]]:
+        """Everything that it executes."""
+        files = [f"--file={file}" for file in self.compose.files] if self.compose else []
+        compose = files and ["docker", "compose", *files, "up"]
+        return list(filter(None, [self.run, *self.processes.values(), compose, *self.helper_commands]))
+
+    @property
+    def helper_commands(self) -> list[list[str]]:
+        """The commands that prepare, fill and read its data store."""
+        checks = [self.verify.results] if self.verify else []
+        return list(filter(None, [self.setup, *checks, self.teardown]))
+
+    @property
+    def proxy_names(self) -> tuple[str, ...]:
+        """The names by which steps address its dependencies. `NAME-responses` stands for the responses of each."""
+        names = [*self.dependencies, *([REGISTRY] if self.verify and self.verify.registry else [])]
+        return tuple(each for name in names for each in (name, f"{name}-responses"))
+
     def instance_names(self, name: str) -> tuple[str, ...]:
         """Return the names by which steps address single instances."""
         return tuple(f"{name}-{number}" for number in range(1, self.instances + 1))
+
+
+@dataclass(frozen=True, slots=True)
+class Network:
+    """The Docker network of one run. The brokers listen on its gateway address."""
+
+    name: str
+    gateway: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,3 +193,4 @@ class Execution:
 
     port: int = 0
     directory: Path | None = None
+    network: Network | None = None

@@ -19,13 +19,17 @@ from fencepost.scenario.language.field_types import (
     VerdictWord,
 )
 from fencepost.scenario.language.lesson_schema import Incident, Lesson
-from fencepost.scenario.language.program import Program
+from fencepost.scenario.language.program import PROGRAM_KEYS, Program
 from fencepost.scenario.language.steps import FullStep
 from fencepost.scenario.language.validation_errors import problems_of
 
 
+def _is_program(given: object) -> bool:
+    return isinstance(given, dict) and not given.keys().isdisjoint(PROGRAM_KEYS)
+
+
 def _client_model(given: object) -> str:
-    return "Program" if isinstance(given, Program) or (isinstance(given, dict) and "run" in given) else "Client"
+    return "Program" if isinstance(given, Program) or _is_program(given) else "Client"
 
 
 AnyClient = Annotated[
@@ -138,9 +142,10 @@ class Scenario(Strict):
 
     @property
     def client_names(self) -> tuple[str, ...]:
-        """Every client that a step can address: workloads, programs and their instances."""
+        """Every client that a step can address: workloads, programs, and their instances and dependencies."""
         instances = [one for name, program in self.programs.items() for one in program.instance_names(name)]
-        return (*self.all_clients, *instances)
+        proxies = dict.fromkeys(name for program in self.programs.values() for name in program.proxy_names)
+        return (*self.all_clients, *instances, *proxies)
 
     @model_validator(mode="before")
     @classmethod
@@ -148,7 +153,7 @@ class Scenario(Strict):
         if not isinstance(given, dict) or given.get("lab") != "v2" or not isinstance(given.get("clients"), dict):
             return given
         clients = {
-            name: {"library": "java", **client} if isinstance(client, dict) and "run" not in client else client
+            name: {"library": "java", **client} if isinstance(client, dict) and not _is_program(client) else client
             for name, client in given["clients"].items()
         }
         return {**given, "clients": clients}

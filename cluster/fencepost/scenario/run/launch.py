@@ -9,7 +9,9 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable
+from contextlib import ExitStack
 from dataclasses import replace
+from functools import partial
 from importlib import import_module
 from pathlib import Path
 from typing import Literal, get_args
@@ -28,6 +30,7 @@ from fencepost.scenario.language.target_support import complaints, with_few_cont
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.runner import Run, run_plan
+from fencepost.scenario.service.compose import private_network
 from fencepost.scenario.workloads.libraries import library_of
 
 World = Literal["sim", "local", "docker", "kafka"]
@@ -147,8 +150,13 @@ def run_on_processes(plan: Plan, seed: int, replay: str, on_event: Listener | No
     """Run on local processes in real time, and clean up afterwards."""
     from fencepost.lab.targets.local.target import LocalTarget  # noqa: PLC0415
 
-    port = plan.execution.port if plan.execution else 0
-    return run_in_real_time(lambda: LocalTarget(plan.cluster, kafka_port=port), plan, seed, replay, on_event)
+    port, host = plan.execution.port if plan.execution else 0, ""
+    with ExitStack() as resources:
+        if plan.execution and any(program.compose for program in plan.programs.values()):
+            network = resources.enter_context(private_network())
+            plan, host = replace(plan, execution=replace(plan.execution, network=network)), network.gateway
+        target = partial(LocalTarget, plan.cluster, kafka_host=host, kafka_port=port)
+        return run_in_real_time(target, plan, seed, replay, on_event)
 
 
 def run_on_kafka(

@@ -1,41 +1,30 @@
-"""The instances of one program: their environment, their resources, and their control by faults."""
+"""The instances of one program: their set-up, their resources, and their control by faults."""
 
 from __future__ import annotations
 
 import asyncio
-import os
-import re
-import socket
-import tempfile
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+import logging
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack, suppress
 from functools import partial
 from pathlib import Path
 
 import psutil
 
-from fencepost.base.plain_text import shown
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ClientState
-from fencepost.scenario.language.program import Program
-from fencepost.scenario.service.process import Instance, Launch, ProcessTree
-
-BOOTSTRAP_VARIABLES = (
-    "BOOTSTRAP_SERVERS",
-    "KAFKA_BOOTSTRAP_SERVERS",
-    "KAFKA_BROKERS",
-    "SPRING_KAFKA_BOOTSTRAP_SERVERS",
-)
-REGISTRY_VARIABLES = ("SCHEMA_REGISTRY_URL", "KAFKA_SCHEMA_REGISTRY_URL", "SPRING_KAFKA_PROPERTIES_SCHEMA_REGISTRY_URL")
+from fencepost.scenario.language.program import Network, Program
+from fencepost.scenario.service.commands import run_command
+from fencepost.scenario.service.process import Instance
+from fencepost.scenario.service.proxy import Address
+from fencepost.scenario.service.surroundings import Surroundings
 
 _QUERY_TIMEOUT_S = 60.0
-
-
-def fill(text: str, values: Mapping[str, object]) -> str:
-    """Replace known `{placeholders}`. Other braces, as in JSON or a shell's `${name}`, stay."""
-    return re.sub(r"(?<!\$)\{(\w+)\}", lambda match: str(values.get(match[1], match[0])), text)
+_SETUP_TIMEOUT_S = 600.0
+_CONNECT_TIMEOUT_S = 15.0
+_CONNECT_RETRY_S = 0.2
 
 
 class Control:
@@ -74,41 +63,63 @@ class Control:
 
 
 class Deployment:
-    """A program on one cluster. `scratch` is its `{dir}`, which survives restarts and is deleted with the cluster."""
+    """A program on one cluster."""
 
-    def __init__(self, name: str, program: Program, target: Target, scratch: Path, logs: Path) -> None:
+    def __init__(
+        self, name: str, program: Program, target: Target, scratch: Path, logs: Path, *, network: Network | None = None
+    ) -> None:
         self.name = name
         self.program = program
-        self.registry_url = ""
+        self.surroundings = Surroundings(program, target.bootstrap, scratch, network)
         self.client_ids: set[str] = set()
         self.instances = [
             Instance(each, logs / f"{each}.log", program.grace / US_PER_SECOND, partial(target.emit, name))
             for each in program.instance_names(name)
         ]
-        self._target = target
-        self._given_ports: set[int] = set()
-        self._scratch = scratch.resolve()
+        self._teardown: Sequence[str] | None = None
+
+    @property
+    def registry_url(self) -> str:
+        """The schema registry's own URL, which no fault affects, or an empty string."""
+        return self.surroundings.registry_url
+
+    async def set_up(self, registry_url: str, resources: AsyncExitStack) -> None:
+        """Prepare everything that the program needs, until `resources` closes. Raises LabError."""
+        await self.surroundings.open(registry_url, resources)
+        background = await resources.enter_async_context(AsyncExitStack())  # outlives the tear-down command
+        self._teardown = self.program.teardown
+        resources.push_async_callback(self._tear_down_after_error)
+        if self.program.setup is not None:
+            launch = self.surroundings.helper(self.program.setup)
+            done = await run_command(launch, _SETUP_TIMEOUT_S, keep_until=background)
+            done.checked("The set-up command", "It must exit with 0. It may leave a server in the background.")
+        for name in self.program.dependencies:
+            await _wait_for_server(name, self.surroundings.proxies[name].upstreams[0])
+        for instance in self.instances:
+            resources.callback(instance.close)
+
+    async def tear_down(self) -> None:
+        """Run the tear-down command, unless it has run. Raises LabError."""
+        command, self._teardown = self._teardown, None
+        if command is not None:
+            done = await run_command(self.surroundings.helper(command), _SETUP_TIMEOUT_S)
+            done.checked("The tear-down command", "Correct it, and remove what it left behind.")
+
+    async def _tear_down_after_error(self) -> None:
+        try:
+            await self.tear_down()
+        except LabError as error:  # the error that ended the run is the one to raise
+            logging.getLogger(__name__).warning("%s", error.cause)
 
     def launch(self) -> None:
         """Start every instance that no fault keeps down. Raises LabError."""
         for number, instance in enumerate(self.instances, start=1):
-            instance.launch(self._expand(self.program.run, number))
+            instance.launch(*self.surroundings.launches(number))
 
     async def query(self, command: Sequence[str]) -> list[str]:
         """Run a command in the program's environment and return its lines. Raises LabError if it fails."""
-        with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
-            tree = ProcessTree(self._expand(command, 1), stdout, stderr)
-            try:
-                await tree.wait(_QUERY_TIMEOUT_S)
-            finally:
-                status = tree.close()
-            stream = stderr if status else stdout
-            stream.seek(0)
-            lines = stream.read().decode(errors="replace").splitlines()
-        if status:
-            cause = "\n  ".join([f"The results command failed with status {status}.", *map(shown, lines[-5:])])
-            raise LabError(cause, f"It must print one ID per line and exit with 0 within {_QUERY_TIMEOUT_S:g} s.")
-        return lines
+        done = await run_command(self.surroundings.helper(command), _QUERY_TIMEOUT_S)
+        return done.checked("The results command", "It must print one ID per line and exit with 0.").splitlines()
 
     def error(self, cause: str, remedy: str) -> LabError:
         """Return an error that ends with the program's log."""
@@ -139,35 +150,27 @@ class Deployment:
 
     def shared_resources(self) -> list[str]:
         """Return fixed ports and writable files, through which runs on different clusters would disturb each other."""
-        found = {f"port {port}" for port in self.local_ports(psutil.CONN_LISTEN) - self._given_ports}
+        found = {f"port {port}" for port in self.local_ports(psutil.CONN_LISTEN) if port not in self.surroundings.ports}
         for process in self.processes():
             with suppress(psutil.Error):
                 for file in process.open_files():
                     path = Path(file.path)
-                    is_private = path.is_relative_to(self._scratch) or path.name == str(process.pid)
+                    is_private = path.is_relative_to(self.surroundings.scratch) or path.name == str(process.pid)
                     if getattr(file, "mode", "r") in ("w", "r+") and not is_private:
                         found.add(file.path)
         return sorted(found)
 
-    def _expand(self, command: Sequence[str], number: int) -> Launch:
-        # As in a container, each instance has its own temporary directory. Kafka Streams keeps its state there.
-        temporary = self._scratch / f"tmp-{number}"
-        temporary.mkdir(parents=True, exist_ok=True)
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            port = probe.getsockname()[1]
-        self._given_ports.add(port)
-        bootstrap, registry = self._target.bootstrap, self.registry_url
-        values = {"bootstrap": bootstrap, "registry": registry, "dir": self._scratch, "instance": number, "port": port}
-        environment = {
-            "PYTHONUNBUFFERED": "1",
-            **os.environ,
-            **dict.fromkeys(BOOTSTRAP_VARIABLES, bootstrap),
-            **dict.fromkeys(REGISTRY_VARIABLES if registry else (), registry),
-            "FENCEPOST_DIR": str(self._scratch),
-            "FENCEPOST_INSTANCE": str(number),
-            "TMPDIR": str(temporary),
-            **{name: fill(value, values) for name, value in self.program.env.items()},
-        }
-        java_options = environment.get("JAVA_TOOL_OPTIONS", "")
-        environment["JAVA_TOOL_OPTIONS"] = f'-Djava.io.tmpdir="{temporary}" {java_options}'.rstrip()
-        return Launch([fill(word, values) for word in command], environment, self.program.cwd)
+
+async def _wait_for_server(name: str, address: Address) -> None:
+    reason = "no response"
+    with suppress(TimeoutError):
+        async with asyncio.timeout(_CONNECT_TIMEOUT_S):
+            while True:
+                try:
+                    (await asyncio.open_connection(*address))[1].close()
+                    return
+                except OSError as error:
+                    reason = error.strerror or str(error)
+                await asyncio.sleep(_CONNECT_RETRY_S)
+    remedy = "Start it before the test, or in the set-up command."
+    raise LabError(f"The dependency {name} does not accept connections at {address}: {reason}.", remedy)

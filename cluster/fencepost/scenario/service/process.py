@@ -6,6 +6,7 @@ import asyncio
 import os
 import signal
 import subprocess
+import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -22,30 +23,34 @@ from fencepost.lab.faults.clients import ClientState
 
 _POLL_S = 0.05
 _BACKOFF_S = (0.5, 1.0, 2.0, 4.0)
+_DOCKER_S = 60.0
 _TAIL_BYTES = 16_384
+_PART_LINES_MIN = 5
 _GUARD = 'read _; kill -s KILL -- "-$0"'
 """Kills a process group when standard input closes, which happens even if Fencepost itself gets SIGKILL."""
 
 
 @dataclass(frozen=True, slots=True)
 class Launch:
-    """A command with its placeholders filled in."""
+    """A command with its placeholders filled in. `part` is its name in a chain; it may attach to a `container`."""
 
     command: Sequence[str]
     environment: Mapping[str, str]
     cwd: str | None = None
+    part: str = ""
+    container: str = ""
 
 
 class ProcessTree:
     """A command in a process group of its own, with its descendants. Raises LabError if it cannot be executed."""
 
-    def __init__(self, launch: Launch, stdout: IO[bytes], stderr: IO[bytes]) -> None:
+    def __init__(self, launch: Launch, stdout: IO[bytes], stderr: IO[bytes], stdin: IO[bytes] | None = None) -> None:
         try:
             self._root = subprocess.Popen(
                 launch.command,
                 env=launch.environment,
                 cwd=launch.cwd,
-                stdin=subprocess.PIPE,  # held open, because some services exit at the end of their input
+                stdin=stdin or subprocess.PIPE,  # held open, because some services exit at the end of their input
                 stdout=stdout,
                 stderr=stderr,
                 start_new_session=True,
@@ -61,6 +66,11 @@ class ProcessTree:
             start_new_session=True,
         )
         self._known = [psutil.Process(self._root.pid)]
+
+    @property
+    def status(self) -> int | None:
+        """The command's exit status, or None while it runs."""
+        return self._root.poll()
 
     def processes(self) -> list[psutil.Process]:
         """Return the live processes. A descendant stays known after its parent has exited."""
@@ -97,24 +107,71 @@ class ProcessTree:
         return self._root.returncode
 
 
+class ContainerTree(ProcessTree):
+    """A command that is attached to a container and exits with it. Signals go to the container."""
+
+    def __init__(self, launch: Launch, stdout: IO[bytes], stderr: IO[bytes]) -> None:
+        super().__init__(launch, stdout, stderr)
+        self._container = launch.container
+        self._is_paused = False
+
+    def send(self, number: int) -> None:
+        """Signal the container's first process as Docker does. SIGSTOP freezes all of its processes."""
+        if number in (signal.SIGSTOP, signal.SIGCONT):
+            if self._is_paused != (number == signal.SIGSTOP):
+                self._is_paused = not self._is_paused
+                self._docker("pause" if self._is_paused else "unpause")
+        else:
+            self._docker("kill", "--signal", signal.Signals(number).name)
+
+    def close(self) -> int:
+        """Kill the container, and return its exit status."""
+        self.send(signal.SIGKILL)
+        try:
+            self._root.wait(_DOCKER_S)
+        except subprocess.TimeoutExpired:
+            self._root.kill()
+        return super().close()
+
+    def _docker(self, *arguments: str) -> None:
+        """Repeat a command until it succeeds or the container has exited, because it may still be starting."""
+        deadline_s = time.monotonic() + _DOCKER_S
+        while self.status is None:
+            done = subprocess.run(["docker", *arguments, self._container], capture_output=True, text=True, check=False)
+            if not done.returncode:
+                return
+            if time.monotonic() > deadline_s:
+                raise LabError(f"docker {arguments[0]} failed: {shown(done.stderr, 300)}", "Check the Docker engine.")
+            time.sleep(_POLL_S)
+
+
 class Instance:
-    """One instance of a program. Faults may change its state before `launch`, for example to keep it down."""
+    """One instance of a program: a process or container, or a chain of them that faults affect together.
+
+    Faults may change its state before `launch`, for example to keep it down.
+    """
 
     def __init__(self, name: str, log: Path, grace_s: float, emit: Callable[[TraceEvent], None]) -> None:
         self.name = name
-        self.log = log
+        self.logs = {"": log}
+        """The output of each part of a chain, or of the only process."""
         self.state: ClientState = "running"
+        self._log = log
         self._grace_s = grace_s
         self._emit = emit
-        self._launch: Launch | None = None
-        self._tree: ProcessTree | None = None
-        self._supervisor: asyncio.Task[None] | None = None
+        self._launches: Sequence[Launch] = ()
+        self._trees: dict[str, ProcessTree] = {}
+        self._supervisors: list[asyncio.Task[None]] = []
         self._turn = asyncio.Lock()
 
-    def launch(self, launch: Launch) -> None:
+    def launch(self, *launches: Launch) -> None:
         """Start for the first time. Raises LabError."""
-        self._launch = launch
-        self.log.write_bytes(b"")
+        self._launches = launches
+        self.logs = {
+            each.part: self._log.with_suffix(f".{each.part}.log") if each.part else self._log for each in launches
+        }
+        for log in self.logs.values():
+            log.write_bytes(b"")
         if self.state != "down":
             self._supervise()
 
@@ -123,18 +180,17 @@ class Instance:
         async with self._turn:
             if self.state == "down":
                 self.state = "running"
-                if self._launch is not None:
-                    self._supervise()
+                self._supervise()
 
     async def stop(self) -> None:
         """Send SIGTERM, and SIGKILL after the grace period."""
         async with self._turn:
             self._cancel_restarts()
             try:
-                if self._tree is not None:
-                    self._tree.send(signal.SIGTERM)
-                    self._tree.send(signal.SIGCONT)
-                    await self._tree.wait(self._grace_s, for_all=True)  # a wrapper script exits before its child
+                self._send(signal.SIGTERM)
+                self._send(signal.SIGCONT)
+                # A wrapper script exits before its child.
+                await asyncio.gather(*(tree.wait(self._grace_s, for_all=True) for tree in self._trees.values()))
             finally:
                 self.close()
 
@@ -160,56 +216,70 @@ class Instance:
     def close(self) -> None:
         """Kill the instance and keep it down."""
         self._cancel_restarts()
-        self._reap(requested=True)
+        for part in list(self._trees):
+            self._reap(part, requested=True)
 
     def processes(self) -> list[psutil.Process]:
         """Return its live processes. Raises LabError if a restart was impossible."""
-        if self._supervisor is not None and self._supervisor.done():
-            self._supervisor.result()
-        return [] if self._tree is None else self._tree.processes()
+        for supervisor in self._supervisors:
+            if supervisor.done():
+                supervisor.result()
+        return [process for tree in self._trees.values() for process in tree.processes()]
 
     def log_tail(self, count: int = 15) -> list[str]:
         """Return the last lines of its output, safe for a terminal."""
-        with self.log.open("rb") as log:
-            log.seek(max(0, log.seek(0, os.SEEK_END) - _TAIL_BYTES))
-            lines = log.read().decode(errors="replace").expandtabs(4).splitlines()
-        return [shown(line, 300) for line in lines if line.strip()][-count:]
+        share = max(count // len(self.logs), _PART_LINES_MIN) if len(self.logs) > 1 else count
+        return [_labelled(part, line) for part, log in self.logs.items() for line in _tail(log)[-share:]]
 
     def _change(self, before: ClientState, after: ClientState, number: int) -> None:
         if self.state == before:
             self.state = after
-            if self._tree is not None:
-                self._tree.send(number)
+            self._send(number)
+
+    def _send(self, number: int) -> None:
+        for tree in self._trees.values():
+            tree.send(number)
 
     def _supervise(self) -> None:
-        self._supervisor = asyncio.create_task(self._restart_on_exit(self._spawn()))
+        for launch in self._launches:
+            self._spawn(launch)
+            self._supervisors.append(asyncio.create_task(self._restart_on_exit(launch)))
 
     def _cancel_restarts(self) -> None:
         self.state = "down"
-        if self._supervisor is not None:
-            self._supervisor.cancel()
-            self._supervisor = None
+        while self._supervisors:
+            self._supervisors.pop().cancel()
 
-    def _spawn(self) -> ProcessTree:
-        assert self._launch is not None
-        with self.log.open("ab") as log:
-            self._tree = ProcessTree(self._launch, log, log)
+    def _spawn(self, launch: Launch) -> None:
+        with self.logs[launch.part].open("ab") as log:
+            tree = self._trees[launch.part] = (ContainerTree if launch.container else ProcessTree)(launch, log, log)
         self._emit(ProgramStarted(self.name))
         if self.state == "paused":
-            self._tree.send(signal.SIGSTOP)
-        return self._tree
+            tree.send(signal.SIGSTOP)
 
-    async def _restart_on_exit(self, tree: ProcessTree) -> None:
+    async def _restart_on_exit(self, launch: Launch) -> None:
         backoffs = iter(_BACKOFF_S)
         while True:
-            await tree.wait()
-            self._reap(requested=False)
+            await self._trees[launch.part].wait()
+            self._reap(launch.part, requested=False)
             await asyncio.sleep(next(backoffs, _BACKOFF_S[-1]))
-            tree = self._spawn()
+            self._spawn(launch)
 
-    def _reap(self, *, requested: bool) -> None:
-        if self._tree is not None:
-            status, self._tree = self._tree.close(), None
-            # Skip indented lines: they are stack frames, which are less informative than the error message.
-            last = next((line for line in reversed(self.log_tail(100)) if not line.startswith(" ")), "")
-            self._emit(ProgramExited(self.name, status, requested, last))
+    def _reap(self, part: str, *, requested: bool) -> None:
+        status = self._trees.pop(part).close()
+        # Skip indented lines: they are stack frames, which are less informative than the error message.
+        last = next((line for line in reversed(_tail(self.logs[part])) if not line.startswith(" ")), "")
+        self._emit(ProgramExited(self.name, status, requested, _labelled(part, last)))
+
+
+def _tail(path: Path) -> list[str]:
+    if not path.exists():
+        return []
+    with path.open("rb") as log:
+        log.seek(max(0, log.seek(0, os.SEEK_END) - _TAIL_BYTES))
+        lines = log.read().decode(errors="replace").expandtabs(4).splitlines()
+    return [shown(line, 300) for line in lines if line.strip()]
+
+
+def _labelled(part: str, line: str) -> str:
+    return f"{part}: {line}" if part else line

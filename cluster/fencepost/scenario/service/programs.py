@@ -8,6 +8,7 @@ import shlex
 import tempfile
 from collections.abc import Awaitable, Iterator, Sequence
 from contextlib import AsyncExitStack
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -18,16 +19,19 @@ from fencepost.base.plain_text import shown
 from fencepost.base.trace.clients import ClientConnected, ClientIdentified, RecordsFetched
 from fencepost.base.trace.events import Traced
 from fencepost.lab import LAB, Target
+from fencepost.lab.errors import LabError
 from fencepost.lab.faults.clients import ANY_CLIENT
 from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.plan import OperationAction, Plan
+from fencepost.scenario.language.program import REGISTRY
 from fencepost.scenario.service import startup
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Control, Deployment
 from fencepost.scenario.service.result import ServiceResult, Status
 from fencepost.scenario.service.steps import StepProgress
+from fencepost.scenario.service.surroundings import start_registry
 from fencepost.scenario.service.traffic import Traffic
 from fencepost.scenario.service.verifier import TICK_S, Verifier
 
@@ -40,12 +44,13 @@ def check_allowed(plan: Plan, backend: str) -> None:
     problems = []
     for name, program in plan.programs.items():
         if plan.execution is None:
-            commands = filter(None, [program.run, program.verify.results if program.verify else None])
-            listed = " and ".join(f"`{shown(shlex.join(command), 1000)}`" for command in commands)
+            listed = " and ".join(f"`{shown(shlex.join(command), 1000)}`" for command in program.commands)
             remedy = "if you trust the file, use `fencepost run --allow-exec`"
             problems.append(f"clients/{name}: this scenario executes {listed}; {remedy}")
         elif backend == "sim":
             problems.append(f"clients/{name}: a program cannot run in the simulator; use --on local")
+        elif program.compose and (backend != "local" or sum(bool(each.compose) for each in plan.programs.values()) > 1):
+            problems.append(f"clients/{name}: Compose needs --on local, and only one program can use it")
     if problems:
         raise ScenarioError(problems)
 
@@ -80,6 +85,9 @@ class Programs:
         activity = self._activities[name]
         if function == "crashes":
             return len(activity.exits())
+        if function == "hits" and name in self._deployments:
+            proxies = self._deployments[name].surroundings.proxies
+            return activity.recent[function] + sum(proxy.hits for proxy in proxies.values())
         if function != "working":
             return activity.recent[function]
         if name in self._verifiers:
@@ -106,7 +114,28 @@ class Programs:
             self.results[name] = unrecovered if recovery_failure else await verifier.finish()
         await Control([each for deployment in self._deployments.values() for each in deployment.instances]).stop()
         await self._target.settle()
+        for deployment in self._deployments.values():
+            await self._conclude(deployment)
         await self.close()
+
+    async def _conclude(self, deployment: Deployment) -> None:
+        """Tear down, and add what the proxies saw to the result. A failed tear-down does not hide a finding."""
+        result, proxies = self.results.get(deployment.name), deployment.surroundings.proxies
+        try:
+            await deployment.tear_down()
+        except LabError as error:
+            if result is None:
+                raise
+            result = replace(result, inconclusive=error.cause)
+        if result is None:
+            return
+        if bypassed := next((name for name in deployment.program.dependencies if not proxies[name].is_used), None):
+            reason = f"the service never connected to {bypassed} through the proxy; give it the address {{{bypassed}}}"
+            result = replace(result, inconclusive=result.inconclusive or reason)
+        if REGISTRY in proxies and proxies[REGISTRY].is_used:
+            profile = replace(result.profile, capabilities=(*result.profile.capabilities, "registry"))
+            result = replace(result, profile=profile)
+        self.results[deployment.name] = result
 
     async def close(self) -> None:
         """Kill whatever still runs. May be called twice."""
@@ -145,15 +174,19 @@ class Programs:
         self._target.subscribe(self._on_event)
         self._faults.meet([INPUT_WRITER, OUTPUT_READER])
         has_registry = any(program.verify and program.verify.registry for program in self._plan.programs.values())
-        registry_url = self._start_registry() if has_registry else ""
+        registry_url = start_registry(self._resources) if has_registry else ""
         for name, program in self._plan.programs.items():
-            deployment = self._deployments[name] = Deployment(name, program, self._target, scratch / name, logs)
-            deployment.registry_url = registry_url
+            network = self._plan.execution.network
+            deployment = Deployment(name, program, self._target, scratch / name, logs, network=network)
+            self._deployments[name] = deployment
+            await deployment.set_up(registry_url, self._resources)
+            for proxy in deployment.surroundings.proxies.values():
+                self._faults.add_client(proxy.name, proxy)
+                self._faults.add_client(f"{proxy.name}-responses", proxy.responses)
             client_ids = partial(self._client_ids, name)
             self._faults.add_client(name, Control(deployment.instances, client_ids))
             for instance in deployment.instances:
                 self._faults.add_client(instance.name, Control([instance], client_ids))
-                self._resources.callback(instance.close)
             if program.verify is not None:
                 traffic = await Traffic.create(program.verify, self._target, deployment, self._seed)
                 self._resources.push_async_callback(traffic.close)
@@ -165,13 +198,6 @@ class Programs:
                     steps=self._steps,
                     traffic=traffic,
                 )
-
-    def _start_registry(self) -> str:
-        # Imported here because the schema libraries take long to load.
-        from fencepost.tools.schemas.registry_server import serve_registry  # noqa: PLC0415
-        from fencepost.tools.schemas.registry_store import SchemaStore  # noqa: PLC0415
-
-        return self._resources.enter_context(serve_registry(SchemaStore(), "127.0.0.1", 0))
 
     async def _supervise(self) -> None:
         for verifier in self._verifiers.values():

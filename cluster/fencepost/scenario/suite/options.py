@@ -26,7 +26,7 @@ _JSON_START = re.compile(r"""\s*((//|#|```).*\n\s*)*(\{\s*["'}/]|\[\s*["'{\[\]/]
 _VALUE_START = re.compile(r"[^\s,]")
 _FORMATS = {".avsc": "avro", ".proto": "protobuf", ".json": "json"}
 _PROGRAM_SUFFIXES = (".py", ".jar", ".java", ".js", ".mjs", ".ts", ".go", ".rb", ".sh", ".dll")
-_FLAGS = {"input-encoding": "format", "output-encoding": "output-format"}
+_FLAGS = {"input-encoding": "format", "output-encoding": "output-format", "processes": "run"}
 _HELP = "See `fencepost test --help`."
 
 
@@ -37,6 +37,7 @@ def make_service(
     topics: Sequence[str] = (),
     outage: str | None = None,
     port: int = 0,
+    name: str | None = None,
     label: Callable[[str], str] = "--{}".format,
 ) -> Service:
     """Check a program's scenario keys, in which options that were not given are empty. Raises LabError (usage)."""
@@ -46,7 +47,7 @@ def make_service(
         raise LabError("Fencepost needs to know where the service writes.", remedy, USAGE)
     try:
         program = Program.model_validate(client)
-        service = Service(_name_of(program.run), client, dict(map(_topic, topics)), outage, port)
+        service = Service(_name_of([name] if name else program.run), client, dict(map(_topic, topics)), outage, port)
         parse_duration_us(outage or "0s")
         for schedule in schedules:
             make_plan(schedule.bind(service))

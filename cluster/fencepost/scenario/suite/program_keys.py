@@ -19,7 +19,7 @@ def program_keys(settings: Settings) -> Document:
     if len(inputs) > 1:
         raise LabError("Only one input topic can be fed.", "Create the others with --topic.", USAGE)
     program: Document = {
-        "run": as_arguments(values.get("run")),
+        **_start(values),
         "cwd": settings.directory,
         "verify": {
             "input": next(iter(inputs), None),
@@ -35,6 +35,30 @@ def program_keys(settings: Settings) -> Document:
     return program
 
 
+def has_registry(values: Mapping[str, Any]) -> bool:
+    """Whether the test runs a schema registry."""
+    has_schema = values.get("schema") or {values.get("format"), values.get("output-format")} & {"avro", "protobuf"}
+    return bool(values.get("registry", has_schema))
+
+
+def _start(values: Mapping[str, Any]) -> Document:
+    run, files = values.get("run"), [str(file.absolute()) for file in values.get("compose", ())]
+    if bool(files) != bool(values.get("service")):
+        remedy = "Give both --compose FILE and --service NAMES."
+        raise LabError("A Compose test needs the file and the services under test.", remedy, USAGE)
+    if files and run:
+        raise LabError("The service has both a command and a Compose file.", "Remove one of them.", USAGE)
+    if files:
+        others = {key: values.get(key) for key in ("support", "replace")}
+        return {"compose": {"files": files, "services": values["service"], **others}}
+    if isinstance(run, dict):
+        return {"processes": {name: as_arguments(command) for name, command in run.items()}}
+    if not run:
+        remedy = "Put it after --, as in `-- python billing.py`, or write a settings file with `fencepost test --init`."
+        raise LabError("The command that starts the service is missing.", remedy, USAGE)
+    return {"run": as_arguments(run)}
+
+
 def _encodings(values: Mapping[str, Any]) -> Document:
     schema, message, registry = values.get("schema"), values.get("message"), values.get("registry")
     output_format, output_schema = values.get("output-format"), values.get("output-schema")
@@ -48,5 +72,5 @@ def _encodings(values: Mapping[str, Any]) -> Document:
             "schema": output_schema or (None if output_format else schema),
             "message": values.get("output-message") or (message if registry is False and not output_schema else None),
         },
-        "registry": bool(schema or {format_, output_format} & {"avro", "protobuf"}) if registry is None else registry,
+        "registry": has_registry(values),
     }

@@ -91,7 +91,9 @@ class SuiteReport:
 
     def rerun(self, name: str) -> str:
         """Return the command that runs one schedule again."""
-        return shlex.join(["fencepost", "test", "--only", name, *self.options, "--", *self.command])
+        return shlex.join(
+            ["fencepost", "test", "--only", name, *self.options, *(["--", *self.command] if self.command else [])]
+        )
 
     def footer(self, directory: Path) -> list[str]:
         """Return the lines that follow the schedules in a terminal."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import time
 import traceback
@@ -15,7 +14,9 @@ import psutil
 
 from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
+from fencepost.scenario.language.program import Program
 from fencepost.scenario.service.result import Profile, ServiceResult
+from fencepost.scenario.service.surroundings import shares_data_store
 from fencepost.scenario.suite.report import Outcome
 from fencepost.scenario.suite.schedules import Schedule, Service
 from fencepost.scenario.suite.worker import run_schedule
@@ -38,16 +39,16 @@ class Progress(Protocol):
 
 def choose_jobs(service: Service, profile: Profile) -> tuple[int, str]:
     """Return how many clusters to run at once, and the reason if it has to be one."""
-    results = json.dumps(service.client["verify"].get("results"))
     if service.port:
         return 1, "--port fixes the brokers' address"
     if profile.shared_resources:
         return 1, f"the service uses {profile.shared_resources[0]} ({{port}} and {{dir}} are separate for each)"
-    if results != "null" and "{dir}" not in results and "FENCEPOST_DIR" not in results:
-        return 1, "they would share the service's data store ({dir} is separate for each)"
+    if shares_data_store(Program.model_validate(service.client)):
+        return 1, "they would share the service's data store ({dir} and {unique} are separate for each)"
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     by_memory = psutil.virtual_memory().available // (_CLUSTER_BYTES + 2 * profile.memory_bytes)
-    return max(1, min(_CLUSTERS_PER_CORE * cores, by_memory, _JOBS_MAX)), ""
+    per_core = 1 if "compose" in service.client else _CLUSTERS_PER_CORE  # the containers' memory is unknown
+    return max(1, min(per_core * cores, by_memory, _JOBS_MAX)), ""
 
 
 class SuiteRunner:

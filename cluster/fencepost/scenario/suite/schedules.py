@@ -40,6 +40,7 @@ _LACKING: dict[Capability, str] = {
     "commits": "the service commits no offsets",
     "transactions": "the service uses no transactions",
     "transactional-commits": "the service commits no offsets in transactions",
+    "registry": "the service does not use the schema registry",
 }
 
 
@@ -129,8 +130,13 @@ def select(
 
 
 def _load(path: Path) -> Schedule:
+    return parse_schedule(path, read_text(path))
+
+
+def parse_schedule(path: Path, text: str) -> Schedule:
+    """Check the text of a schedule's file. Raises LabError (usage)."""
     try:
-        document = read_document(read_text(path))
+        document = read_document(text)
         scenario = make_plan(document).scenario
     except ScenarioError as error:
         raise LabError(f"{path}: {error}", "Correct the schedule.", USAGE) from None

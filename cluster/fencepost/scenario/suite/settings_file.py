@@ -53,7 +53,8 @@ def read_settings(path: Path) -> Settings:
         document = read_mapping(text, "write one setting per line, such as input: orders")
     except ScenarioError as error:
         raise LabError(f"{path}: {error}", _HELP, USAGE) from None
-    settings = Settings(directory=path.absolute().parent)
+    directory = path.absolute().parent
+    settings = Settings(directory=directory)
     for name, given in document.items():
         origin = f"{path}, line {locate(text, [name])[1] or 1}"
         if name not in SETTINGS:
@@ -64,7 +65,9 @@ def read_settings(path: Path) -> Settings:
         except ValidationError as error:
             example = f"For example: {name}: {setting.example}"
             raise LabError(f"{origin}: {name}: {what_is_wrong(error.errors()[0])}", example, USAGE) from None
-        settings.values[name] = path.absolute().parent / value if setting.kind == "path" else value
+        if setting.kind == "path":
+            value = directory / value
+        settings.values[name] = [directory / each for each in value] if setting.kind == "paths" else value
         settings.origins[name] = origin
     return settings
 
@@ -96,6 +99,7 @@ def _type_of(setting: Setting) -> Any:
         "switch": Flag,
         "names": texts,
         "texts": texts,
+        "paths": texts,
         "pairs": dict[str, ConfigText],
         "command": Annotated[list[ConfigText], Field(min_length=1), BeforeValidator(as_arguments)],
         "data": Any,

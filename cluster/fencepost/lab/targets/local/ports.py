@@ -55,10 +55,10 @@ def assign_addresses(
             elif before and before not in given and _bind_error(kafka_host, before, reuse=True) is None:
                 kafka_port = before
             else:
-                kafka_port = _free_port(kafka_host, rng, given)
+                kafka_port = free_port(kafka_host, rng, given)
             _check_port(kafka_host, kafka_port, name)
             given.append(kafka_port)
-        rpc_port = _free_port(host, rng, given)
+        rpc_port = free_port(host, rng, given)
         given.append(rpc_port)
         addresses[name] = NodeAddress(host, rpc_port, kafka_port, kafka_host)
     return addresses
@@ -106,7 +106,8 @@ def _socket(host: str) -> socket.socket:
     return socket.socket(socket.AF_INET6 if ":" in host else socket.AF_INET)
 
 
-def _free_port(host: str, rng: random.Random, given: list[int]) -> int:
+def free_port(host: str, rng: random.Random, given: list[int]) -> int:
+    """Return a port that is free and not among `given`. Raises LabError."""
     for _ in range(_ATTEMPTS_MAX):
         port = rng.randrange(_FREE_PORT_FIRST, _FREE_PORT_LAST)
         if port not in given and _bind_error(host, port, reuse=False) is None:

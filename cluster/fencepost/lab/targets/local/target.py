@@ -87,6 +87,7 @@ class LocalTarget:
         name: str = "",
         directory: Path | None = None,
         host: str = "127.0.0.1",
+        kafka_host: str = "",
         kafka_port: int = 0,
         ports_before: Mapping[str, int] | None = None,
         trace: bool = True,
@@ -103,7 +104,7 @@ class LocalTarget:
         taken = [listener.port for own in several for listener in own]
         kafka_port = taken[0] if taken else kafka_port
         if addresses is None:
-            kafka_host = listeners[0].reached_at(host) if listeners else host
+            kafka_host = listeners[0].reached_at(host) if listeners else kafka_host or host
             # Before anything is written: ports may be taken.
             addresses = assign_addresses(spec, host, kafka_port, ports_before, taken=taken, kafka_host=kafka_host)
         self._scratch = None if directory else Path(tempfile.mkdtemp(prefix="fencepost-"))
