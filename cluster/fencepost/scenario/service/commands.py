@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import tempfile
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, ExitStack
+from tempfile import TemporaryFile
 from typing import NamedTuple
 
 from fencepost.base.plain_text import shown
@@ -47,14 +47,11 @@ async def run_command(
 
     What it leaves running in the background is killed, at once or when `keep_until` closes.
     """
-    async with AsyncExitStack() as resources:
-        stdin = resources.enter_context(tempfile.TemporaryFile())
-        stdout = resources.enter_context(tempfile.TemporaryFile())
-        stderr = resources.enter_context(tempfile.TemporaryFile())
+    with TemporaryFile() as stdin, TemporaryFile() as stdout, TemporaryFile() as stderr, ExitStack() as own:
         stdin.write(data)
         stdin.seek(0)
         tree = ProcessTree(launch, stdout, stderr, stdin)
-        (keep_until or resources).callback(tree.close)
+        (keep_until or own).callback(tree.close)
         await tree.wait(timeout_s)
         for stream in (stdout, stderr):
             stream.seek(0)
