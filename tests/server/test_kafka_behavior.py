@@ -191,7 +191,16 @@ def test_result_reports_ignored_configs_unless_they_have_their_default() -> None
     assert ignored == ["replica.fetch.min.bytes=1000", "segment.jitter.ms=5"]
 
 
-@pytest.mark.parametrize(("verb", "is_noted"), [("pause", True), ("kill", False)])
-def test_result_notes_failover_from_a_silent_controller(verb: str, is_noted: bool) -> None:
-    result = run(f"steps: [{{id: gone, at: 1s, {verb}: active-controller}}]", duration="6s", nodes="controllers: 3")
-    assert ("silent controller" in differences(result)) == is_noted
+@pytest.mark.parametrize(("verb", "can_fence"), [("pause", True), ("kill", False)])
+def test_only_silent_controller_can_cost_healthy_brokers_their_sessions(verb: str, can_fence: bool) -> None:
+    """A broker waits a request timeout for each fetch from a silent voter. A dead one rejects the connection."""
+    text = f"""
+        lab: v2
+        name: failover
+        duration: 9s
+        cluster: {{controllers: 3, config: {{{SHORT_SESSIONS}}}, topics: {{orders: {ORDERS}}}}}
+        steps: [{{id: gone, at: 1s, {verb}: active-controller}}]
+        expect: [{{id: in-sync, always: isr(orders-0).size == 3}}]
+        """
+    verdicts = {run_in("sim", make_plan(read_document(text)), seed, "").result.verdict for seed in (1, 2, 3)}
+    assert (verdicts != {"as-expected"}) == can_fence

@@ -141,7 +141,15 @@ class ControlledCluster:
         """Return a new controller client on its own machine."""
         process = self.simulation.machine(name).process or self.simulation.machine(name).start()
         config = NodeConfig(CLUSTER_ID, NodeId(999), name, True, False, name, PORT, self.voters, profile="fast")
-        return ControllerClient(config, self.simulation.runtime(process), config.configs())
+        return following_client(self.simulation, process, config)
+
+
+def following_client(simulation, process, config):
+    """Return a controller client that finds the active controller as a broker's does, by following the metadata."""
+    runtime, configs = simulation.runtime(process), config.configs()
+    client = ControllerClient(config, runtime, configs)
+    process.spawn(MetadataFollower(config, runtime, configs, client).run())
+    return client
 
 
 def new_topic(name: str, factor: int = 3, partitions: int = 1) -> rpc.CreateTopicsRequest:

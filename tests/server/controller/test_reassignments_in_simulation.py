@@ -13,6 +13,7 @@ from random import Random
 
 import aiokafka
 import pytest
+from controlled_cluster import following_client
 
 from fencepost.analysis.checks import INVARIANTS, Evidence
 from fencepost.base.errors import ErrorCode, KafkaError
@@ -24,7 +25,6 @@ from fencepost.rpc import controller_pb2 as rpc
 from fencepost.rpc import metadata_pb2 as pb
 from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.server.node.config import NodeConfig, Voter
-from fencepost.server.node.controller_client import ControllerClient
 
 ORDERS = TopicPartition("orders", 0)
 SPEC = replace(
@@ -48,7 +48,7 @@ class Operator:
         process = simulation.machine("operator").start()
         voters = tuple(Voter(target.node_ids[name], name, RPC_PORT) for name in target.spec.controllers)
         config = NodeConfig("", NodeId(999), "operator", True, False, "operator", RPC_PORT, voters, profile="fast")
-        self.client = ControllerClient(config, simulation.runtime(process), config.configs())
+        self.client = following_client(simulation, process, config)
 
     def _on_event(self, traced: Traced) -> None:
         event = traced.event

@@ -55,7 +55,7 @@ _LISTENER_OVERRIDE = re.compile(
 _FAST = {
     "controller.quorum.fetch.timeout.ms": "300",
     "controller.quorum.election.timeout.ms": "150",
-    "controller.quorum.request.timeout.ms": "300",
+    "controller.quorum.request.timeout.ms": "200",
     "controller.socket.timeout.ms": "3000",
     "request.timeout.ms": "3000",
     "replica.socket.timeout.ms": "3000",

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from fencepost.base.config.configs import DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, ignored_configs
 from fencepost.base.trace.events import (
     BrokerConfigApplied,
-    ControllerActivated,
     LogStartMoved,
     NodeConfigured,
     NodeStarted,
@@ -24,7 +23,6 @@ from fencepost.base.trace.shares import ShareRecordsAcquired
 
 _CORRUPTING = frozenset(("damage", "bit-rot", "disk-misread"))
 _DESTROYING = _CORRUPTING | {"wipe", "power-off", "torn-write", "disk-lie"}
-_SILENCING = ("pause", "isolate", "partition", "power-off")
 
 _INITIAL_DELAY = "log.initial.task.delay.ms"
 _FLUSH_SCHEDULER = "log.flush.scheduler.interval.ms"
@@ -63,18 +61,11 @@ def _fault_differences(
         yield "Fencepost rebuilds corrupt indexes and checkpoints, and checks batches that Kafka sends unchecked"
     if not targets.get("disk-slow", set()).isdisjoint(controllers):
         yield "a slow disk also delays a Kafka controller's Raft messages, which can cost it the leadership"
-    silenced = {node for action in _SILENCING for node in targets.get(action, ())}
-    if len(controllers) > 1 and not silenced.isdisjoint(controllers) and _has_failover(trace, since_us):
-        yield "Kafka's brokers can take longer to find a silent controller's successor, which may then fence them"
     if 2 * len(targets.get("wipe", set()).intersection(controllers)) > len(controllers):
         yield "most controllers lost the metadata log, of which Kafka's brokers have a copy on disk"
     has_lost_client = "disconnect" in targets or any(one.time_us >= since_us for one in select(trace, ClientFaulted))
     if has_lost_client and any(True for _ in select(trace, ShareRecordsAcquired)):
         yield "Kafka releases a share consumer's records when its connection closes, not when their locks expire"
-
-
-def _has_failover(trace: Sequence[Traced], since_us: int) -> bool:
-    return any(one.time_us >= since_us for one in list(select(trace, ControllerActivated))[1:])
 
 
 def _has_early_retention(trace: Sequence[Traced], since_us: int) -> bool:

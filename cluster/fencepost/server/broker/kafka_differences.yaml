@@ -273,8 +273,3 @@
   why: They change how a broker behaves
   seen:
     - {api: "DescribeConfigs", field: "*[fencepost.*", kafka: "absent"}
-
-- kafka: When the active controller goes silent, a broker tries random voters, and can need several request timeouts to find the new one
-  fencepost: It tries the voters in turn, and finds the new one after the first timeout
-  why: Not modelled yet
-  risk: Kafka may fence healthy brokers, above all with a short `broker.session.timeout.ms`. Leaders then move, and `acks=1` can lose records. The result says so

@@ -1,15 +1,19 @@
-"""Finds the active controller and sends requests to it, following leader hints until a deadline."""
+"""Finds the active controller and sends requests to it, until a deadline.
+
+As in Kafka, a failed request is retried at the same voter until `metadata_follower` or a leader hint names another.
+"""
 
 from __future__ import annotations
 
 import asyncio
+import logging
 from typing import TYPE_CHECKING, Any
 
 import grpc.aio
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NO_NODE, NodeId
+from fencepost.base.ids import NodeId
 from fencepost.rpc.controller_pb2 import HandshakeRequest, Status
 from fencepost.rpc.controller_pb2_grpc import ControllerStub
 from fencepost.server.node.config import NodeConfig, Voter
@@ -17,6 +21,8 @@ from fencepost.server.node.runtime import Runtime
 
 if TYPE_CHECKING:  # the async stub type exists only for type checkers
     from fencepost.rpc.controller_pb2_grpc import ControllerAsyncStub
+
+_logger = logging.getLogger(__name__)
 
 _BACKOFF_MS_MIN = 10
 _BACKOFF_MS_MAX = 100
@@ -31,7 +37,9 @@ class ControllerClient:
     def __init__(self, config: NodeConfig, runtime: Runtime, configs: Configs) -> None:
         self._runtime = runtime
         self._voters = config.voters
+        self.has_leader = True  # False during an election, when `target` is only the last leader
         self._target = config.voters[0].node_id
+        self._epoch = 0
         self._socket_timeout_ms = max(configs.integer("controller.socket.timeout.ms"), 1)
         self._connected_to: dict[str, NodeId] = {}  # by channel: the voter that completed a handshake
         self._channels: dict[NodeId, grpc.aio.Channel] = {}
@@ -51,24 +59,18 @@ class ControllerClient:
             self._stubs[voter_id] = ControllerStub(channel)
         return self._stubs[voter_id]
 
-    def on_not_controller(self, voter_id: NodeId, status: Status) -> None:
-        """Follow the leader hint in a NOT_CONTROLLER response. Without a usable hint, try the next voter."""
-        hint = NodeId(status.leader_id)
-        is_new = hint not in (NO_NODE, voter_id) and any(voter.node_id == hint for voter in self._voters)
-        if is_new and voter_id == self._target:
-            self._target = hint
-        else:
-            self.on_failure(voter_id)
+    def on_not_controller(self, status: Status) -> None:
+        """Learn of an election or a leader from a NOT_CONTROLLER response, unless its epoch is stale."""
+        if status.controller_epoch < self._epoch:
+            return
+        if any(voter.node_id == status.leader_id for voter in self._voters):
+            self.confirm(NodeId(status.leader_id), status)
+        elif status.controller_epoch > self._epoch:
+            self.has_leader, self._epoch = False, status.controller_epoch
 
-    def on_failure(self, voter_id: NodeId) -> None:
-        """Move on to the next voter after a failure, unless the target has already changed."""
-        if voter_id == self._target:
-            ids = [voter.node_id for voter in self._voters]
-            self._target = ids[(ids.index(voter_id) + 1) % len(ids)]
-
-    def confirm(self, active: NodeId) -> None:
-        """Record that a voter has just responded as the active controller."""
-        self._target = active
+    def confirm(self, leader_id: NodeId, status: Status) -> None:
+        """Record the leader of the epoch in `status`."""
+        self.has_leader, self._target, self._epoch = True, leader_id, status.controller_epoch
 
     async def call(self, method: str, request: Any, *, timeout_ms: int) -> Any:
         """Return the active controller's response, whose status may still be an error.
@@ -93,16 +95,16 @@ class ControllerClient:
                     reply = await getattr(stub, method)(request, timeout=attempt_s)
                 else:
                     reply = await stub.Handshake(HandshakeRequest(), timeout=min(attempt_s, remaining_ms / 1000))
-            except grpc.aio.AioRpcError:
-                self.on_failure(voter_id)
+            except grpc.aio.AioRpcError as error:
+                _logger.debug("%s to controller %d failed: %s", method, voter_id, error.code().name)
             else:
                 if reply.status.error_code != ErrorCode.NOT_CONTROLLER:
-                    self.confirm(voter_id)
+                    self.confirm(voter_id, reply.status)
                     if is_connected:
                         return reply
                     self._connected_to[channel] = voter_id
                     continue
-                self.on_not_controller(voter_id, reply.status)
+                self.on_not_controller(reply.status)
             self._connected_to.pop(channel, None)
             await asyncio.sleep(min(backoff_ms, max(remaining_ms, 0)) / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)

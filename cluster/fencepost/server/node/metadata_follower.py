@@ -57,6 +57,7 @@ class MetadataFollower:
         self.checkpoint = MetadataCheckpoint(runtime.disk)
         self.active_controller = NO_NODE
         self._node_id = config.node_id
+        self._voter_ids = [voter.node_id for voter in config.voters]
         self._runtime = runtime
         self._client = client
         self._listeners: list[Callable[[MetadataDelta], None]] = [] if on_delta is None else [on_delta]
@@ -82,12 +83,20 @@ class MetadataFollower:
 
         Raises KafkaError if the broker has just started and the controllers are behind its checkpoint. A running broker
         keeps its current image instead.
+
+        After a failure, the next fetch goes to a random voter, and then to the known leader again (Kafka:
+        `KafkaRaftClient.maybeSendFetchToBestNode`). Finding the successor of a silent controller can therefore take
+        several timeouts.
         """
         backoff_ms = _BACKOFF_MS_MIN
+        leader_failed = False
         while True:
-            if await self._follow(self._client.target):
-                backoff_ms = _BACKOFF_MS_MIN
+            leader_id = self._client.target
+            is_probe = (leader_failed or not self._client.has_leader) and len(self._voter_ids) > 1
+            if await self._follow(self._runtime.rng.choice(self._voter_ids) if is_probe else leader_id):
+                backoff_ms, leader_failed = _BACKOFF_MS_MIN, False
                 continue
+            leader_failed = not is_probe and self._client.target == leader_id
             self.active_controller = NO_NODE
             await asyncio.sleep(backoff_ms / 1000)
             backoff_ms = min(2 * backoff_ms, _BACKOFF_MS_MAX)
@@ -114,13 +123,12 @@ class MetadataFollower:
                 update = await call.read()
                 idle_timeout.pause()
                 if not isinstance(update, rpc.MetadataUpdate):  # grpc.aio.EOF
-                    self._client.on_failure(voter_id)
                     return False
                 if update.status.error_code == ErrorCode.NOT_CONTROLLER:
-                    self._client.on_not_controller(voter_id, update.status)
+                    self._client.on_not_controller(update.status)
                     return False
                 self.active_controller = voter_id
-                self._client.confirm(voter_id)
+                self._client.confirm(voter_id, update.status)
                 if is_consistent is None:
                     is_consistent = _is_consistent_with(known, update)
                 if is_consistent:
@@ -133,10 +141,8 @@ class MetadataFollower:
         except asyncio.CancelledError as error:
             reason = idle_timeout.cancellation_reason(error)  # re-raises if this task was cancelled
             _logger.debug("stopped fetching metadata from controller %d: %s", voter_id, reason)
-            self._client.on_failure(voter_id)
             return False
         except grpc.aio.AioRpcError:
-            self._client.on_failure(voter_id)
             return False
         finally:
             idle_timeout.close()

@@ -69,6 +69,7 @@ class ReplicaFetcher:
         self._woken = asyncio.Event()
         self._write_lock = asyncio.Lock()
         self._in_flight = 0
+        self._sent_ms = 0
 
     def wake_up(self) -> None:
         """Send changed partitions now, without waiting for the leader to complete the delayed fetch."""
@@ -147,12 +148,17 @@ class ReplicaFetcher:
                 _logger.error("%s could not be synced: %s", partition.topic_partition, error)
 
     async def _send_on_wakeup(self, call: FetchCall) -> None:
-        """Send a second fetch when partitions change, which makes the leader complete the first one immediately."""
+        """Send a second fetch when partitions change, which makes the leader complete the first one immediately.
+
+        This only shortens the leader's wait for records. Kafka has one fetch in flight, so a fetch that is slow for any
+        other reason delays the new partitions too.
+        """
         while True:
             await self._woken.wait()
             self._woken.clear()
             await self._sync(self.state.unsynced())
-            if self.state.has_pending_changes and self._in_flight == 1:
+            is_delayed_by_leader = self._runtime.clock.monotonic_ms() - self._sent_ms <= self._wait_ms_max
+            if self.state.has_pending_changes and self._in_flight == 1 and is_delayed_by_leader:
                 try:
                     await self._send(call)
                 except (grpc.aio.AioRpcError, asyncio.InvalidStateError):
@@ -160,9 +166,8 @@ class ReplicaFetcher:
 
     async def _send(self, call: FetchCall) -> None:
         async with self._write_lock:
-            request = self.state.request(
-                self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._runtime.clock.monotonic_ms()
-            )
+            self._sent_ms = self._runtime.clock.monotonic_ms()
+            request = self.state.request(self._broker_epoch(), self._wait_ms_max, self._bytes_max, self._sent_ms)
             self._in_flight += 1
             await call.write(request)
 
