@@ -27,6 +27,7 @@ def faults() -> list[dict[str, Any]]:
     """Return every fault, with the options of its example in the catalogue."""
     return [
         {"verb": kind.verb, "takes": kind.takes, "text": kind.text, "defaults": _defaults(kind)}
+        | {"group": kind.group, "on": kind.on, "lasts": kind.is_lasting}
         for kind in CATALOGUE
         if kind.group != "operation"
     ]

@@ -1,9 +1,11 @@
-"""Reads and sends records of a running cluster for the Topic view."""
+"""Reads, searches and sends records of a running cluster for the Topic view."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +17,8 @@ from fencepost.lab.supervisor.client import ask
 from fencepost.tools.schemas.serialization import Serialization, make_decoder
 
 RECORDS_MAX = 100
+SEARCHED_MAX = 20_000
+_MATCHES_MAX = 20
 _SHOWN_BYTES = 4096
 _TIMEOUT_S = 15
 _FORMATS = ("avro", "protobuf", "json")
@@ -28,41 +32,85 @@ def read_records(
     cluster: str, *, topic: str, partition: int, first: int, end: int, registry: str = ""
 ) -> list[dict[str, Any]]:
     """Return the records from offset `first` up to `end`, without joining a group. Raises LabError."""
-    decoder, records = FieldDecoder(registry), list[dict[str, Any]]()
+    decoder = FieldDecoder(registry)
     if first >= end:
-        return records
+        return []
+    with closing(_consumer(cluster, RECORDS_MAX)) as consumer:
+        messages = islice(_read(consumer, topic, {partition: range(first, end)}), RECORDS_MAX)
+        return [_describe(message, decoder) for message in messages]
+
+
+def search_records(cluster: str, *, topic: str, text: str, registry: str = "") -> dict[str, Any]:
+    """Search the keys, values and headers of a topic's newest records for a text. Raises LabError."""
+    decoder, searched = FieldDecoder(registry), 0
+    matches = 0
+    newest: dict[tuple[int, int, int], dict[str, Any]] = {}
+    with closing(_consumer(cluster, SEARCHED_MAX)) as consumer:
+        for message in _read(consumer, topic, _newest_offsets(consumer, topic)):
+            searched += 1
+            record = _describe(message, decoder)
+            fields = [record["key"], record["value"], *(header["value"] for header in record["headers"])]
+            is_in_bytes = text.encode(errors="replace") in (message.value() or b"")  # a shown field may be shortened
+            if is_in_bytes or any(field and text in field["text"] for field in fields):
+                matches += 1
+                newest[record["timestamp"], record["offset"], record["partition"]] = record
+                if len(newest) > _MATCHES_MAX:
+                    del newest[min(newest)]
+    return {"records": [newest[key] for key in sorted(newest)], "matches": matches, "searched": searched}
+
+
+def _consumer(cluster: str, prefetched: int) -> Consumer:
     options = {
         "group.id": UI_CLIENT,
         "enable.auto.commit": False,
         "enable.partition.eof": True,
         "auto.offset.reset": "earliest",
         "isolation.level": "read_uncommitted",
-        "queued.min.messages": RECORDS_MAX,
+        "queued.min.messages": prefetched,
         "fetch.wait.max.ms": 10,
     }
-    consumer = Consumer({**_client_config(cluster), **options})
+    return Consumer({**_client_config(cluster), **options})
+
+
+def _newest_offsets(consumer: Consumer, topic: str) -> dict[int, range]:
+    """Return the offsets to search in each partition that has any."""
     try:
-        consumer.assign([TopicPartition(topic, partition, first)])
-        while len(records) < RECORDS_MAX:
-            message: Any = consumer.poll(_TIMEOUT_S)
-            if message is None or (message.error() and message.error().code() != KafkaError._PARTITION_EOF):
-                reason = "timed out" if message is None else message.error().str()
-                raise LabError(f"Cannot read {topic}-{partition}: {reason}.", _CHECK_CLUSTER)
-            if message.error() or message.offset() >= end:
-                break
-            headers = [{"name": name, "value": _plain(value)} for name, value in message.headers() or ()]
-            records.append(
-                {
-                    "offset": message.offset(),
-                    "timestamp": message.timestamp()[1],
-                    "key": decoder.field(message.key()),
-                    "value": decoder.field(message.value()),
-                    "headers": headers,
-                }
-            )
-    finally:
-        consumer.close()
-    return records
+        known = consumer.list_topics(timeout=_TIMEOUT_S).topics.get(topic)  # naming the topic could create it
+        if known is None:
+            raise LabError(f"There is no topic {topic}.", "Select another one.", USAGE)
+        bounds = {
+            one: consumer.get_watermark_offsets(TopicPartition(topic, one), _TIMEOUT_S) for one in known.partitions
+        }
+    except KafkaException as error:
+        raise LabError(f"Cannot read {topic}: {error.args[0].str()}.", _CHECK_CLUSTER) from error
+    filled = {partition: range(*bound) for partition, bound in bounds.items() if bound[0] < bound[1]}
+    return {partition: offsets[-max(1, SEARCHED_MAX // len(filled)) :] for partition, offsets in filled.items()}
+
+
+def _read(consumer: Consumer, topic: str, wanted: Mapping[int, range]) -> Iterator[Any]:
+    """Yield the messages at some offsets of each partition."""
+    unfinished = set(wanted)
+    consumer.assign([TopicPartition(topic, partition, offsets.start) for partition, offsets in wanted.items()])
+    while unfinished:
+        message: Any = consumer.poll(_TIMEOUT_S)
+        if message is None or (message.error() and message.error().code() != KafkaError._PARTITION_EOF):
+            reason = "timed out" if message is None else message.error().str()
+            raise LabError(f"Cannot read {topic}-{min(unfinished)}: {reason}.", _CHECK_CLUSTER)
+        if message.error() or message.offset() >= wanted[message.partition()].stop:
+            unfinished.discard(message.partition())
+        else:
+            yield message
+
+
+def _describe(message: Any, decoder: FieldDecoder) -> dict[str, Any]:
+    return {
+        "partition": message.partition(),
+        "offset": message.offset(),
+        "timestamp": message.timestamp()[1],
+        "key": decoder.field(message.key()),
+        "value": decoder.field(message.value()),
+        "headers": [{"name": name, "value": _plain(value)} for name, value in message.headers() or ()],
+    }
 
 
 def send_record(cluster: str, topic: str, key: str | None, value: str, headers: Sequence[str]) -> dict[str, int]:

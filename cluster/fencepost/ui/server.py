@@ -10,6 +10,7 @@ POST /api/jobs, /api/sessions      see `job_routes`
 POST /api/clusters/NAME/break      {"verb": ..., "targets": ..., "options": {...}, "for": "10s"}
 POST /api/clusters/NAME/heal       {"id": "f1"}; without an ID, all faults
 GET  /api/clusters/NAME/records    ?topic=&partition=&first=&end=&registry=
+GET  /api/clusters/NAME/records/search    ?topic=&text=&registry=
 POST /api/clusters/NAME/records    {"topic": ..., "key": ..., "value": ..., "headers": ["name=value"]}
 """
 
@@ -42,7 +43,7 @@ from fencepost.ui.job_routes import job_routes
 from fencepost.ui.jobs import run_job
 from fencepost.ui.library import faults, library, save_prediction
 from fencepost.ui.plans import planned
-from fencepost.ui.records import read_records, send_record
+from fencepost.ui.records import read_records, search_records, send_record
 from fencepost.ui.scenario_export import live_scenario
 from fencepost.ui.sources import Source, read_source
 from fencepost.ui.streams import Streams
@@ -81,6 +82,12 @@ class _RecordRange(BaseModel):
     registry: str = ""
 
 
+class _RecordSearch(BaseModel):
+    topic: str = Field(pattern=_TOPIC)
+    text: str = Field(min_length=1)
+    registry: str = ""
+
+
 class _NewRecord(BaseModel):
     topic: str = Field(pattern=_TOPIC)
     key: str | None = None
@@ -115,6 +122,7 @@ def make_app(
             Route("/api/clusters/{name}/break", _break, methods=["POST"]),
             Route("/api/clusters/{name}/heal", _heal, methods=["POST"]),
             Route("/api/clusters/{name}/records", _read_records),
+            Route("/api/clusters/{name}/records/search", _search_records),
             Route("/api/clusters/{name}/records", _send_record, methods=["POST"]),
             Mount("/static", StaticFiles(directory=ASSETS)),
         ],
@@ -227,6 +235,11 @@ async def _heal(request: Request) -> Response:
 def _read_records(request: Request) -> Response:
     wanted = _RecordRange.model_validate(dict(request.query_params))
     return JSONResponse({"records": read_records(_cluster(request), **wanted.model_dump())})
+
+
+def _search_records(request: Request) -> Response:
+    wanted = _RecordSearch.model_validate(dict(request.query_params))
+    return JSONResponse(search_records(_cluster(request), **wanted.model_dump()))
 
 
 async def _send_record(request: Request) -> Response:

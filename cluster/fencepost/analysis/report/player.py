@@ -27,8 +27,15 @@ from fencepost.base.trace.events import Traced
 ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
 
 _FRAMES_PER_MESSAGE = 400
-_CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "share-group", "commit")
-_CLIENT_CONFIGS = ("batch.size", "linger.ms", "enable.idempotence", "isolation.level", "transaction.timeout.ms")
+_CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "share-group", "commit", "transactional-id")
+_CLIENT_CONFIGS = (
+    "batch.size",
+    "linger.ms",
+    "enable.idempotence",
+    "enable.auto.commit",
+    "isolation.level",
+    "transaction.timeout.ms",
+)
 """The client configs that the views need. Others, such as passwords and environments, stay out of HTML files."""
 
 _EMBEDDED = "<!-- embedded -->"
@@ -50,6 +57,7 @@ def workloads_of(scenario: Mapping[str, Any]) -> dict[str, Any]:
     return {
         name: {
             **{key: client[key] for key in _CLIENT_KEYS if key in client},
+            "library": client.get("library", "java" if scenario.get("lab") == "v2" else "aiokafka"),
             "config": {key: value for key, value in (client.get("config") or {}).items() if key in _CLIENT_CONFIGS},
         }
         for name, client in (scenario.get("clients") or {}).items()

@@ -1,6 +1,7 @@
 """Samples Kafka's metrics and client latency twice a second.
 
-metrics          [{name, unit, text, normal}], most important first; `normal` is the healthy value, if there is one
+metrics          [{name, unit, text, normal, scope}], most important first; `normal` is the healthy value, if there is
+                 one, and `scope` tells the quorum's metrics from those of partitions
 metric/NAME      the newest sample
 """
 
@@ -10,6 +11,7 @@ from typing import Any
 
 from fencepost.analysis.model.folds.frame import Frame, FrameBuilder
 from fencepost.analysis.model.meters import quantile_ms
+from fencepost.analysis.model.metrics.catalogue import RAFT
 from fencepost.analysis.model.metrics.definition import Gauge
 from fencepost.analysis.model.metrics.series import CHARTED, MetricSampler, Sample, chart_unit
 from fencepost.base.trace.events import PhaseBegan, Traced
@@ -30,6 +32,7 @@ _IDLE_SAMPLES_MAX = 600
 """A live cluster can be idle for days. The rest of such a gap is not sampled."""
 
 _CLIENTS_MAX = 20
+_BROKER_SPAN = "a request's arrival to its response. The client also waits for its batch, the network and retries"
 
 
 class MetricFold:
@@ -74,16 +77,18 @@ class MetricFold:
         return out.frame
 
     def _sample_latency(self, client: str, now_us: int) -> None:
-        out, name = self._out, f"Produce latency of {client}"
-        is_external = out.is_external(client)
+        out, is_external = self._out, self._out.is_external(client)
+        name = f"Broker time for {client}'s writes" if is_external else f"Produce latency of {client}"
         timer = out.cluster.observed_client(client).latency if is_external else out.cluster.client(client).latency
         if name not in self._described:
-            span = "each request's arrival at the broker to its response" if is_external else "send() to its outcome"
+            span = _BROKER_SPAN if is_external else "send() to its outcome"
             self._describe(name, "ms", f"The 99th percentile over the last second or two, from {span}.")
         value = quantile_ms([timer], 0.99, now_us - US_PER_SECOND)
         out.put(f"metric/{name}", value and round(value, 2))
 
     def _describe(self, name: str, unit: str, text: str) -> None:
         self._described[name] = {"name": name, "unit": unit, "text": text, "normal": HEALTHY.get(name)}
+        if name in CHARTED and CHARTED[name].group == RAFT:
+            self._described[name]["scope"] = "metadata quorum"
         order = dict.fromkeys([*HEALTHY, *(one for one in self._described if one not in CHARTED), *CHARTED])
         self._out.put("metrics", [self._described[one] for one in order if one in self._described])

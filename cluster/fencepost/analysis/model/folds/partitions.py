@@ -1,13 +1,15 @@
 """The state keys of partitions and their replicas.
 
     partitions, health         all names, and the number of users' partitions in each state of health
-    partition/orders-0/...     elected, leader, epoch, replicas, isr, elr, min-isr, health, waits, alone, lost, headline
+    internal-health            the same for internal topics
+    partition/orders-0/...     elected, leader, epoch, replicas, isr, elr, min-isr, health, waits, stalled, alone,
+                               lost, headline
     replica/orders-0/b1/...    role, epoch, epochs, start, end, hw, flushed, only, doomed, cut, sees, followers,
                                compacted
 
 `elected` is the leader in the newest metadata, and `leader` the same while its process exists. `waits` names the
-replicas that hold back the high watermark. `alone` counts acknowledged records that have a single copy, and `lost` has
-[first, end, epoch, count] of those that the leader lacks.
+replicas that hold back the high watermark, which is `stalled` once that lasts. `alone` counts acknowledged records that
+have a single copy, and `lost` has [first, end, epoch, count] of those that the leader lacks.
 
 `epochs` are [first offset, epoch] pairs, as in Kafka's leader epoch checkpoint. `only` is [first, end, acknowledged] of
 what no other replica has, `doomed` is [first, end] of what the leader does not have, and `cut` is [first, end, epoch,
@@ -111,7 +113,6 @@ class PartitionFold:
         self._tracked: dict[tuple[str, int], _Tracked] = {}
         self._grown: dict[_Tracked, None] = {}  # their logs or acknowledgements changed in this frame
         self._changed: dict[_Tracked, None] = {}  # their leader, ISR or nodes changed
-        self._health: Counter[str] = Counter()
         self._can_elect = True
 
     def handlers(self) -> Handlers:
@@ -438,7 +439,11 @@ class PartitionFold:
             lost=tracked.lost,
             loss_cause=tracked.loss_cause,
         )
-        for name, value in {**keys, "headline": list(headline(status))}.items():
+        for name, value in {
+            **keys,
+            "stalled": bool(status.stalled_by) or None,
+            "headline": list(headline(status)),
+        }.items():
             self._put(f"partition/{tracked.name}/{name}", value)
         self._put_health(tracked, status.health)
 
@@ -448,7 +453,8 @@ class PartitionFold:
             return
         self._put(f"partition/{tracked.name}/health", health)
         self._out.topology_changed()
-        if not tracked.name.startswith("__"):
-            self._health.update([health] if health else [])
-            self._health.subtract([before] if before else [])
-            self._put("health", dict(+self._health))
+        key = "internal-health" if tracked.name.startswith("__") else "health"
+        counts = Counter[str](self._out.state.get(key))
+        counts.update([health] if health else [])
+        counts.subtract([before] if before else [])
+        self._put(key, dict(+counts))

@@ -27,7 +27,7 @@ _REQUESTS = "kafka.network:type=RequestMetrics"
 _SOCKETS = "kafka.server:type=socket-server-metrics"
 _PARTITION = "kafka.cluster:type=Partition"
 _LOG = "kafka.log:type=Log"
-_RAFT = "kafka.server:type=raft-metrics"
+RAFT = "kafka.server:type=raft-metrics"
 _GROUPS = "kafka_consumergroup"
 
 _NODE = ("node",)
@@ -65,7 +65,7 @@ def _elections(name: str, description: str) -> Counter:
 
 def _of_quorum(name: str, unit: str, description: str, read: Callable[[Node], int]) -> Gauge:
     kinds = (*changes.STATE_CHANGES, events.RaftVoted.kind, events.RaftSynced.kind, events.RaftCommitted.kind)
-    return Gauge(name, _RAFT, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
+    return Gauge(name, RAFT, unit, description, _NODE, kinds, per_controller(read), max, of_whole_cluster=True)
 
 
 def _traffic(name: str, unit: str, description: str, kind: str) -> Counter:
@@ -231,7 +231,7 @@ _ALL: tuple[Metric, ...] = (
     ),
     Gauge(
         "current-state",
-        _RAFT,
+        RAFT,
         "controllers",
         "1 for a controller's role, such as leader, follower or candidate.",
         ("node", "current_state"),

@@ -1,16 +1,16 @@
 // The faults and settings that the menu offers for a node, client, link, message or partition.
 
-import { count } from "../format.js";
-import { assignmentOf, clientOf, isUp, names } from "../model/state.js";
+import { capitalize, count } from "../format.js";
+import { assignmentOf, clientOf, isUp, names, nodesWith, partitionNames, rackOf } from "../model/state.js";
 
-/** @typedef {{text: string, verb: string, target: string, options?: Record<string, Json>}} FaultChoice */
+/** @typedef {{text: string, verb: string, target: string, options?: Record<string, Json>, isInstant?: boolean}} FaultChoice */
 /** @typedef {{text: string, set: string}} SettingChoice */
 
 /** @param {string} target @param {string} state @returns {FaultChoice[]} */
 const revive = (target, state) => [
   state === "paused"
-    ? { text: "Resume it", verb: "resume", target }
-    : { text: "Start it again", verb: "start", target },
+    ? { text: "Resume it", verb: "resume", target, isInstant: true }
+    : { text: "Start it again", verb: "start", target, isInstant: true },
 ];
 
 /** @param {Player} player @param {string} target @param {string} api @returns {FaultChoice[]} */
@@ -46,6 +46,43 @@ function linkFaults(player, target, api) {
   return choices;
 }
 
+/** A selector for each rack. @param {Player} player */
+export const rackTargets = (player) =>
+  [...new Set(nodesWith(player.get, "broker").map((node) => rackOf(player, node)))]
+    .filter(Boolean)
+    .map((rack) => `rack(${rack})`);
+
+/** The faults of the catalogue that can have an effect on a target. @param {Player} player @param {string} target @param {Json[]} catalogue @returns {FaultChoice[]} */
+export function catalogueChoices(player, target, catalogue) {
+  const { get } = player;
+  const ends = target.split(" -> ");
+  const isLink = ends.length > 1;
+  const hosted = partitionNames(get).find((name) => assignmentOf(get, name).nodes.includes(target));
+  const isBetween = (/** @type {string[]} */ nodes) => ends.every((end) => nodes.includes(end));
+  /** @type {Record<string, boolean>} */
+  const isPossible = {
+    start: false,
+    resume: false,
+    ring: false, // needs four nodes, and the target is one
+    "expire-certificate": false, // needs TLS, which the trace does not show
+    blackhole: !isBetween(names(get, "nodes")),
+    duplicate: isBetween(nodesWith(get, "controller")),
+    reorder: isBetween(nodesWith(get, "controller")),
+  };
+  return catalogue
+    .filter(({ takes, on }) => takes === (isLink ? "link" : "nodes") && on.includes(player.isLive ? "local" : "sim"))
+    .filter(({ verb }) => isPossible[verb] ?? true)
+    .filter(({ group }) => group !== "requests" || isBetween(nodesWith(get, "broker")))
+    .filter(({ defaults }) => !defaults.files || hosted)
+    .map(({ text, verb, defaults, lasts }) => ({
+      text: capitalize(text),
+      verb,
+      target,
+      options: { ...defaults, ...(defaults.files && { files: [`${hosted}/*.log`] }) },
+      isInstant: !lasts,
+    }));
+}
+
 /** The most instructive faults. The menu offers the rest of the catalogue on request. @param {Player} player @param {string} target @param {string} api @returns {FaultChoice[]} */
 export function faultChoices(player, target, api) {
   const { get } = player;
@@ -57,13 +94,26 @@ export function faultChoices(player, target, api) {
     { text: "Pause it, like a long GC pause", verb: "pause", target },
   ];
   const isolate = { text: "Disconnect it from the network", verb: "isolate", target };
+  const split = { text: "Split the network: this side against the rest", verb: "partition", target };
+  if (rackTargets(player).includes(target))
+    return [
+      { text: "Kill its nodes", verb: "kill", target },
+      { text: "Cut its power: unsynced data can be lost", verb: "power-off", target },
+      split,
+    ];
   if (names(get, "nodes").includes(target)) {
     if (!isUp(get, target)) return revive(target, get(`node/${target}/state`));
     return [
       ...lifecycle,
-      { text: "Power it off: unsynced data is lost", verb: "power-off", target },
+      { text: "Power it off: unsynced data can be lost", verb: "power-off", target },
       isolate,
-      { text: "Slow down its disk", verb: "disk-slow", target, options: { latency: "200ms" } },
+      split,
+      {
+        text: "Slow down its disk",
+        verb: "disk-slow",
+        target,
+        options: { latency: "200ms", operations: ["write", "sync"] },
+      },
     ];
   }
   const client = clientOf(player, target);
@@ -89,7 +139,7 @@ export function faultChoices(player, target, api) {
 /** Settings that a simulated run can be repeated with. @param {Player} player @param {string} target @returns {SettingChoice[]} */
 export function settingChoices(player, target) {
   if (player.isLive) return [];
-  const { workload, config, acks, isolation } = clientOf(player, target);
+  const { workload, config, acks, isolation, isJava } = clientOf(player, target);
   /** @param {string} path @param {unknown} current @param {Record<string, string>} texts */
   const alternatives = (path, current, texts) =>
     Object.entries(texts)
@@ -98,15 +148,22 @@ export function settingChoices(player, target) {
   /** @param {string} name @param {unknown} fallback @param {Record<string, string>} texts */
   const configs = (name, fallback, texts) =>
     alternatives(`clients/${target}/config/${name}`, config[name] ?? fallback, texts);
+  const isTransactional = "transactional-id" in workload;
+  if (workload["share-group"]) return [];
   if (workload.produce)
     return [
-      ...alternatives(`clients/${target}/acks`, acks, {
-        0: "Wait for no response",
-        1: "Wait for the leader only",
-        all: "Wait for all in-sync replicas",
-      }).reverse(),
-      ...configs("enable.idempotence", false, { true: "Enable idempotence", false: "Disable idempotence" }),
-      ...configs("linger.ms", 0, { 0: "Send each batch at once", 500: "Collect records for 500 ms" }),
+      // Idempotence needs acks=all, and transactions need idempotence.
+      ...(isTransactional || String(config["enable.idempotence"]) === "true"
+        ? []
+        : alternatives(`clients/${target}/acks`, acks, {
+            0: "Wait for no response",
+            1: "Wait for the leader only",
+            all: "Wait for all in-sync replicas",
+          }).reverse()),
+      ...(isTransactional || acks !== "all"
+        ? []
+        : configs("enable.idempotence", isJava, { true: "Enable idempotence", false: "Disable idempotence" })),
+      ...configs("linger.ms", isJava ? 5 : 0, { 0: "Send each batch at once", 500: "Collect records for 500 ms" }),
       ...configs("batch.size", 16384, { 256: "Use small batches", 16384: "Use the default batch size" }),
     ];
   if (workload.consume)
@@ -115,8 +172,8 @@ export function settingChoices(player, target) {
         read_committed: "Read committed transactions only",
         read_uncommitted: "Read open and aborted transactions too",
       }),
-      ...(workload.group
-        ? alternatives(`clients/${target}/commit`, workload.commit ?? "after", {
+      ...(workload.group && String(config["enable.auto.commit"]) !== "true"
+        ? alternatives(`clients/${target}/commit`, workload.commit ?? (isJava ? "" : "after"), {
             before: "Commit before processing",
             after: "Commit after processing",
           })

@@ -3,7 +3,7 @@
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
-import { isInternal, partitionNames } from "../model/state.js";
+import { busySubject, isInternal, partitionNames } from "../model/state.js";
 import { VIEWS } from "../views/index.js";
 import { embedded, explain, toQuery, watch } from "./backend.js";
 import { openMenu } from "./menu.js";
@@ -130,11 +130,10 @@ export class Session {
   focus(player = this.player) {
     const subjects = this.subjects(player);
     const written = Object.values(player.head.clients ?? {}).find((client) => client.produce)?.produce;
-    return (
-      [this.#focus[this.view.subject], written, `${written}-0`].find((name) => subjects.includes(name)) ??
-      subjects[0] ??
-      ""
-    );
+    const chosen = this.#focus[this.view.subject];
+    if (subjects.includes(chosen)) return chosen;
+    const usual = busySubject(this.player, this.subjects(), [written, `${written}-0`]);
+    return subjects.includes(usual) ? usual : (subjects[0] ?? "");
   }
 
   /** @param {string} view */

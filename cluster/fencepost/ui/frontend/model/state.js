@@ -39,6 +39,9 @@ export const partitionsOf = (get, topic) => partitionNames(get, true).filter((na
 /** @param {Get} get @param {"broker" | "controller"} role */
 export const nodesWith = (get, role) => names(get, "nodes").filter((node) => get(`node/${node}/roles`)?.includes(role));
 
+/** @param {Player} player @param {string} node @returns {string} */
+export const rackOf = (player, node) => player.get(`node/${node}/rack`) ?? player.head.racks?.[node] ?? "";
+
 /** @param {number[][] | undefined} runs */
 export const epochsOf = (runs) => (runs ?? []).map(([first, epoch]) => ({ first, epoch }));
 /** @param {{epochs: {first: number, epoch: number}[]}} log @param {number} offset */
@@ -191,6 +194,10 @@ export function clientOf(player, name, get = player.get) {
     config,
     up: isRunning(field("state")),
     state: String(field("state") ?? "running"),
+    /** An external client that has no connection left, which is all that brokers see of a killed process. */
+    isGone: Boolean(field("external")) && field("brokers")?.length === 0,
+    /** Whether it models Kafka's Java client, and so has its defaults. */
+    isJava: workload.library === "java",
     /** Only the brokers report on it, so what it processed is unknown. */
     external: Boolean(field("external")),
     /** @type {string[]} */ writes: field("writes") ?? [workload.produce ?? workload.to].filter(Boolean),
@@ -224,6 +231,35 @@ export function positionsIn(player, partition) {
     if (!owner || owner.client === name) positions.set(name, position);
   }
   return positions;
+}
+
+/** @type {WeakMap<Player, Map<string, string>>} */
+const busiest = new WeakMap();
+
+/**
+ * The topic, partition or group that a view opens on: the preferred one unless it is nearly idle, or else the busiest.
+ * The choice is final once there is enough activity, so that the view does not switch while it is watched.
+ * @param {Player} player @param {string[]} subjects @param {string[]} preferred
+ */
+export function busySubject(player, subjects, preferred) {
+  const chosen = busiest.get(player) ?? busiest.set(player, new Map()).get(player);
+  const known = chosen?.get(subjects[0]);
+  if (known && subjects.includes(known)) return known;
+  /** @type {Map<string, number>} */ const activity = new Map();
+  for (const name of partitionNames(player.latest)) {
+    const end = player.latest(`replica/${name}/${player.latest(`partition/${name}/elected`)}/end`) ?? 0;
+    activity.set(name, end).set(topicOf(name), (activity.get(topicOf(name)) ?? 0) + end);
+  }
+  /** @param {string} name @returns {number} */
+  const score = (name) =>
+    activity.get(name) ?? (player.latest(`group/${name}/members`)?.length && player.isLive ? 1 : 0);
+  const most = subjects.reduce((high, name) => Math.max(high, score(name)), 0);
+  const best =
+    preferred.find((name) => subjects.includes(name) && score(name) * 4 >= most) ??
+    subjects.find((name) => score(name) * (player.isLive ? 1 : 4) >= most) ??
+    "";
+  if (most >= (player.isLive ? 1 : 10) || player.isComplete) chosen?.set(subjects[0], best);
+  return best;
 }
 
 /** The active faults. @param {Get} get */

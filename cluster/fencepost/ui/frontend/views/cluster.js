@@ -2,6 +2,7 @@
 
 import { button, h, table } from "../draw/dom.js";
 import { boxPath, crossPath, Drawing, diamondPath, textWidth } from "../draw/drawing.js";
+import { drawSplits, sideOf, splitsOf, splitText } from "../draw/splits.js";
 import { are, capitalize, count, duration, listed, naturalOrder, number, SECOND, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import {
@@ -13,6 +14,7 @@ import {
   nodesWith,
   numberOf,
   partitionNames,
+  rackOf,
   stateOf,
 } from "../model/state.js";
 import { groupLag } from "./group.js";
@@ -49,19 +51,18 @@ const isUnavailable = ({ health }) => health === "offline" || health === "under-
 /** @param {Scene} scene */
 function clusterOf({ get, player, session }) {
   const brokers = nodesWith(get, "broker");
-  /** @param {string} node @returns {string} */
-  const rackOf = (node) => get(`node/${node}/rack`) ?? player.head.racks?.[node] ?? "";
   return {
     brokers,
     controllers: nodesWith(get, "controller"),
+    splits: splitsOf(player),
     down: brokers.filter((node) => !isUp(get, node)),
-    racks: [...Map.groupBy(brokers, rackOf)]
+    racks: [...Map.groupBy(brokers, (node) => rackOf(player, node))]
       .map(([name, nodes]) => ({ name, nodes }))
       .sort((a, b) => naturalOrder(a.name, b.name)),
-    // An internal partition that cannot elect a leader stops groups or transactions, so it is never hidden.
+    // An internal partition that cannot be written stops groups or transactions, so it is never hidden.
     partitions: partitionNames(get, true)
       .map((name) => assignmentOf(get, name))
-      .filter((one) => session.internal || !isInternal(one.name) || !one.elected),
+      .filter((one) => session.internal || !isInternal(one.name) || isUnavailable(one)),
   };
 }
 
@@ -102,7 +103,7 @@ function layOutColumns(partitions, width) {
 }
 
 /** Returns the y of each broker. @param {Drawing} d @param {Scene} scene @param {Cluster} cluster @param {number} left @param {number} right @param {number} pitch */
-function drawBrokers(d, { get, session, narrow }, { racks, down, partitions }, left, right, pitch) {
+function drawBrokers(d, { get, session, narrow }, { racks, down, partitions, splits }, left, right, pitch) {
   /** @type {Map<string, number>} */ const rows = new Map();
   const led = Map.groupBy(partitions, (one) => one.leader);
   const preferred = Map.groupBy(partitions, (one) => one.nodes[0]);
@@ -135,8 +136,16 @@ function drawBrokers(d, { get, session, narrow }, { racks, down, partitions }, l
           node,
         );
       const status = !up ? stateOf(get, node) : get(`node/${node}/fenced`) ? "fenced" : "";
+      const { label: side, isMinor } = sideOf(splits, node);
+      if (isMinor && up) d.panel(left - 42, y - pitch / 2 + 1, d.width - left + 40, pitch - 2, "faulted");
       if (!narrow) d.text(right + 10, y + 4, `${preferred.get(node)?.length ?? 0} → ${leaders}`, "small");
-      if (status) d.text(d.width - 8, y + 4, status, "small bold end fault");
+      if (status || side)
+        d.text(
+          d.width - 8,
+          y + 4,
+          narrow ? status || side : [side, status].filter(Boolean).join(", "),
+          "small bold end fault",
+        );
       else if (!narrow) d.rect(right + 76, y - 4, (leaders / most) * 70, 8, "solid");
     }
     top += nodes.length * pitch + 9;
@@ -153,7 +162,11 @@ function drawMatrix(d, scene, cluster) {
   const { narrow, focus, session, get } = scene;
   const left = cluster.racks.some((rack) => rack.name) ? (narrow ? 88 : 156) : 52;
   const right = d.width - (narrow ? 50 : 160);
-  const pitch = clamp(Math.floor((scene.height - 250) / cluster.brokers.length), 13, 42);
+  const pitch = clamp(
+    Math.floor((scene.height - 250 - 70 * cluster.splits.length) / cluster.brokers.length),
+    cluster.brokers.length > 9 ? 13 : 24,
+    64,
+  );
   const { rows, bottom } = drawBrokers(d, scene, cluster, left, right, pitch);
   const { per, size, topics } = layOutColumns(cluster.partitions, right - left);
   const paths = Object.fromEntries(Object.keys(REPLICAS).map((kind) => [kind, ""]));
@@ -232,7 +245,7 @@ function drawMatrix(d, scene, cluster) {
       up ? "small soft" : "small fault",
     );
   }
-  return y + 16;
+  return drawSplits(d, cluster.splits, y + 16);
 }
 
 /** @param {Player} player @param {Client} client */
@@ -243,12 +256,13 @@ function currentError(player, { name, error }) {
 }
 
 /** The most serious failure of a node, if any. @param {Get} get @param {Cluster} cluster */
-function causeOf(get, { brokers, controllers, down, racks }) {
+function causeOf(get, { brokers, controllers, down, racks, splits }) {
   const state = down.every((node) => stateOf(get, node) === "paused") ? "paused" : "down";
   const rack = racks.find(({ name, nodes }) => name && nodes.length > 1 && nodes.join() === down.join());
   if (rack) return `Rack ${rack.name} is ${state}`;
   if (down.length > 3) return `${down.length} of ${brokers.length} brokers are ${state}`;
   if (down.length) return `${listed(down)} ${are(down.length)} ${state}`;
+  if (splits.length) return splitText(splits[0]);
   if (controllers.length && !get("controller")) return "There is no active controller";
   const fenced = brokers.filter((node) => get(`node/${node}/fenced`));
   if (fenced.length) return `${listed(fenced)} ${are(fenced.length)} fenced`;
@@ -409,6 +423,7 @@ export const clusterView = {
     const key = [
       get("topology"),
       player.change("controller")?.index,
+      player.change("faults")?.index,
       width,
       scene.height,
       focus,
@@ -443,11 +458,16 @@ export const clusterView = {
   lanes: ({ player }) => [
     {
       name: "Availability",
-      segments: player.segments(["health"], (get) => {
-        const { offline, "under-min-isr": blocked } = get("health");
-        return offline || blocked
-          ? { text: offline ? `${offline} offline` : `${blocked} under min ISR`, tone: "loss" }
-          : { text: "all partitions writable" };
+      segments: player.segments(["health", "internal-health"], (get) => {
+        for (const [key, kind] of [
+          ["health", ""],
+          ["internal-health", "internal "],
+        ]) {
+          const { offline, "under-min-isr": blocked } = get(key) ?? {};
+          if (offline || blocked)
+            return { text: offline ? `${offline} ${kind}offline` : `${blocked} ${kind}under min ISR`, tone: "loss" };
+        }
+        return { text: "all partitions writable" };
       }),
     },
     {

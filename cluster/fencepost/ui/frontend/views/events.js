@@ -4,6 +4,7 @@ import { button, h } from "../draw/dom.js";
 import { SECOND, seconds, shorten } from "../format.js";
 import { bisect } from "../model/arrays.js";
 import { recordHistory } from "../model/history.js";
+import { contentAt } from "../model/records.js";
 
 /** @param {Scene} scene @param {number[]} indexes */
 function eventList({ player, session }, indexes) {
@@ -45,7 +46,8 @@ export function recentEvents(scene, subjects) {
 /** @param {Scene} scene */
 export function historyPanel(scene) {
   const { player, session } = scene;
-  const { frames, summary, outcome } = recordHistory(player, session.selected);
+  const { frames, summary, outcome, places } = recordHistory(player, session.selected);
+  const { key = "", value = "" } = places.length ? contentAt(player.records, places[0]) : {};
   return h(
     "section.wide.card.history",
     {},
@@ -53,6 +55,7 @@ export function historyPanel(scene) {
       "h2",
       {},
       `Record ${session.selected} `,
+      value && h("code", {}, `${key && `${key} = `}${value} `),
       button("Close", () => session.select(""), "link.soft"),
     ),
     h(

@@ -55,7 +55,7 @@ function groupOf({ player, get, focus }) {
     .map(({ id, client: name, label }) => {
       const client = clientOf(player, name);
       const fault = blockingFault(faultsOf(get), name, coordinator);
-      const hasLeft = client.external && !client.brokers.length && isUp(get, coordinator);
+      const hasLeft = client.isGone && isUp(get, coordinator);
       const problem = !client.up ? client.state : fault ? "unreachable" : hasLeft ? "disconnected" : "";
       const since = fault?.since ?? player.change(`client/${name}/${client.up ? "brokers" : "state"}`)?.t ?? 0;
       return { id, label, client, problem, since };

@@ -1,12 +1,65 @@
 // The record inspector of the Topic view, for records that the trace describes.
 
-import { button, h } from "../draw/dom.js";
+import { button, h, onSubmit } from "../draw/dom.js";
 import { count, seconds } from "../format.js";
 import { murmur2 } from "../model/murmur2.js";
-import { placeKey } from "../model/records.js";
-import { numberOf, partitionOf, placeIn } from "../model/state.js";
+import { contentAt, placeKey } from "../model/records.js";
+import { absenceAt, holds, numberOf, partitionOf, placeIn } from "../model/state.js";
+
+const MATCHES_MAX = 8;
+/** @type {Record<string, string>} */
+const ABSENCES = {
+  deleted: "deleted from the start of the log",
+  compacted: "removed by compaction",
+  uncertain: "possibly removed by compaction",
+};
 
 let showsHex = false;
+/** @type {{player?: Player, topic: string, text: string, matches: Place[]}} */
+let search = { topic: "", text: "", matches: [] };
+
+/** Whether a record was appended, and the leader's log no longer has it at its offset. @param {Player} player @param {Place} place */
+export function isReplaced(player, place) {
+  const { log } = partitionOf(player.get, place.partition);
+  const appended = player.records.batchAt(place)?.t ?? Infinity;
+  return appended <= player.time && place.offset >= log.start && !holds(log, place);
+}
+
+/** Finds the traced records whose name, key or value contains a text. @param {Scene} scene @param {string[]} partitions */
+export function recordSearch({ player, session, focus }, partitions) {
+  if (session.other || session.source.predict) return null;
+  const { records } = player;
+  /** @param {Record<string, string>} fields */
+  const find = ({ text }) => {
+    const places = partitions.flatMap((partition) =>
+      records
+        .batches(partition)
+        .flatMap(({ first, end, epoch }) =>
+          Array.from({ length: end - first }, (_, i) => ({ partition, offset: first + i, epoch })),
+        ),
+    );
+    /** @param {Place} place */
+    const textsOf = (place) => [...Object.values(contentAt(records, place)), records.at(place)?.name ?? ""];
+    const matches = text ? places.filter((place) => textsOf(place).some((one) => one.includes(text))) : [];
+    search = { player, topic: focus, text, matches };
+    session.update();
+  };
+  const { text, matches } = search.player === player && search.topic === focus ? search : { text: "", matches: [] };
+  /** @param {Place} place */
+  const show = (place) => {
+    session.seek(Math.max(player.time, records.batchAt(place)?.t ?? 0));
+    session.select(placeKey(place));
+  };
+  return h(
+    "form.row",
+    { role: "search", onsubmit: onSubmit(find) },
+    h("label", {}, "Find a key or value ", h("input", { name: "text", type: "search", autocomplete: "off" })),
+    h("span.soft", { role: "status" }, text && count(matches.length)),
+    matches
+      .slice(0, MATCHES_MAX)
+      .map((place) => button(`${place.partition}@${place.offset}`, () => show(place), "link")),
+  );
+}
 
 /** @param {string} text */
 const hexOf = (text) => [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -56,7 +109,10 @@ export function inspector({ player, session, get }, place, partitions) {
         : "not traced",
     Size: record?.size ? count(record.size, "byte") : "",
     Headers: record && (record.headers?.length ? h("code", {}, record.headers.join(", ")) : "none"),
-    Offset: String(place.offset),
+    Offset: `${place.offset}, leader epoch ${place.epoch}`,
+    State: isReplaced(player, place)
+      ? h("b.loss", {}, "not in the leader's log")
+      : ABSENCES[absenceAt(partition.log, place.offset)],
     Sent: time !== undefined && `${seconds(time - player.zero)} s by ${record?.client ?? batch?.client}`,
     Partition: [
       String(index),

@@ -5,7 +5,7 @@ import { h } from "../draw/dom.js";
 import { number } from "../format.js";
 import { clamp } from "../model/arrays.js";
 
-/** @typedef {{name: string, unit: string, text: string, normal: number | null}} Metric */
+/** @typedef {{name: string, unit: string, text: string, normal: number | null, scope?: string}} Metric */
 
 const OVERVIEW = "Overview";
 const CHARTS_MAX = 12;
@@ -49,7 +49,8 @@ export const metricsView = {
     /** @param {Metric} metric */
     const changes = (metric) =>
       [session.player, session.other].some((run) => run && (seriesOf(run, metric).points.at(-1)?.t ?? 0) > run.start);
-    const others = metrics.filter((metric) => metric !== chosen);
+    // The quorum's offsets would be mistaken for a partition's, so they appear only beside each other.
+    const others = metrics.filter((metric) => metric !== chosen && metric.scope === chosen?.scope);
     const charted = [...others.filter(changes), ...others.filter((metric) => !changes(metric))].slice(
       0,
       session.other ? (chosen ? 0 : 3) : CHARTS_MAX,
@@ -63,7 +64,13 @@ export const metricsView = {
       const style = isAbnormal(metric, valueAt(series, player.time)) ? "loss" : "";
       d.anchors.set(
         metric.name,
-        drawChart(d, player, box, `${metric.name}${metric.unit && ` (${metric.unit})`}`, [{ ...series, style }]),
+        drawChart(
+          d,
+          player,
+          box,
+          `${metric.scope ? `${metric.scope}: ` : ""}${metric.name}${metric.unit && ` (${metric.unit})`}`,
+          [{ ...series, style }],
+        ),
       );
       d.rect(
         box.x,

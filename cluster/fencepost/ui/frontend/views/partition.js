@@ -108,10 +108,20 @@ function drawMessages(d, { player, session, rate }, partition, places) {
 /** @param {Scene} scene @param {Partition} partition @param {Client} client */
 function clientLines({ get, player }, partition, client) {
   const { name, sent, acked, failed, unknown, error } = client;
-  const problem = !client.up ? client.state : error && player.time - error.t < 3 * SECOND ? error.name : "";
+  const problem = !client.up
+    ? client.state
+    : client.isGone
+      ? "disconnected"
+      : error && player.time - error.t < 3 * SECOND
+        ? error.name
+        : "";
   if (!client.writes.includes(partition.topic)) {
     const position = get(`position/${partition.name}/${name}`);
-    return { role: "consumer", figures: position ? `position ${position}` : "nothing read yet", problem };
+    return {
+      role: "consumer",
+      figures: typeof position === "number" ? `position ${position}` : "nothing read yet",
+      problem,
+    };
   }
   const waiting = client.external ? 0 : sent - acked - failed - unknown;
   const figures = [
@@ -157,6 +167,22 @@ function drawClients(d, scene, partition, places, top, height) {
   if (all.length > clients.length)
     d.text(0, bottom + 10, `and ${all.length - clients.length} more clients`, "small soft");
   return bottom;
+}
+
+/** Duplicates make the headline until something else happens to the partition. @param {Scene} scene @param {Partition} partition @param {Place[]} duplicates @returns {Headline} */
+function headlineOf({ player, get }, { name, headline, health, replicas }, duplicates) {
+  const newest = duplicates.at(-1);
+  if (!newest) return headline;
+  const held = count(duplicates.length, "duplicate record");
+  const isTroubled =
+    headline.tone || health !== "healthy" || get(`partition/${name}/stalled`) || replicas.some((one) => !one.up);
+  const isOld = (player.records.batchAt(newest)?.t ?? Infinity) < (player.change(`partition/${name}/isr`)?.t ?? 0);
+  if (isTroubled || isOld) return { ...headline, detail: `${headline.detail} The log has ${held}.` };
+  return {
+    text: `${name} holds ${held}.`,
+    detail: "The producer sent records that the leader had already appended, and the leader appended them again.",
+    tone: "loss",
+  };
 }
 
 /** @type {View} */
@@ -273,16 +299,7 @@ export const partitionView = {
         !session.other && !session.source.predict && checksPanel(scene),
       ),
     ];
-    const headline =
-      newest && !partition.headline.tone
-        ? {
-            text: `${focus} holds ${count(duplicates.length, "duplicate record")}.`,
-            detail:
-              "The producer retried a batch that the leader had already appended, and the leader appended it again.",
-            tone: "loss",
-          }
-        : partition.headline;
-    return { height, headline, details };
+    return { height, headline: headlineOf(scene, partition, duplicates), details };
   },
   lanes({ player, focus }) {
     const leaders = player.segments([`partition/${focus}/leader`], (get) => {

@@ -2,12 +2,13 @@
 
 import { explain, request } from "../app/backend.js";
 import { button, h, onSubmit, table } from "../draw/dom.js";
+import { count } from "../format.js";
 import { placeKey } from "../model/records.js";
 import { numberOf, partitionOf, placeIn } from "../model/state.js";
 import { content, notationSwitch } from "./inspector.js";
 
 /** @typedef {{text: string, hex: string, note: string} | null} Field */
-/** @typedef {{offset: number, timestamp: number, key: Field, value: Field, headers: {name: string, value: Field}[]}} StoredRecord */
+/** @typedef {{partition: number, offset: number, timestamp: number, key: Field, value: Field, headers: {name: string, value: Field}[]}} StoredRecord */
 
 const PAGE = 8;
 const REFRESH_MS = 1000;
@@ -18,6 +19,7 @@ const browser = {
   problem: "",
   sendStatus: "",
   partition: "",
+  /** @type {{topic: string, status: string, records: StoredRecord[]} | null} */ search: null,
   /** @type {StoredRecord[]} */ records: [],
 };
 
@@ -62,6 +64,23 @@ async function send(session, topic, { key, value, headers }) {
   session.update();
 }
 
+/** @param {Session} session @param {string} topic @param {string} text */
+async function find(session, topic, text) {
+  const search = { topic, status: "Searching…", records: [] };
+  browser.search = text ? search : null;
+  session.update();
+  if (!text) return;
+  try {
+    const query = new URLSearchParams({ topic, text, registry: browser.registry });
+    const { records, matches, searched } = await request(`${endpoint(session)}/search?${query}`);
+    const shown = matches > records.length ? `; ${records.length} are shown` : "";
+    Object.assign(search, { records, status: `${matches} of the newest ${count(searched)} match${shown}.` });
+  } catch (error) {
+    search.status = explain(error);
+  }
+  session.update();
+}
+
 /** @param {Field} field */
 const fieldText = (field) =>
   field
@@ -86,12 +105,15 @@ export function recordBrowser({ session, get, focus }, partitions, selected) {
   );
   if (query !== browser.query && !browser.isLoading) load(session, query, name);
   /** @param {number} offset */
-  const goTo = (offset, within = partition) =>
+  const goTo = (offset, within = partition) => {
+    browser.search = null;
     session.select(placeKey(placeIn(within, Math.max(0, Math.min(offset, within.hw - 1)))));
-  const rows = (browser.partition === name ? browser.records : [])
+  };
+  const search = browser.search?.topic === focus ? browser.search : null;
+  const rows = (search?.records ?? (browser.partition === name ? browser.records : []))
     .toReversed()
     .map((record) => [
-      String(record.offset),
+      search ? `${focus}-${record.partition}@${record.offset}` : String(record.offset),
       new Date(record.timestamp).toLocaleTimeString(),
       fieldText(record.key),
       fieldText(record.value),
@@ -115,7 +137,12 @@ export function recordBrowser({ session, get, focus }, partitions, selected) {
     h(
       "div.row",
       {},
-      h("h2.grow", {}, `Records of ${name}`),
+      h("h2.grow", { "aria-live": "polite" }, search?.status ?? `Records of ${name}`),
+      h(
+        "form",
+        { role: "search", onsubmit: onSubmit(({ text }) => find(session, focus, text)) },
+        input("Find", "text", { type: "search", size: 16 }),
+      ),
       button("Older", () => goTo(first - 1), "link", { disabled: first <= partition.log.start }),
       button("Newer", () => goTo(end + PAGE - 1), "link", { disabled: end >= partition.hw }),
       notationSwitch(session),

@@ -10,6 +10,7 @@ import {
   clientsOf,
   compactedCount,
   finalEnd,
+  names,
   numberOf,
   partitionNames,
   partitionOf,
@@ -18,7 +19,7 @@ import {
   positionsIn,
   topicOf,
 } from "../model/state.js";
-import { inspector } from "./inspector.js";
+import { inspector, isReplaced, recordSearch } from "./inspector.js";
 import { recordBrowser } from "./record-browser.js";
 
 /** @typedef {ReturnType<typeof rowOf>} Row */
@@ -33,7 +34,7 @@ const PAGE = 12;
 const shown = { producer: "", page: 0 };
 
 /** @param {Client} producer */
-const lingerOf = ({ config }) => Number(config["linger.ms"] ?? 0);
+const lingerOf = ({ config, isJava }) => Number(config["linger.ms"] ?? (isJava ? 5 : 0));
 
 /** @param {Scene} scene @param {string} name @param {Client | undefined} producer */
 function rowOf({ player, get }, name, producer) {
@@ -321,7 +322,7 @@ export const topicView = {
     const isStacked = showsBatches && !isWide;
     const below = rows.some((row) => positionsIn(player, row.partition.name).size) ? 46 : 24;
     const top = producer && isWide ? 28 : 4;
-    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : 150);
+    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : 180);
     const least = 48 + below + (isStacked ? 46 : 0);
     const pitch = clamp(spare / Math.max(1, rows.length), least, least + 240);
     const cellHeight = clamp(pitch - least + 18, 28, 110);
@@ -405,6 +406,7 @@ export const topicView = {
       Object.assign(shown, change);
       session.update();
     };
+    const isLost = chosen && isReplaced(player, chosen);
     const details = [
       h(
         "p.row",
@@ -423,9 +425,9 @@ export const topicView = {
         ],
       ),
       consumers(d, scene),
-      player.isLive
-        ? recordBrowser(scene, partitions, chosen)
-        : selected && inspector(scene, selected, partitions.length),
+      // The offset of a lost record holds another record now, so only the trace can show it.
+      selected && (!player.isLive || isLost) && inspector(scene, selected, partitions.length),
+      player.isLive ? recordBrowser(scene, partitions, isLost ? undefined : chosen) : recordSearch(scene, partitions),
     ];
     const legend = cleanupLegend(rows.map((row) => row.partition.log));
     const height = Object.keys(legend).length ? d.legend(bottom + 2, legend) : bottom;
@@ -436,10 +438,13 @@ export const topicView = {
       .slice(0, 3)
       .map((partition) => ({
         name: `Partition ${numberOf(partition)}`,
-        segments: player.records.batches(partition).map(({ t, first, end, epoch }) => {
-          const from = player.records.at({ partition, offset: first, epoch })?.sent ?? t;
-          return { from, to: t, text: `${count(end - first)}, waited ${duration(t - from)}`, tone: "tick" };
-        }),
+        segments: player.records
+          .batches(partition)
+          .filter(({ client = "" }) => names(player.latest, "clients").includes(client))
+          .map(({ t, first, end, epoch }) => {
+            const from = player.records.at({ partition, offset: first, epoch })?.sent ?? t;
+            return { from, to: t, text: `${count(end - first)}, waited ${duration(t - from)}`, tone: "tick" };
+          }),
       })),
   shows: (mark, focus) => ["loss", "cleanup"].includes(mark.kind) && topicOf(mark.subject) === focus,
 };

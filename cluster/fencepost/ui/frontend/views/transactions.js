@@ -28,12 +28,12 @@ function drawRecord(d, axis, { offset, span }, y, label, style = "") {
 function drawProducer(d, { player, session, narrow }, axis, spans, cells, y, logTop) {
   const { id, client: name } = spans[spans.length - 1];
   const client = clientOf(player, name);
-  const width = d.client({ x: 0, y }, name || "?", client.up, session.target(name), narrow ? 3 : 8);
+  const width = d.client({ x: 0, y }, name || "?", client.up && !client.isGone, session.target(name), narrow ? 3 : 8);
   const isIsolated = faultsOf(player.get).some((fault) => fault.verb === "isolate" && fault.targets.includes(name));
   const isFenced =
     ["PRODUCER_FENCED", "INVALID_PRODUCER_EPOCH"].includes(client.error?.name ?? "") &&
     spans.every((span) => span.since < (client.error?.t ?? 0));
-  const problem = !client.up ? client.state : isIsolated ? "disconnected" : isFenced ? "fenced" : "";
+  const problem = !client.up ? client.state : isIsolated || client.isGone ? "disconnected" : isFenced ? "fenced" : "";
   if (!narrow) {
     d.text(width + 8, y - 2, problem || "producer", `small bold ${problem && "fault"}`);
     d.text(width + 8, y + 12, shorten(`id ${id}`, (196 - width) / 6), "tiny soft");
@@ -91,10 +91,12 @@ function drawReader(d, { player, get, narrow }, partition, axis, cells, level, y
 function headlineOf({ player }, { name, lastStable, hw }, spans) {
   if (lastStable < hw) {
     const span = spans.findLast((one) => one.first === lastStable);
+    const { up, isGone, state } = clientOf(player, span?.client ?? "");
+    const fate = !up ? `, and ${state === "killed" ? "was" : "is"} ${state}` : isGone ? ", and has disconnected" : "";
     const owner = !span
       ? ""
       : span.marker === null
-        ? `${span.client} opened it ${duration(player.time - span.since)} ago. `
+        ? `${span.client} opened it ${duration(player.time - span.since)} ago${fate}. `
         : "Its marker is not replicated yet. ";
     return {
       text: `An open transaction holds read_committed consumers at offset ${lastStable}.`,
@@ -159,7 +161,7 @@ export const transactionsView = {
     const producers = (
       all.length > PRODUCERS_MAX ? all.filter((own) => cells.some((cell) => cell.span && own.includes(cell.span))) : all
     ).slice(0, PRODUCERS_MAX);
-    const pitch = clamp((scene.height - 90) / (producers.length * 0.75 + 3), narrow ? 62 : 54, 80);
+    const pitch = clamp((scene.height - 90) / (producers.length * 0.75 + 3), narrow ? 62 : 54, 112);
     const top = 46 + producers.length * pitch * 0.75;
     const bottom = top + 2 * pitch + 32;
     d.rect(axis.x(lastStable), 24, axis.x(hw) - axis.x(lastStable), bottom - 24, "wash", {}, "back");

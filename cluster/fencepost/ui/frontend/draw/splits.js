@@ -1,0 +1,69 @@
+// Network splits: which nodes and clients are on which side.
+
+import { listed, naturalOrder, shorten } from "../format.js";
+import { sum } from "../model/arrays.js";
+import { faultsOf, names } from "../model/state.js";
+import { textWidth } from "./drawing.js";
+
+/** @typedef {{sides: string[][], isIsolation: boolean}} Split */
+
+const GAP = 34;
+const SPLITS_MAX = 3;
+
+/** @param {number} index */
+const sideName = (index) => `side ${String.fromCharCode(65 + index)}`;
+
+/** The active splits, without Fencepost's own clients. Each isolated node is a side of its own. @param {Player} player @returns {Split[]} */
+export function splitsOf({ get, head }) {
+  const known = [...new Set([...names(get, "nodes"), ...Object.keys(head.clients ?? {}), ...names(get, "clients")])];
+  return faultsOf(get)
+    .filter(({ verb }) => verb === "partition" || verb === "isolate")
+    .map(({ verb, targets, sides }) => {
+      const isIsolation = verb === "isolate";
+      const all = isIsolation
+        ? [...targets.map((name) => [name]), known.filter((name) => !targets.includes(name))]
+        : sides;
+      const shown = all.map((side) => side.filter((name) => known.includes(name)).sort(naturalOrder));
+      return { isIsolation, sides: shown.filter((side) => side.length) };
+    })
+    .filter(({ sides }) => sides.length > 1);
+}
+
+/** Where the first split that affects a node has put it. `isMinor` unless that is the largest side. @param {Split[]} splits @param {string} node */
+export function sideOf(splits, node) {
+  for (const { sides, isIsolation } of splits) {
+    const index = sides.findIndex((side) => side.includes(node));
+    if (index < 0 || (isIsolation && index === sides.length - 1)) continue;
+    const isMinor = isIsolation || sides.some((side) => side.length > sides[index].length);
+    return { label: isIsolation ? "isolated" : sideName(index), isMinor };
+  }
+  return { label: "", isMinor: false };
+}
+
+/** @param {Split} split */
+export function splitText({ sides, isIsolation }) {
+  const cutOff = isIsolation ? sides.slice(0, -1).flat() : sides.toSorted((a, b) => a.length - b.length)[0];
+  return `A network split cuts off ${listed(cutOff, 3)}`;
+}
+
+/** A box for each side, with a crack between neighbors. Returns the y below. @param {Drawing} d @param {Split[]} splits @param {number} top */
+export function drawSplits(d, splits, top) {
+  for (const [row, { sides, isIsolation }] of splits.slice(0, SPLITS_MAX).entries()) {
+    const y = top + 6 + row * 58;
+    const texts = sides.map((side) => side.join(", "));
+    const weights = texts.map((text) => Math.min(textWidth(text), d.width / 2) + 70);
+    const scale = (d.width - GAP * (sides.length - 1)) / sum(weights);
+    let x = 0;
+    for (const [i, text] of texts.entries()) {
+      const width = weights[i] * scale;
+      const title = !isIsolation ? sideName(i) : i < sides.length - 1 ? "isolated" : "connected";
+      d.panel(x + 1, y, width - 2, 48, "frame");
+      d.text(x + 10, y + 17, title, "small bold fault");
+      d.text(x + 10, y + 37, shorten(text, (width - 16) / 7.4), "bold");
+      if (i) d.path(`M${x - GAP / 2} ${y - 3}l-7 13l13 9l-13 11l13 9l-6 12`, "cross fault");
+      if (i === 1) d.anchors.set("split", { x: x - GAP / 2, y: y + 50, side: "below" });
+      x += width + GAP;
+    }
+  }
+  return top + Math.min(splits.length, SPLITS_MAX) * 58;
+}
