@@ -46,7 +46,9 @@ SECTIONS: Mapping[str, Mapping[str, Command]] = {
     },
     "Learn Kafka": {
         "learn": Command("scenarios", "Take a lesson or solve an exercise."),
+        "progress": Command("scenarios", "Export your answers, to hand them in."),
         "export": Command("scenarios", "Write the course as a static website."),
+        "grade": Command("scenarios", "Grade a folder of students' answers into CSV."),
     },
     "Containers and services": {
         "attach": Command("clusters", "Attach to a Compose project to inject faults."),

@@ -6,10 +6,11 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from fencepost.scenario.course.exercises import graded, is_decisive
-from fencepost.scenario.course.progress import note_learned
+from fencepost.scenario.course import grading
+from fencepost.scenario.course.answers import editable_parts
+from fencepost.scenario.course.progress import save_attempt
 from fencepost.scenario.library import known_scenarios, scenario_file
-from fencepost.ui.job_table import IS_IN_BROWSER, PROCESSES_MAX, Emit
+from fencepost.ui.job_table import IS_IN_BROWSER, Emit
 from fencepost.ui.plans import planned
 from fencepost.ui.sources import Source, parse_source
 
@@ -26,16 +27,23 @@ def grade(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     plan = planned(Source(scenario=source.scenario, answer=source.answer or "{}"))  # ignore the source's other changes
     lesson = plan.scenario.lesson
     assert lesson is not None and lesson.exercise is not None, "applying the answer has checked this"
-    exercise, decisive, done = lesson.exercise, None, 0
-    for done, figures in enumerate(graded(plan.document, exercise, PROCESSES_MAX), 1):
-        emit({"progress": {"done": done, "runs": exercise.runs}})
-        if is_decisive(exercise, figures):
-            decisive = figures.seed
-    solved = (decisive is not None) == exercise.breaks
-    explains = lesson.explains if solved else ""
-    if not IS_IN_BROWSER and (name := bundled_exercise(source)):  # an exported site stores progress itself
+    exercise = lesson.exercise
+    graded = grading.grade(
+        plan.document, exercise, lambda done: emit({"progress": {"done": done, "runs": exercise.runs}})
+    )
+    explains = lesson.explains if graded.solved else ""
+    if not IS_IN_BROWSER:  # an exported site stores progress itself
+        bundled, parts = bundled_exercise(source), editable_parts(plan.document, exercise.yours)
         try:
-            note_learned(name, is_right=solved, is_exercise=True)
+            save_attempt(
+                bundled or Path(source.scenario).stem, parts, is_solved=graded.solved, is_bundled=bool(bundled)
+            )
         except OSError as error:
             explains += f" Your progress was not saved: {error}."
-    return {"solved": solved, "seed": decisive or 1, "runs": done, "explains": explains}
+    return {
+        "solved": graded.solved,
+        "seed": graded.seed,
+        "runs": graded.runs,
+        "explains": explains,
+        "unmet": graded.unmet,
+    }

@@ -5,14 +5,11 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
-
-import yaml
 
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Document, Plan, ScenarioError, check_schema, make_plan, read_document
-from fencepost.scenario.course.exercises import handed_in
-from fencepost.scenario.language.document import patched, read_value
+from fencepost.scenario.course.answers import with_parts
+from fencepost.scenario.language.document import read_value
 from fencepost.scenario.library import scenario_file
 from fencepost.scenario.run.run_folder import resolved_document
 from fencepost.ui.sources import Source
@@ -53,18 +50,6 @@ def reject_programs(plan: Plan) -> None:
         raise ScenarioError([f"clients/{name}/run: {reason}" for name in plan.programs])
 
 
-def editable_parts(document: Document, paths: list[str]) -> dict[str, str]:
-    """Return the YAML text of each part of an exercise that the learner may change."""
-    parts = {}
-    for path in paths:
-        value: Any = document
-        for key in path.split("/"):
-            value = value.get(key) if isinstance(value, dict) else None
-        text = "" if value is None else yaml.safe_dump(value, sort_keys=False, allow_unicode=True)
-        parts[path] = text.removesuffix("...\n").rstrip()
-    return parts
-
-
 def _answered(document: Document, answer: str) -> Document:
     lesson = check_schema(document).lesson
     if lesson is None or lesson.exercise is None:
@@ -75,11 +60,4 @@ def _answered(document: Document, answer: str) -> Document:
         parts = None
     if not isinstance(parts, dict) or not all(isinstance(text, str) for text in parts.values()):
         raise ScenarioError(["an answer is a JSON object with YAML text for each part that may be changed"])
-    edited = document
-    for path, text in parts.items():
-        for value in (None, read_value(text)):  # remove the part first: it is replaced, not merged
-            patch = value
-            for key in reversed(path.split("/")):
-                patch = {key: patch}
-            edited = patched(edited, patch)
-    return handed_in(document, lesson.exercise, edited)
+    return with_parts(document, lesson.exercise, parts)

@@ -15,14 +15,14 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.scenario import Plan, make_plan, patch_in_words, read_document, run_in_simulation
-from fencepost.scenario.course.exercises import commands, conditions
+from fencepost.scenario.course.exercises import description
 from fencepost.scenario.course.moments import locate_moments
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.run_folder import MESSAGES_FILE
 from fencepost.ui.grading import bundled_exercise
 from fencepost.ui.job_table import Emit
-from fencepost.ui.plans import editable_parts, planned, reject_programs
+from fencepost.ui.plans import planned, reject_programs
 from fencepost.ui.scenario_export import scenario_text
 from fencepost.ui.sources import Source, parse_source
 
@@ -100,13 +100,8 @@ def _head(source: Source, plan: Plan) -> dict[str, Any]:
     if (exercise := scenario.lesson.exercise) is not None:
         bundled = bundled_exercise(source)
         file = "" if bundled else Path(source.scenario).name
-        head["exercise"] = {
-            "task": exercise.task,
-            "conditions": conditions(exercise),
-            "file": file,
-            "commands": commands(bundled or file, is_own=not bundled),
-            "parts": editable_parts(plan.document, exercise.yours),
-        }
+        head["exercise"] = description(plan.document, exercise, bundled, file)
+        head["changes"] = {}  # a variant may be the solution
     return head
 
 

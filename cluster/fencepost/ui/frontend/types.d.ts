@@ -121,6 +121,7 @@ type Library = {
   scenarios: LibraryEntry[];
   chapters: { title: string; question: string; lessons: string[] }[];
   progress?: Record<string, boolean>;
+  answers?: Record<"lessons" | "exercises" | "assignments", Json>;
   runs?: Json[];
   running?: { name: string; bootstrap: string; brokers: { name: string; state: string }[] }[];
 };

@@ -1,5 +1,6 @@
 // The home screen: three ways in, and the chapters of the course.
 
+import { openHandIn } from "../course/hand-in.js";
 import { course, courseOrder, entryOf, isDone, resultOf } from "../course/progress.js";
 import { button, h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
@@ -223,6 +224,7 @@ export function homeScreen() {
           { id: "progress" },
           `${done.length} of ${lessons.length} completed${done.length ? `, ${done.filter(resultOf).length} correct` : ""}`,
         ),
+        button("Export progress", () => openHandIn(), "link"),
         button("All lessons", () => browseLessons(library), "link"),
       ),
       h(

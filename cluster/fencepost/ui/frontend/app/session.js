@@ -44,7 +44,7 @@ export class Session {
   #connect() {
     this.#stop = watch(this.source, (message) => {
       if (message.head) this.player = new Player();
-      if (message.head?.exercise && this.#wanted?.t === 0) this.#wanted.t = message.head.duration_s; // show the problem
+      if (message.head?.exercise) this.#openExercise(message.head);
       this.player.receive(message);
       if (this.player.isLive && this.following && this.player.frames.length > LIVE_FRAMES_MAX) {
         this.#stop();
@@ -53,6 +53,14 @@ export class Session {
       this.#catchUp();
       this.update(this.player.isComplete);
     });
+  }
+
+  /** Shows the exercise's problem, unless the URL names a time or a view. @param {Json} head */
+  #openExercise({ exercise, duration_s }) {
+    if (this.#wanted?.t === 0) this.#wanted.t = exercise.at_s ?? duration_s;
+    if (this.#viewName || !exercise.view) return;
+    this.#viewName = exercise.view;
+    this.#focus[this.view.subject] ||= exercise.focus;
   }
 
   #catchUp() {

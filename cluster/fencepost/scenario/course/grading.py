@@ -1,0 +1,62 @@
+"""Grades an answer to an exercise in the simulator. It uses no threads or processes, so it also runs in a browser."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from fencepost.analysis.report import RunResult
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.lesson_schema import Exercise
+from fencepost.scenario.language.plan import Plan
+from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.language.target_support import complaints
+from fencepost.scenario.run.launch import run_in_simulation
+
+
+@dataclass(frozen=True, slots=True)
+class Grade:
+    """The outcome after `runs` runs. `result` is that of the run that decided it, or else of the first."""
+
+    solved: bool
+    runs: int
+    result: RunResult
+
+    @property
+    def seed(self) -> int:
+        """The seed of the run to show."""
+        return self.result.seed
+
+    @property
+    def unmet(self) -> list[str]:
+        """The checks that did not end as expected in that run, and the steps that had no effect."""
+        checks = [check.id.replace("-", " ") for check in self.result.checks if not check.is_as_expected]
+        return [*checks, *self.result.unfired]
+
+
+def grade(document: Document, exercise: Exercise, on_run: Callable[[int], object] | None = None) -> Grade:
+    """Run an exercise that has an answer merged in, up to the first run that breaks the cluster.
+
+    That run is a counterexample, or the solution if the task `breaks` something. `on_run` receives the number of
+    completed runs. Raises ScenarioError if the scenario cannot be simulated.
+    """
+    plan = make_plan(document)
+    if problems := simulation_problems(plan):
+        raise ScenarioError(problems)
+    results = []
+    for seed in range(1, exercise.runs + 1):
+        results.append(run_in_simulation(plan, seed, "", is_hashing=False).result)
+        if on_run is not None:
+            on_run(seed)
+        if (results[-1].verdict == "as-expected") == exercise.breaks:
+            return Grade(exercise.breaks, seed, results[-1])
+    return Grade(not exercise.breaks, exercise.runs, results[0])
+
+
+def simulation_problems(plan: Plan) -> list[str]:
+    """Return the reasons why a plan cannot run in the simulator alone. A file's commands are never executed."""
+    problems = [f"clients/{name}/run: programs are not started in lessons and exercises" for name in plan.programs]
+    if plan.scenario.only and "sim" not in plan.scenario.only:
+        problems.append("only: lessons and exercises run in the simulator")
+    return problems or list(complaints(plan, "sim", is_attached=False))
