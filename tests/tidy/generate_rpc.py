@@ -27,7 +27,7 @@ def generate(target: Path) -> None:
     if protoc.main(arguments + sources) != 0:
         raise SystemExit("protoc failed: see above")
     for path in sorted((target / "fencepost" / "rpc").glob("*_pb2*.py")):
-        path.write_text(without_version_checks(path.read_text()))
+        path.write_text(without_grpcio(without_version_checks(path.read_text())))
     (target / "fencepost" / "rpc" / "__init__.py").write_text(FACE)
 
 
@@ -40,6 +40,17 @@ def without_version_checks(text: str) -> str:
     text = re.sub(r"^_runtime_version\.Validate\w+\(\n.*?^\)\n", "", text, flags=re.MULTILINE | re.DOTALL)
     text = re.sub(r"^GRPC_GENERATED_VERSION = .*?^    \)\n", "", text, flags=re.MULTILINE | re.DOTALL)
     return re.sub(r"^import warnings\n", "", text, flags=re.MULTILINE)
+
+
+def without_grpcio(text: str) -> str:
+    """Describe services with `fencepost.base.rpc` instead of grpcio, and remove the experimental static clients."""
+    text = re.sub(
+        r"^ # This class is part of an EXPERIMENTAL API\.\nclass .*\n(?:(?:    .*)?\n)*", "", text, flags=re.M
+    )
+    text = re.sub(r"^import grpc$", "from fencepost.base import rpc", text, flags=re.MULTILINE)
+    text = re.sub(r"grpc\.(\w+)_rpc_method_handler\((\s*)", r"rpc.MethodHandler(\2\1=", text)
+    text = text.replace("grpc.method_handlers_generic_handler", "rpc.ServiceHandler")
+    return text.replace("grpc.StatusCode", "rpc.StatusCode").rstrip() + "\n"
 
 
 def main() -> None:

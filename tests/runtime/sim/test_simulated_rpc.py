@@ -6,12 +6,11 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
-import grpc
-import grpc.aio
 import pytest
 from toy_machines import RPC_PORT, ToyServices, cut, run_simulation, simulate, start_services
 
 from fencepost.base.ids import NodeId
+from fencepost.base.rpc import StatusCode
 from fencepost.rpc import (
     controller_pb2,
     controller_pb2_grpc,
@@ -21,9 +20,10 @@ from fencepost.rpc import (
     replication_pb2_grpc,
 )
 from fencepost.runtime.sim import Process, Simulation
+from fencepost.runtime.sim.rpc_call import EOF, SimRpcError
 
 _T = TypeVar("_T")
-Code = grpc.StatusCode
+Code = StatusCode
 
 
 def with_channel(
@@ -52,11 +52,11 @@ def ask(channel: Any, number: int, timeout: float | None = None) -> Any:
     return stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=number), timeout=timeout)
 
 
-async def code_of(call: Any) -> grpc.StatusCode:
+async def code_of(call: Any) -> StatusCode:
     """Wait for a call that fails, and return its code."""
-    with pytest.raises(grpc.aio.AioRpcError) as caught:
+    with pytest.raises(SimRpcError) as caught:
         await call
-    code: grpc.StatusCode = caught.value.code()
+    code: StatusCode = caught.value.code()
     return code
 
 
@@ -76,7 +76,7 @@ def test_all_four_kinds_of_call_work_with_generated_code() -> None:
             await fetches.write(replication_pb2.FetchRequest(replica_id=number))
             assert (await fetches.read()).error_code == number
         await fetches.done_writing()
-        assert await fetches.read() is grpc.aio.EOF
+        assert await fetches.read() is EOF
         assert await fetches.code() is Code.OK
 
     simulate(with_channel(main))

@@ -9,8 +9,7 @@ import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any, TypeVar
 
-import grpc
-
+from fencepost.base.rpc import StatusCode
 from fencepost.rpc import (
     controller_pb2,
     controller_pb2_grpc,
@@ -71,7 +70,7 @@ class ToyServices(
             if request.broker_id == 0:
                 await asyncio.sleep(1e9)
             if request.broker_id == 1:
-                await context.abort(grpc.StatusCode.FAILED_PRECONDITION, "not you")
+                await context.abort(StatusCode.FAILED_PRECONDITION, "not you")
             if request.broker_id == 2:
                 raise ValueError("a bug")
             return controller_pb2.AllocateProducerIdsReply(producer_id_start=request.broker_id)

@@ -44,7 +44,19 @@ class ScramCredential:
 
 def salted_password(mechanism: ScramMechanism, password: str, salt: bytes, iterations: int) -> bytes:
     """Return the SaltedPassword, which clients send when they set a password."""
-    return hashlib.pbkdf2_hmac(mechanism.hash_name, password.encode(), salt, iterations)
+    derive = getattr(hashlib, "pbkdf2_hmac", portable_pbkdf2)  # it needs OpenSSL, which the browser lacks
+    return derive(mechanism.hash_name, password.encode(), salt, iterations)
+
+
+def portable_pbkdf2(hash_name: str, password: bytes, salt: bytes, iterations: int) -> bytes:
+    """Return the first block of PBKDF2, which is the function Hi of RFC 5802."""
+    keyed, block, result = hmac.new(password, digestmod=hash_name), salt + (1).to_bytes(4), 0
+    for _ in range(iterations):
+        step = keyed.copy()
+        step.update(block)
+        block = step.digest()
+        result ^= int.from_bytes(block)
+    return result.to_bytes(keyed.digest_size)
 
 
 def credential_of(mechanism: ScramMechanism, salted: bytes, salt: bytes, iterations: int) -> ScramCredential:

@@ -10,7 +10,7 @@ from operator import attrgetter
 from sys import intern
 from typing import overload
 
-import zstandard
+import cramjam
 from msgspec.structs import astuple
 
 from fencepost.base.trace.event import Traced, TraceEvent
@@ -44,8 +44,7 @@ class _Block:
             pickler = pickle.Pickler(buffer := io.BytesIO())
             pickler.fast = True  # no memo: compression finds the repeats at a fraction of the cost
             pickler.dump([*map(list, columns)])
-            # Copied, because the result has the capacity of the worst case.
-            self._packed[code] = bytes(memoryview(zstandard.compress(buffer.getvalue(), 1)))
+            self._packed[code] = bytes(cramjam.zstd.compress(buffer.getvalue(), level=1))
         self._events = []
 
     def select(self, kinds: _Kinds) -> Iterable[Traced]:
@@ -56,7 +55,7 @@ class _Block:
             return compress(self._events, self._mask(wanted))
         by_code: dict[int, Iterator[Traced]] = {}
         for code, kind in wanted.items():
-            times, nodes, fields = pickle.loads(zstandard.decompress(self._packed[code]))
+            times, nodes, fields = pickle.loads(bytes(cramjam.zstd.decompress(self._packed[code])))
             by_code[code] = map(Traced, times, map(intern, nodes), starmap(kind, fields))
         if len(by_code) == 1:
             return by_code[code]

@@ -110,7 +110,8 @@ class CoroutineClient:
         run = self._runs[-1]
         (self._request_stop or run.interrupt)()
         with suppress(TimeoutError):
-            await asyncio.wait_for(run.wait(), _GRACE_PERIOD_S)
+            async with asyncio.timeout(_GRACE_PERIOD_S):
+                await run.wait()
         if not run.done:
             run.kill()
 

@@ -11,8 +11,6 @@ from collections.abc import Callable, Coroutine, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Protocol
 
-import grpc.aio
-
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.base.security.listeners import PLAINTEXT, SASL_PLAINTEXT
@@ -407,7 +405,7 @@ class SimTarget:
             for stub in stubs:
                 try:
                     reply = await getattr(stub, method)(request, timeout=_CALL_S)
-                except grpc.aio.AioRpcError:
+                except runtime.rpc_error:
                     continue
                 if reply.status.error_code == ErrorCode.NONE:
                     return reply

@@ -6,8 +6,7 @@ from collections.abc import Callable
 from struct import Struct
 from typing import NoReturn
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_EPOCH
 from fencepost.base.ports import Buffer

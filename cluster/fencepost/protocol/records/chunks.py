@@ -125,6 +125,8 @@ def _unpack_small(codec: int, packed: Buffer) -> bytes | None:
 def _unpack_large(codec: int, packed: Buffer) -> Iterator[bytes]:
     try:
         yield from _UNPACKERS[codec](packed)
+    except ImportError:  # the browser has no streaming library
+        yield from _split(decompress(codec, packed, RECORDS_UNPACKED_BYTES_MAX))
     except (zlib.error, cramjam.DecompressionError, ValueError, RuntimeError) as error:
         name = Compression(codec).name.lower()
         raise KafkaError(ErrorCode.CORRUPT_MESSAGE, f"the records are not valid {name}: {error}") from error

@@ -23,8 +23,7 @@ from collections.abc import Iterator
 from struct import Struct
 from typing import NamedTuple
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.limits import RECORD_BATCH_OVERHEAD_BYTES
 from fencepost.base.ports import Buffer
 

@@ -45,6 +45,8 @@ class LiveRuntime:
     container, the node listens on `bind_host`. With an `identity` file, it uses mutual TLS with nodes that share it.
     """
 
+    rpc_error = grpc.aio.AioRpcError
+
     def __init__(
         self,
         name: str,

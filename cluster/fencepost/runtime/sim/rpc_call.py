@@ -8,10 +8,9 @@ from collections.abc import AsyncIterator, Callable, Generator
 from typing import Any
 from zlib import crc32
 
-import grpc
-import grpc.aio
 from msgspec import Struct
 
+from fencepost.base.rpc import StatusCode
 from fencepost.runtime.links import MESSAGE_APIS
 from fencepost.runtime.sim.handles import SimTimer
 from fencepost.runtime.sim.loop import SimLoop
@@ -19,6 +18,9 @@ from fencepost.runtime.sim.network import End, Pipe
 
 WINDOW_BYTES = 64 * 1024
 """Bytes of one direction of a call that may be sent and not read before a writer waits (HTTP/2's default window)."""
+
+EOF = object()
+"""What `read` returns after the last message of a stream."""
 
 
 class Method(Struct, frozen=True):
@@ -36,10 +38,24 @@ class Method(Struct, frozen=True):
 class Outcome(Struct, frozen=True):
     """How a call ended."""
 
-    code: grpc.StatusCode
+    code: StatusCode
     details: str = ""
     trailing_metadata: tuple[Any, ...] = ()
     is_local_cancellation: bool = False
+
+
+class SimRpcError(Exception):
+    """A call ended with a status other than OK."""
+
+    def __init__(self, outcome: Outcome) -> None:
+        super().__init__(outcome)
+        self._outcome = outcome
+
+    def code(self) -> StatusCode:
+        return self._outcome.code
+
+    def details(self) -> str:
+        return self._outcome.details
 
 
 def send(lane: Pipe, deliver: Callable[..., None], data: bytes, *arguments: Any) -> None:
@@ -67,7 +83,7 @@ def deliver_to_server(data: bytes, end: End, action: str, *arguments: Any) -> No
     getattr(end.peer.carrier, action)(data, *arguments)
 
 
-class SimCall(grpc.aio.Call):
+class SimCall:
     """One RPC from the client's point of view."""
 
     def __init__(self, loop: SimLoop, method: Method, timeout: float | None, metadata: Any) -> None:
@@ -102,7 +118,7 @@ class SimCall(grpc.aio.Call):
         begin(self._up, deliver_to_server, self.first_request, end, "begin", self)
         self._wake()
 
-    def fail(self, code: grpc.StatusCode, details: str) -> None:
+    def fail(self, code: StatusCode, details: str) -> None:
         """Fail the call locally."""
         self._finish(Outcome(code, details))
 
@@ -116,7 +132,7 @@ class SimCall(grpc.aio.Call):
 
     def end_arrived(self, data: bytes, outcome: Outcome) -> None:
         """Finish the call with its status and, unless responses are streamed, its response."""
-        if not self.method.response_streaming and outcome.code is grpc.StatusCode.OK:
+        if not self.method.response_streaming and outcome.code is StatusCode.OK:
             self._received.append(data)
         self._finish(outcome)
 
@@ -132,7 +148,7 @@ class SimCall(grpc.aio.Call):
     async def _response(self) -> Any:
         while self.outcome is None:
             await self._wait()
-        if self.outcome.code is not grpc.StatusCode.OK:
+        if self.outcome.code is not StatusCode.OK:
             raise self._error()
         return self.method.deserialize(self._received[0])
 
@@ -140,15 +156,15 @@ class SimCall(grpc.aio.Call):
         return self._responses()
 
     async def _responses(self) -> AsyncIterator[Any]:
-        while (response := await self.read()) is not grpc.aio.EOF:
+        while (response := await self.read()) is not EOF:
             yield response
 
     async def read(self) -> Any:
-        """Return the next response, or EOF after the last. Raises AioRpcError when the call failed."""
+        """Return the next response, or EOF after the last. Raises SimRpcError when the call failed."""
         while not self._received:
             if self.outcome is not None:
-                if self.outcome.code is grpc.StatusCode.OK:
-                    return grpc.aio.EOF
+                if self.outcome.code is StatusCode.OK:
+                    return EOF
                 raise self._error()
             await self._wait()
         data = self._received.popleft()
@@ -157,7 +173,7 @@ class SimCall(grpc.aio.Call):
         return self.method.deserialize(data)
 
     async def write(self, request: Any) -> None:
-        """Send a request; wait while the server does not keep up. Raises AioRpcError when the call failed."""
+        """Send a request; wait while the server does not keep up. Raises SimRpcError when the call failed."""
         if self._is_done_writing:
             raise asyncio.InvalidStateError("RPC is half closed after calling done_writing().")
         if self._end is None:
@@ -197,12 +213,12 @@ class SimCall(grpc.aio.Call):
         """Cancel the call and its handler on the server."""
         if self.outcome is not None:
             return False
-        self._abandon(Outcome(grpc.StatusCode.CANCELLED, "Locally cancelled by application!", (), True))
+        self._abandon(Outcome(StatusCode.CANCELLED, "Locally cancelled by application!", (), True))
         return True
 
     def cancelled(self) -> bool:
         """Whether it ended as CANCELLED."""
-        return self.outcome is not None and self.outcome.code is grpc.StatusCode.CANCELLED
+        return self.outcome is not None and self.outcome.code is StatusCode.CANCELLED
 
     def done(self) -> bool:
         return self.outcome is not None
@@ -217,16 +233,16 @@ class SimCall(grpc.aio.Call):
         else:
             self._callbacks.append(callback)
 
-    async def initial_metadata(self) -> grpc.aio.Metadata:
+    async def initial_metadata(self) -> tuple[Any, ...]:
         """Wait for the connection and return empty metadata, because simulated servers send none."""
         await self._connected()
-        return grpc.aio.Metadata()
+        return ()
 
-    async def trailing_metadata(self) -> grpc.aio.Metadata:
+    async def trailing_metadata(self) -> tuple[Any, ...]:
         """Return what the server sent with the status."""
-        return grpc.aio.Metadata(*(await self._ended()).trailing_metadata)
+        return tuple((await self._ended()).trailing_metadata)
 
-    async def code(self) -> grpc.StatusCode:
+    async def code(self) -> StatusCode:
         """Wait for the end and return its code."""
         return (await self._ended()).code
 
@@ -235,7 +251,7 @@ class SimCall(grpc.aio.Call):
         return (await self._ended()).details
 
     async def wait_for_connection(self) -> None:
-        """Wait until the call has started. Raises AioRpcError if it has failed."""
+        """Wait until the call has started. Raises SimRpcError if it has failed."""
         await self._connected()
         self._raise_when_done()
 
@@ -254,7 +270,7 @@ class SimCall(grpc.aio.Call):
                 for request in requests:
                     await self.write(request)
             await self.done_writing()
-        except (grpc.aio.AioRpcError, asyncio.InvalidStateError):
+        except (SimRpcError, asyncio.InvalidStateError):
             pass  # the reader of the responses gets the error
 
     async def _connected(self) -> None:
@@ -283,7 +299,7 @@ class SimCall(grpc.aio.Call):
 
     def _raise_when_done(self) -> None:
         if self.outcome is not None:
-            if self.outcome.code is grpc.StatusCode.OK:
+            if self.outcome.code is StatusCode.OK:
                 raise asyncio.InvalidStateError("RPC already finished.")
             raise self._error()
 
@@ -292,12 +308,11 @@ class SimCall(grpc.aio.Call):
         assert outcome is not None
         if outcome.is_local_cancellation:
             return asyncio.CancelledError()
-        trailing = grpc.aio.Metadata(*outcome.trailing_metadata)
-        return grpc.aio.AioRpcError(outcome.code, grpc.aio.Metadata(), trailing, outcome.details)
+        return SimRpcError(outcome)
 
     def _expire(self) -> None:
         if self.outcome is None:
-            self._abandon(Outcome(grpc.StatusCode.DEADLINE_EXCEEDED, "Deadline Exceeded"))
+            self._abandon(Outcome(StatusCode.DEADLINE_EXCEEDED, "Deadline Exceeded"))
 
     def _abandon(self, outcome: Outcome) -> None:
         if self._up is not None:
@@ -310,7 +325,7 @@ class SimCall(grpc.aio.Call):
         self.outcome = outcome
         if self._timer is not None:
             self._timer.cancel()
-        if self._feeder is not None and outcome.code is not grpc.StatusCode.OK:
+        if self._feeder is not None and outcome.code is not StatusCode.OK:
             self._feeder.cancel()
         self._wake()
         callbacks, self._callbacks = self._callbacks, []

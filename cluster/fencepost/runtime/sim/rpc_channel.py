@@ -7,13 +7,12 @@ or the connection timeout.
 from __future__ import annotations
 
 import asyncio
+from enum import Enum, auto
 from random import Random
 from types import TracebackType
 from typing import Any, Self
 
-import grpc
-import grpc.aio
-
+from fencepost.base.rpc import StatusCode
 from fencepost.runtime.sim.handles import SimTimer
 from fencepost.runtime.sim.machines import Process
 from fencepost.runtime.sim.network import End, Network
@@ -28,7 +27,15 @@ BACKOFF_FACTOR = 1.6
 BACKOFF_JITTER = 0.2
 """gRPC's reconnect backoff algorithm, with shorter times that suit nodes of one cluster."""
 
-State = grpc.ChannelConnectivity
+
+class State(Enum):
+    """The connectivity states of a gRPC channel."""
+
+    IDLE = auto()
+    CONNECTING = auto()
+    READY = auto()
+    TRANSIENT_FAILURE = auto()
+    SHUTDOWN = auto()
 
 
 def _method_maker(*, request_streaming: bool, response_streaming: bool) -> Any:
@@ -48,7 +55,7 @@ def _method_maker(*, request_streaming: bool, response_streaming: bool) -> Any:
     return make
 
 
-class SimChannel(grpc.aio.Channel):
+class SimChannel:
     """A channel of the process that opened it, to a port of a machine."""
 
     def __init__(self, network: Network, process: Process, host: str, port: int, rng: Random) -> None:
@@ -73,14 +80,14 @@ class SimChannel(grpc.aio.Channel):
     def start(self, call: SimCall) -> None:
         """Start a call, connecting first if necessary. During a backoff it fails unless it has `wait_for_ready`."""
         if self._state is State.SHUTDOWN:
-            raise grpc.aio.UsageError("Channel is closed.")
+            raise RuntimeError("Channel is closed.")
         self._calls[call.number] = call
         call.add_done_callback(self._ended)
         if self._state is State.READY:
             assert self._end is not None
             call.begin(self._end)
         elif self._state is State.TRANSIENT_FAILURE and not call.wait_for_ready and not self._may_retry:
-            call.fail(grpc.StatusCode.UNAVAILABLE, self._last_failure)
+            call.fail(StatusCode.UNAVAILABLE, self._last_failure)
         else:
             self._waiting.append(call)
             if self._state is not State.CONNECTING and self._may_retry:
@@ -144,7 +151,7 @@ class SimChannel(grpc.aio.Channel):
         self._end = None
         self._become(State.TRANSIENT_FAILURE)
         for call in [call for call in self._waiting if not call.wait_for_ready]:
-            call.fail(grpc.StatusCode.UNAVAILABLE, self._last_failure)
+            call.fail(StatusCode.UNAVAILABLE, self._last_failure)
         if self._waiting:
             self._retry_timer = loop.call_at(self._retry_at, self._retry)
 
@@ -157,7 +164,7 @@ class SimChannel(grpc.aio.Channel):
         self._become(State.IDLE)
         for call in list(self._calls.values()):
             if call not in self._waiting:
-                call.fail(grpc.StatusCode.UNAVAILABLE, f"connection to {self._host}:{self._port} reset by peer")
+                call.fail(StatusCode.UNAVAILABLE, f"connection to {self._host}:{self._port} reset by peer")
 
     def _become(self, state: State) -> None:
         self._state = state
@@ -187,12 +194,12 @@ class SimChannel(grpc.aio.Channel):
             self._end = None
         self._become(State.SHUTDOWN)
 
-    def get_state(self, try_to_connect: bool = False) -> grpc.ChannelConnectivity:
+    def get_state(self, try_to_connect: bool = False) -> State:
         if try_to_connect and self._state in (State.IDLE, State.TRANSIENT_FAILURE) and self._may_retry:
             self._connect()
         return self._state
 
-    async def wait_for_state_change(self, last_observed_state: grpc.ChannelConnectivity) -> None:
+    async def wait_for_state_change(self, last_observed_state: State) -> None:
         """Wait until the state differs from `last_observed_state`."""
         while self._state is last_observed_state:
             changed: asyncio.Future[None] = self.network.loop.create_future()

@@ -8,19 +8,21 @@ from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from typing import Any, NoReturn
 
-import grpc
-import grpc.aio
-
+from fencepost.base.rpc import StatusCode
 from fencepost.runtime.sim.handles import SimTimer
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.machines import Process
 from fencepost.runtime.sim.network import End, Network
-from fencepost.runtime.sim.rpc_call import WINDOW_BYTES, Outcome, SimCall, send
+from fencepost.runtime.sim.rpc_call import EOF, WINDOW_BYTES, Outcome, SimCall, send
 
-OK = grpc.StatusCode.OK
+OK = StatusCode.OK
 
 
-class SimRpcServer(grpc.aio.Server):
+class _Aborted(Exception):
+    """Ends a handler that has called `abort`."""
+
+
+class SimRpcServer:
     """A gRPC server of one process. `add_insecure_port` and `start` are one step: `listen`."""
 
     def __init__(self, network: Network, process: Process) -> None:
@@ -101,9 +103,9 @@ class Connection:
         call = ServerCall(self, client)
         handler = self.server.methods.get(client.method.path)
         if self.server.is_stopping:
-            call.finish(Outcome(grpc.StatusCode.UNAVAILABLE, "server is stopping"))
+            call.finish(Outcome(StatusCode.UNAVAILABLE, "server is stopping"))
         elif handler is None:
-            call.finish(Outcome(grpc.StatusCode.UNIMPLEMENTED, f"Method not found: {client.method.path}"))
+            call.finish(Outcome(StatusCode.UNIMPLEMENTED, f"Method not found: {client.method.path}"))
         else:
             self.calls[client.number] = call
             call.run(handler, data)
@@ -138,7 +140,7 @@ class Connection:
             call.abandon()
 
 
-class ServerCall(grpc.aio.ServicerContext[Any, Any]):
+class ServerCall:
     """One RPC from the server's point of view; handlers get it as their context."""
 
     def __init__(self, connection: Connection, client: SimCall) -> None:
@@ -200,17 +202,17 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
     # --- running the handler ---
 
     async def _serve(self, handler: Any, first_request: bytes) -> None:
-        outcome, response = Outcome(grpc.StatusCode.CANCELLED, "cancelled"), b""
+        outcome, response = Outcome(StatusCode.CANCELLED, "cancelled"), b""
         try:
             response = await self._handle(handler, first_request)
             outcome = Outcome(self._code, self._details, self._trailing)
-        except grpc.aio.AbortError:
+        except _Aborted:
             outcome = Outcome(self._code, self._details, self._trailing)
         except asyncio.CancelledError:
             if not self._is_abandoned and not self._connection.server.is_stopping:
                 raise
         except Exception as error:  # noqa: BLE001  # as grpc.aio: the client gets UNKNOWN
-            outcome = Outcome(grpc.StatusCode.UNKNOWN, f"Unexpected {type(error)}: {error}")
+            outcome = Outcome(StatusCode.UNKNOWN, f"Unexpected {type(error)}: {error}")
             self._loop.call_exception_handler({"message": f"handler of {handler_name(handler)}", "exception": error})
         finally:
             self.finish(outcome, response)
@@ -242,7 +244,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
             callback(self)
 
     async def _iterate(self) -> AsyncIterator[Any]:
-        while (request := await self.read()) is not grpc.aio.EOF:
+        while (request := await self.read()) is not EOF:
             yield request
 
     # --- the grpc.aio interface for handlers ---
@@ -251,7 +253,7 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         """Return the next request, or EOF after the last."""
         while not self._requests:
             if self._requests_ended:
-                return grpc.aio.EOF
+                return EOF
             await self._waiter()
         data = self._requests.popleft()
         self._client.request_read(len(data))
@@ -269,15 +271,11 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
             await self._waiter()
         self._is_writer_waiting = False
 
-    async def abort(self, code: grpc.StatusCode, details: str = "", trailing_metadata: Any = ()) -> NoReturn:
+    async def abort(self, code: StatusCode, details: str = "", trailing_metadata: Any = ()) -> NoReturn:
         """End the call with a status."""
         assert code is not OK, "abort with OK"
         self._code, self._details, self._trailing = code, details, tuple(trailing_metadata)
-        raise grpc.aio.AbortError("Locally aborted.")
-
-    async def abort_with_status(self, status: grpc.Status) -> NoReturn:
-        """End the call with a status."""
-        await self.abort(status.code, status.details or "")
+        raise _Aborted
 
     async def send_initial_metadata(self, initial_metadata: Any) -> None:
         """Do nothing: simulated clients do not wait for initial metadata."""
@@ -287,17 +285,14 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
 
     def invocation_metadata(self) -> Any:
         """Return the metadata that the client sent."""
-        return grpc.aio.Metadata(*self._metadata)
+        return tuple(self._metadata)
 
-    def set_code(self, code: grpc.StatusCode) -> None:
+    def set_code(self, code: StatusCode) -> None:
         """Set the status code to send when the handler returns."""
         self._code = code
 
     def set_details(self, details: str) -> None:
         self._details = details
-
-    def set_compression(self, compression: grpc.Compression) -> None:
-        """Do nothing."""
 
     def disable_next_message_compression(self) -> None:
         """Do nothing."""
@@ -323,9 +318,9 @@ class ServerCall(grpc.aio.ServicerContext[Any, Any]):
         return float("inf") if self._deadline is None else max(0.0, self._deadline - self._loop.time())
 
     def trailing_metadata(self) -> Any:
-        return grpc.aio.Metadata(*self._trailing)
+        return tuple(self._trailing)
 
-    def code(self) -> grpc.StatusCode:
+    def code(self) -> StatusCode:
         return self._code
 
     def details(self) -> str:

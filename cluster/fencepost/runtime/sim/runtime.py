@@ -5,8 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from random import Random
-
-import grpc.aio
+from typing import cast
 
 from fencepost.base.ids import NodeId
 from fencepost.base.ports import Clock, Disk, Rng, Tracer
@@ -15,9 +14,11 @@ from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.machines import Process
 from fencepost.runtime.sim.network import Network
 from fencepost.runtime.sim.patches import EPOCH_S
+from fencepost.runtime.sim.rpc_call import SimRpcError
 from fencepost.runtime.sim.rpc_channel import SimChannel
 from fencepost.runtime.sim.rpc_server import SimRpcServer
 from fencepost.runtime.sim.tcp import listen
+from fencepost.server.node import rpc_types
 
 
 class SimClock:
@@ -38,6 +39,8 @@ class SimClock:
 class SimRuntime:
     """The runtime of one simulated process. A restarted process gets a new one with the same disk."""
 
+    rpc_error = cast("type[rpc_types.RpcError]", SimRpcError)
+
     def __init__(self, network: Network, process: Process, tracer: Tracer, seed: int) -> None:
         self._network = network
         self._process = process
@@ -50,16 +53,16 @@ class SimRuntime:
         self.rng: Rng = Random(self._seed)
         self.tracer = tracer
 
-    def channel(self, peer: NodeId, host: str, port: int) -> grpc.aio.Channel:
+    def channel(self, peer: NodeId, host: str, port: int) -> rpc_types.Channel:
         """Open a channel to a machine. Link rules match its host name."""
         self._channels_opened += 1
         rng = Random(f"{self._seed}/channel/{self._channels_opened}")
-        return SimChannel(self._network, self._process, host, port, rng)
+        return cast(rpc_types.Channel, SimChannel(self._network, self._process, host, port, rng))
 
-    async def serve_rpc(self, host: str, port: int, register: Callable[[grpc.aio.Server], None]) -> SimRpcServer:
+    async def serve_rpc(self, host: str, port: int, register: Callable[[rpc_types.Server], None]) -> SimRpcServer:
         """Serve gRPC on a port of this machine. Raises OSError when it is taken."""
         server = SimRpcServer(self._network, self._process)
-        register(server)
+        register(cast(rpc_types.Server, server))
         server.listen(port)
         return server
 

@@ -7,8 +7,9 @@ import os
 import signal
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import FIRST_COMPLETED, Future, ProcessPoolExecutor, wait
-from multiprocessing import active_children, forkserver, get_context, parent_process, resource_tracker
+from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
+from itertools import starmap
+from multiprocessing import active_children, get_context, parent_process
 from multiprocessing.context import BaseContext
 from threading import Thread
 from types import FrameType, TracebackType
@@ -21,6 +22,9 @@ from fencepost.scenario.language.document import Document
 
 TRIALS_PER_WORKER = 200
 """Workers are replaced after about this many runs each, so that leaks in libraries do not accumulate."""
+
+_IS_IN_PROCESS = sys.platform == "emscripten"
+"""The browser has no processes, so the pool makes its calls itself, one at a time."""
 
 _Result = TypeVar("_Result")
 
@@ -45,6 +49,9 @@ class ProcessPool:
 
     def map_unordered(self, function: Callable[..., _Result], calls: Iterable[tuple[Any, ...]]) -> Iterator[_Result]:
         """Call a function with each tuple of arguments, and yield the results as they complete."""
+        if _IS_IN_PROCESS:
+            yield from starmap(function, calls)
+            return
         waiting = iter(calls)
         running: set[Future[_Result]] = set()
         while True:
@@ -62,6 +69,8 @@ class ProcessPool:
 
     def first_alike(self, documents: Sequence[Document], seed: int, failure: Failure) -> int | None:
         """Return the index of the first document that fails in the same way, or None."""
+        if _IS_IN_PROCESS:
+            return next((number for number, one in enumerate(documents) if fails_alike(one, seed, failure)), None)
         futures = [self._submit(fails_alike, document, seed, failure) for document in documents]
         try:
             return next((number for number, future in enumerate(futures) if future.result()), None)
@@ -77,7 +86,11 @@ class ProcessPool:
         self._submitted += 1
         return self._executor.submit(function, *arguments)
 
-    def _new_executor(self) -> ProcessPoolExecutor:
+    def _new_executor(self) -> Executor:
+        if _IS_IN_PROCESS:
+            return Executor()  # never used
+        from concurrent.futures import ProcessPoolExecutor  # noqa: PLC0415 - the browser cannot import it
+
         return ProcessPoolExecutor(self.jobs, mp_context=_fork_server(), initializer=_begin_worker)
 
 
@@ -85,6 +98,8 @@ def _fork_server() -> BaseContext:
     """Start the process that workers are forked from, which has loaded only what a trial needs."""
     if sys.platform == "win32":
         return get_context("spawn")
+    from multiprocessing import forkserver, resource_tracker  # noqa: PLC0415 - the browser cannot import them
+
     context = get_context("forkserver")
     context.set_forkserver_preload([try_document.__module__, "fencepost.server.node.node"])
     with inherited_by_children():

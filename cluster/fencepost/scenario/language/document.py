@@ -37,7 +37,7 @@ _HIDDEN = re.compile("[\u00a0\u2000-\u200f\u202f\u2060\u3000\ufeff]")
 _TOO_MUCH = f"the document expands to more than {NODES_MAX} values"
 
 
-class _Loader(yaml.CSafeLoader):
+class _Loader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]  # the browser has no libyaml
     """A loader with YAML 1.2's plain scalars: `on`, `no`, `1:30`, `010` and `4.10` stay strings."""
 
 

@@ -209,7 +209,8 @@ class Observer:
         for waiters in lists:
             waiters.append(waiter)
         try:
-            await asyncio.wait_for(waiter.future, timeout_us / 1e6)
+            async with asyncio.timeout(timeout_us / 1e6):
+                await waiter.future
         except TimeoutError:
             return False
         finally:

@@ -27,10 +27,10 @@ from fencepost.scenario.run.evaluation import SAMPLE_US, Evaluation
 from fencepost.scenario.run.guarantees import setting_of
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
+from fencepost.scenario.run.optional_programs import programs_of
 from fencepost.scenario.run.read_back import ReadBack
 from fencepost.scenario.run.schedule import Schedule
 from fencepost.scenario.run.stalls import intended_cause
-from fencepost.scenario.service.programs import Programs
 from fencepost.scenario.service.result import ServiceResult
 from fencepost.scenario.workloads.clients import Workloads
 from fencepost.scenario.workloads.prefill import prefill
@@ -83,7 +83,7 @@ class _Runner:
         self._read_back = ReadBack(target, self._observer)
         for name, control in self._workloads.controls.items():
             self._faults.add_client(name, control)
-        self._programs = Programs(plan, target, self._faults, seed)
+        self._programs = programs_of(plan, target, self._faults, seed)
         self._observer.scope.program_value = self._programs.value
         self._locked_out: Collection[str] = ()
 

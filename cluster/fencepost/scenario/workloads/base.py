@@ -122,7 +122,8 @@ class Workload(CoroutineClient, ABC):
         self._recovery_deadline_us = self.target.now_us() + int((timeout_s - _WIND_DOWN_S) * US_PER_SECOND)
         self.release_waiters()
         try:
-            await asyncio.wait_for(self.wait(), timeout_s)
+            async with asyncio.timeout(timeout_s):
+                await self.wait()
         except TimeoutError:
             self.on_finish_timeout()
             await self.kill()

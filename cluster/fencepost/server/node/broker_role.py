@@ -6,8 +6,6 @@ import asyncio
 import logging
 from collections.abc import Iterator
 
-import grpc.aio
-
 from fencepost.base.config.configs import Configs
 from fencepost.base.trace.events import TraceEvent
 from fencepost.rpc.replication_pb2_grpc import add_ReplicationServicer_to_server
@@ -15,6 +13,7 @@ from fencepost.rpc.sharing_pb2_grpc import ShareStatesStub, add_ShareStatesServi
 from fencepost.rpc.transactions_pb2_grpc import TransactionsStub, add_TransactionsServicer_to_server
 from fencepost.server.broker import BrokerContext, KafkaListener
 from fencepost.server.metadata import MetadataDelta
+from fencepost.server.node import rpc_types
 from fencepost.server.node.broker_lifecycle import BrokerLifecycle
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_client import ControllerClient
@@ -80,7 +79,7 @@ class BrokerRole:
         self._metadata_task: asyncio.Task[None] | None = None
         self.stops_with_cluster = False
 
-    def register(self, server: grpc.aio.Server) -> None:
+    def register(self, server: rpc_types.Server) -> None:
         """Add the broker's services to the node's gRPC server."""
         add_ReplicationServicer_to_server(self._replication.servicer, server)
         add_TransactionsServicer_to_server(self._transactions, server)

@@ -9,13 +9,12 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING, Any
 
-import grpc.aio
-
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
 from fencepost.rpc.controller_pb2 import HandshakeRequest, Status
 from fencepost.rpc.controller_pb2_grpc import ControllerStub
+from fencepost.server.node import rpc_types
 from fencepost.server.node.config import NodeConfig, Voter
 from fencepost.server.node.runtime import Runtime
 
@@ -42,7 +41,7 @@ class ControllerClient:
         self._epoch = 0
         self._socket_timeout_ms = max(configs.integer("controller.socket.timeout.ms"), 1)
         self._connected_to: dict[str, NodeId] = {}  # by channel: the voter that completed a handshake
-        self._channels: dict[NodeId, grpc.aio.Channel] = {}
+        self._channels: dict[NodeId, rpc_types.Channel] = {}
         self._stubs: dict[NodeId, ControllerAsyncStub] = {}
 
     @property
@@ -95,7 +94,7 @@ class ControllerClient:
                     reply = await getattr(stub, method)(request, timeout=attempt_s)
                 else:
                     reply = await stub.Handshake(HandshakeRequest(), timeout=min(attempt_s, remaining_ms / 1000))
-            except grpc.aio.AioRpcError as error:
+            except self._runtime.rpc_error as error:
                 _logger.debug("%s to controller %d failed: %s", method, voter_id, error.code().name)
             else:
                 if reply.status.error_code != ErrorCode.NOT_CONTROLLER:

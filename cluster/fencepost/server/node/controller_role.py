@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import asyncio
 
-import grpc.aio
-
 from fencepost.base.config.configs import Configs
 from fencepost.rpc.controller_pb2_grpc import add_ControllerServicer_to_server
 from fencepost.rpc.raft_pb2_grpc import add_RaftServicer_to_server
+from fencepost.server.node import rpc_types
 from fencepost.server.node.active_controller import ActiveController
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_service import ControllerService
@@ -29,7 +28,7 @@ class ControllerRole:
         self._service = ControllerService(self.controller, config, runtime, configs)
         self._skip_handoff = asyncio.Event()
 
-    def register(self, server: grpc.aio.Server) -> None:
+    def register(self, server: rpc_types.Server) -> None:
         """Add the controller's services to the node's gRPC server."""
         add_RaftServicer_to_server(self.quorum.servicer, server)
         add_ControllerServicer_to_server(self._service, server)

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Protocol
 
-import grpc.aio
-
 from fencepost.base.ids import NO_NODE, NodeId, TopicPartition
 from fencepost.rpc import inspect_pb2, inspect_pb2_grpc
 from fencepost.server.metadata import MetadataImage, PartitionState
+from fencepost.server.node import rpc_types
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.replication import Partition, Replicas
 
@@ -51,7 +50,7 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
     async def Describe(
         self,
         request: inspect_pb2.DescribeRequest,
-        context: grpc.aio.ServicerContext[inspect_pb2.DescribeRequest, inspect_pb2.DescribeReply],
+        context: rpc_types.ServicerContext[inspect_pb2.DescribeRequest, inspect_pb2.DescribeReply],
     ) -> inspect_pb2.DescribeReply:
         """Report this node's identity, its view of the cluster, and the state of its replicas."""
         node, image = self._node, self._node.image
@@ -74,7 +73,7 @@ class InspectService(inspect_pb2_grpc.InspectServicer):
     async def TraceState(
         self,
         request: inspect_pb2.TraceStateRequest,
-        context: grpc.aio.ServicerContext[inspect_pb2.TraceStateRequest, inspect_pb2.TraceStateReply],
+        context: rpc_types.ServicerContext[inspect_pb2.TraceStateRequest, inspect_pb2.TraceStateReply],
     ) -> inspect_pb2.TraceStateReply:
         """Emit the node's state as trace events before responding."""
         self._node.trace_state()

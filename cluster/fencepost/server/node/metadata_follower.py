@@ -10,8 +10,6 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 
-import grpc.aio
-
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NO_NODE, NodeId
@@ -122,7 +120,7 @@ class MetadataFollower:
                 idle_timeout.reset()
                 update = await call.read()
                 idle_timeout.pause()
-                if not isinstance(update, rpc.MetadataUpdate):  # grpc.aio.EOF
+                if not isinstance(update, rpc.MetadataUpdate):  # the end of the stream
                     return False
                 if update.status.error_code == ErrorCode.NOT_CONTROLLER:
                     self._client.on_not_controller(update.status)
@@ -142,7 +140,7 @@ class MetadataFollower:
             reason = idle_timeout.cancellation_reason(error)  # re-raises if this task was cancelled
             _logger.debug("stopped fetching metadata from controller %d: %s", voter_id, reason)
             return False
-        except grpc.aio.AioRpcError:
+        except self._runtime.rpc_error:
             return False
         finally:
             idle_timeout.close()

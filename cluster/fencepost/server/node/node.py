@@ -5,14 +5,13 @@ from __future__ import annotations
 import asyncio
 import logging
 
-import grpc.aio
-
 from fencepost.base.config.configs import DEFINITIONS, ignored_configs
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId
 from fencepost.base.trace.events import NodeConfigured, NodeStarted, NodeStopped
 from fencepost.rpc.inspect_pb2_grpc import add_InspectServicer_to_server
 from fencepost.server.metadata import MetadataImage
 from fencepost.server.metadata.delta import without_secrets
+from fencepost.server.node import rpc_types
 from fencepost.server.node.broker_role import BrokerRole
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.controller_role import ControllerRole
@@ -135,7 +134,7 @@ class Node:
     def _roles(self) -> tuple[ControllerRole | BrokerRole, ...]:
         return tuple(role for role in (self.controller_role, self.broker_role) if role is not None)
 
-    def _register(self, server: grpc.aio.Server) -> None:
+    def _register(self, server: rpc_types.Server) -> None:
         add_InspectServicer_to_server(InspectService(self), server)
         for role in self._roles:
             role.register(server)

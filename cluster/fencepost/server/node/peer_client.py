@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any
 
-import grpc.aio
-
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import NodeId
 from fencepost.server.metadata import Endpoint, MetadataImage
+from fencepost.server.node import rpc_types
 from fencepost.server.node.runtime import Runtime
 
 
@@ -20,11 +19,11 @@ class PeerClient:
         self._node_id = node_id
         self._runtime = runtime
         self._image = image
-        self._channels: dict[NodeId, tuple[Endpoint, grpc.aio.Channel]] = {}
-        self._services: dict[str, tuple[Callable[[grpc.aio.Channel], Any], object]] = {}
+        self._channels: dict[NodeId, tuple[Endpoint, rpc_types.Channel]] = {}
+        self._services: dict[str, tuple[Callable[[rpc_types.Channel], Any], object]] = {}
 
     def register_service(
-        self, stub: Callable[[grpc.aio.Channel], Any], local_service: object, methods: Sequence[str]
+        self, stub: Callable[[rpc_types.Channel], Any], local_service: object, methods: Sequence[str]
     ) -> None:
         """Route `methods` through `stub` for other brokers, and directly to `local_service` for this one."""
         self._services |= dict.fromkeys(methods, (stub, local_service))
@@ -40,7 +39,7 @@ class PeerClient:
         stub = make_stub(await self._channel(broker))
         try:
             return await getattr(stub, method)(request, timeout=timeout_ms / 1000)
-        except grpc.aio.AioRpcError as error:
+        except self._runtime.rpc_error as error:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} did not respond to {method}") from error
 
     async def close(self) -> None:
@@ -48,7 +47,7 @@ class PeerClient:
         for _, channel in channels.values():
             await channel.close()
 
-    async def _channel(self, broker: NodeId) -> grpc.aio.Channel:
+    async def _channel(self, broker: NodeId) -> rpc_types.Channel:
         registration = self._image().brokers.get(broker)
         if registration is None:
             raise KafkaError(ErrorCode.NETWORK_EXCEPTION, f"broker {broker} is not registered")

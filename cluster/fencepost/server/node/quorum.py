@@ -165,7 +165,8 @@ class Quorum:
         self._resigned.clear()
         self._process()
         try:
-            await asyncio.wait_for(self._resigned.wait(), self._settings.election_timeout_ms / 1000)
+            async with asyncio.timeout(self._settings.election_timeout_ms / 1000):
+                await self._resigned.wait()
         except TimeoutError:
             return  # the other voters will hold an election once this one is gone
 

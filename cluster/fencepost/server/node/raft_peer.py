@@ -6,8 +6,6 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator
 
-import grpc.aio
-
 from fencepost.base.limits import RAFT_MESSAGES_QUEUED_MAX
 from fencepost.rpc.raft_pb2 import RaftMessage
 from fencepost.rpc.raft_pb2_grpc import RaftStub
@@ -49,7 +47,7 @@ class RaftPeer:
                 call = stub.Deliver(self._outgoing(self._call_number))
                 try:
                     await call
-                except grpc.aio.AioRpcError:
+                except self._runtime.rpc_error:
                     self._requeue_last()  # the peer is unreachable or restarting; retry on a new call
                 finally:
                     self._call_number += 1  # stops this call's generator from consuming messages

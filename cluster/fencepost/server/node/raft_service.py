@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Callable
+from typing import Any, cast
 
-import grpc.aio
-
+from fencepost.base.rpc import StatusCode
 from fencepost.rpc.raft_pb2 import DeliverReply, RaftMessage
 from fencepost.rpc.raft_pb2_grpc import RaftServicer
+from fencepost.server.node import rpc_types
 from fencepost.server.raft import Message, from_protobuf
 
 
@@ -18,13 +19,15 @@ class RaftService(RaftServicer):
         self._receive = receive
 
     async def Deliver(
-        self, request_iterator: AsyncIterator[RaftMessage], context: grpc.aio.ServicerContext[RaftMessage, DeliverReply]
+        self,
+        request_iterator: AsyncIterator[RaftMessage],
+        context: rpc_types.ServicerContext[RaftMessage, DeliverReply],
     ) -> DeliverReply:
         """Receive messages until the peer ends the stream or the connection breaks."""
         async for received in request_iterator:
             try:
                 message = from_protobuf(received)
             except ValueError as cause:
-                await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(cause))
+                await context.abort(cast(Any, StatusCode.INVALID_ARGUMENT), str(cause))
             self._receive(message)
         return DeliverReply()

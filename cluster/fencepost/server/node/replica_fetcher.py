@@ -9,8 +9,7 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-
-import grpc.aio
+from typing import TypeAlias
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import NO_ERROR, ErrorCode
@@ -19,13 +18,14 @@ from fencepost.base.ports import DiskError
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse
 from fencepost.rpc.replication_pb2_grpc import ReplicationStub
 from fencepost.server.metadata import Endpoint
+from fencepost.server.node import rpc_types
 from fencepost.server.node.idle_timeout import IdleTimeout
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import FetcherState, Partition
 
-FetchCall = grpc.aio.StreamStreamCall[FetchRequest, FetchResponse]
+FetchCall: TypeAlias = "rpc_types.StreamStreamCall[FetchRequest, FetchResponse]"
 
-_CONNECTING = (grpc.ChannelConnectivity.IDLE, grpc.ChannelConnectivity.CONNECTING)
+_CONNECTING = ("IDLE", "CONNECTING")
 
 _logger = logging.getLogger(__name__)
 
@@ -64,7 +64,7 @@ class ReplicaFetcher:
         self._request_timeout_ms = configs.integer("request.timeout.ms")
         self._socket_timeout_ms = configs.integer("replica.socket.timeout.ms")
         self._is_failing = False
-        self._channel: grpc.aio.Channel | None = None
+        self._channel: rpc_types.Channel | None = None
         self._connected_to: Endpoint | None = None
         self._woken = asyncio.Event()
         self._write_lock = asyncio.Lock()
@@ -123,15 +123,14 @@ class ReplicaFetcher:
                     idle_timeout.reset()
                 await self._send(call)
             response = await call.read()
-        except grpc.aio.AioRpcError as error:
+        except self._runtime.rpc_error as error:
             raise FetchFailed(f"{error.code().name}: {error.details()}") from error
         except asyncio.InvalidStateError as error:
             raise FetchFailed("the stream is closed") from error
         except asyncio.CancelledError as error:
             raise FetchFailed(idle_timeout.cancellation_reason(error)) from error
-        if response is grpc.aio.EOF:
+        if not isinstance(response, FetchResponse):
             raise FetchFailed("the leader ended the stream")
-        assert isinstance(response, FetchResponse), "unexpected response type"
         self._in_flight -= 1
         return response
 
@@ -161,7 +160,7 @@ class ReplicaFetcher:
             if self.state.has_pending_changes and self._in_flight == 1 and is_delayed_by_leader:
                 try:
                     await self._send(call)
-                except (grpc.aio.AioRpcError, asyncio.InvalidStateError):
+                except (self._runtime.rpc_error, asyncio.InvalidStateError):
                     return  # the reading task gets the same error
 
     async def _send(self, call: FetchCall) -> None:
@@ -171,7 +170,7 @@ class ReplicaFetcher:
             self._in_flight += 1
             await call.write(request)
 
-    async def _connect(self) -> grpc.aio.Channel:
+    async def _connect(self) -> rpc_types.Channel:
         """Return a channel to the leader's current address. Raises FetchFailed if that is unknown or unreachable."""
         endpoint = self._endpoint()
         if endpoint is None:
@@ -184,10 +183,10 @@ class ReplicaFetcher:
         state = channel.get_state(try_to_connect=True)
         try:
             async with asyncio.timeout(self._socket_timeout_ms / 1000):
-                while state in _CONNECTING:
+                while state.name in _CONNECTING:
                     await channel.wait_for_state_change(state)
                     state = channel.get_state(try_to_connect=False)
-                    if state is grpc.ChannelConnectivity.IDLE:
+                    if state.name == "IDLE":
                         break
         except TimeoutError:
             await self._disconnect()

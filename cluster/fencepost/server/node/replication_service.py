@@ -10,12 +10,11 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Callable
 
-import grpc.aio
-
 from fencepost.base.config.configs import Configs
 from fencepost.base.ports import Clock
 from fencepost.rpc.replication_pb2 import FetchRequest, FetchResponse
 from fencepost.rpc.replication_pb2_grpc import ReplicationServicer
+from fencepost.server.node import rpc_types
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import FollowerSession, Replicas
 
@@ -47,7 +46,7 @@ class ReplicationService(ReplicationServicer):
     async def Fetch(  # type: ignore[override]  # the stubs only declare generators, which cost more per message
         self,
         request_iterator: AsyncIterator[FetchRequest],
-        context: grpc.aio.ServicerContext[FetchRequest, FetchResponse],
+        context: rpc_types.ServicerContext[FetchRequest, FetchResponse],
     ) -> None:
         """Serve one follower's fetch stream. A new request completes the delayed fetch before it."""
         stream = _FollowerStream(self._clock, self._replicas, self._partition_bytes_max)
@@ -75,7 +74,7 @@ class _FollowerStream:
         self._loop = asyncio.get_running_loop()
         self._timer = _FetchTimer(self._maybe_wake_sender)
 
-    async def read(self, context: grpc.aio.ServicerContext[FetchRequest, FetchResponse]) -> None:
+    async def read(self, context: rpc_types.ServicerContext[FetchRequest, FetchResponse]) -> None:
         """Read requests until the follower ends the stream or the connection breaks."""
         try:
             while isinstance(request := await context.read(), FetchRequest):  # until EOF

@@ -9,12 +9,11 @@ import asyncio
 from collections.abc import Callable
 from typing import Protocol
 
-import grpc.aio
-
 from fencepost.base.ids import NodeId
 from fencepost.base.ports import Clock, Disk, Rng, Tracer
 from fencepost.base.request_faults import RequestFaults
 from fencepost.base.security.tls import TlsSettings
+from fencepost.server.node import rpc_types
 
 
 class RpcServer(Protocol):
@@ -32,11 +31,13 @@ class Runtime(Protocol):
     rng: Rng
     tracer: Tracer
     request_faults: RequestFaults
+    rpc_error: type[rpc_types.RpcError]
+    """The exception that a failed call raises."""
 
-    def channel(self, peer: NodeId, host: str, port: int) -> grpc.aio.Channel:
+    def channel(self, peer: NodeId, host: str, port: int) -> rpc_types.Channel:
         """Open a lazily connected channel to a peer. Link faults are matched by the peer's ID."""
 
-    async def serve_rpc(self, host: str, port: int, register: Callable[[grpc.aio.Server], None]) -> RpcServer:
+    async def serve_rpc(self, host: str, port: int, register: Callable[[rpc_types.Server], None]) -> RpcServer:
         """Listen for peers. `register` adds the servicers. Raises OSError with the address if it is in use."""
 
     async def listen(

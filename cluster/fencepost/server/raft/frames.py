@@ -10,9 +10,9 @@ from __future__ import annotations
 import struct
 from collections.abc import Iterable
 
-import crc32c
 from msgspec import Struct
 
+from fencepost.base.checksum import crc32c
 from fencepost.server.raft.messages import Entry, EntryKind
 
 _HEADER = struct.Struct(">4sIQQ")
@@ -41,7 +41,7 @@ class Scan(Struct, frozen=True):
 def encode_header(base_index: int, base_term: int) -> bytes:
     """Return the header of a file whose first entry follows (`base_index`, `base_term`)."""
     header = bytearray(_HEADER.pack(_HEADER_MAGIC, 0, base_index, base_term))
-    struct.pack_into(">I", header, 4, crc32c.crc32c(bytes(header[_CHECKED_FROM:])))
+    struct.pack_into(">I", header, 4, crc32c(bytes(header[_CHECKED_FROM:])))
     return bytes(header)
 
 
@@ -50,7 +50,7 @@ def encode_entries(entries: Iterable[Entry], synced_bytes: int) -> list[bytes]:
     frames = []
     for entry in entries:
         packed = _FRAME.pack(_FRAME_MAGIC, 0, len(entry.data), synced_bytes, entry.index, entry.term, entry.kind)
-        checksum = crc32c.crc32c(entry.data, crc32c.crc32c(packed[_CHECKED_FROM:]))
+        checksum = crc32c(entry.data, crc32c(packed[_CHECKED_FROM:]))
         frames.append(packed[:4] + checksum.to_bytes(4, "big") + packed[_CHECKED_FROM:] + entry.data)
     return frames
 
@@ -63,7 +63,7 @@ def scan(content: bytes) -> Scan:
     if len(content) < HEADER_SIZE_BYTES:
         raise DamagedLog("it is shorter than its header")
     magic, checksum, base_index, base_term = _HEADER.unpack_from(content)
-    if magic != _HEADER_MAGIC or checksum != crc32c.crc32c(content[_CHECKED_FROM:HEADER_SIZE_BYTES]):
+    if magic != _HEADER_MAGIC or checksum != crc32c(content[_CHECKED_FROM:HEADER_SIZE_BYTES]):
         raise DamagedLog("its header does not match its checksum")
     entries: list[Entry] = []
     position = HEADER_SIZE_BYTES
@@ -87,7 +87,7 @@ def _read_frame(content: bytes, position: int) -> tuple[Entry, int, int] | None:
     end = position + FRAME_OVERHEAD_BYTES + length
     if magic != _FRAME_MAGIC or end > len(content):
         return None
-    if crc32c.crc32c(content[position + _CHECKED_FROM : end]) != checksum:
+    if crc32c(content[position + _CHECKED_FROM : end]) != checksum:
         return None
     entry = Entry(index, term, EntryKind(kind), content[position + FRAME_OVERHEAD_BYTES : end])
     return entry, synced_bytes, end - position

@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from typing import Any, NoReturn
 from uuid import UUID
 
-import crc32c
 from google.protobuf.message import DecodeError
 from msgspec import Struct
 
+from fencepost.base.checksum import crc32c
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.ids import METADATA_TOPIC, NodeId, TopicPartition
 from fencepost.base.ports import Disk
@@ -185,7 +185,7 @@ class RaftStorage:
     def save_snapshot(self, snapshot: Snapshot, base_index: int, base_term: int, kept: Sequence[Entry]) -> None:
         """Store a snapshot durably, and start a log with the entries after (`base_index`, `base_term`)."""
         body = snapshot_to_protobuf(snapshot).SerializeToString()
-        self._disk.replace(self._path(_SNAPSHOT), crc32c.crc32c(body).to_bytes(4, "big") + body)
+        self._disk.replace(self._path(_SNAPSHOT), crc32c(body).to_bytes(4, "big") + body)
         self._begin_wal(base_index, base_term, kept)
 
     def _read_snapshot(self) -> Snapshot | None:
@@ -195,7 +195,7 @@ class RaftStorage:
         content = self._disk.read(path, 0, self._disk.size(path))
         if len(content) <= _CHECKSUM_BYTES:
             _raise_corrupt(path, "it is too short")
-        if int.from_bytes(content[:_CHECKSUM_BYTES], "big") != crc32c.crc32c(content[_CHECKSUM_BYTES:]):
+        if int.from_bytes(content[:_CHECKSUM_BYTES], "big") != crc32c(content[_CHECKSUM_BYTES:]):
             _raise_corrupt(path, "its checksum does not match")
         try:
             return snapshot_from_protobuf(pb.Snapshot.FromString(content[_CHECKSUM_BYTES:]))
@@ -221,7 +221,7 @@ def _end_of(scanned: Scan) -> tuple[int, int]:
 
 
 def _checksum(content: dict[str, Any]) -> int:
-    return crc32c.crc32c(json.dumps(content, sort_keys=True).encode())
+    return crc32c(json.dumps(content, sort_keys=True).encode())
 
 
 def _raise_corrupt(path: str, cause: object) -> NoReturn:

@@ -16,8 +16,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.ports import Disk
 
 _VERSION = "1"

@@ -10,8 +10,7 @@ from array import array
 from bisect import bisect_left, bisect_right
 from struct import Struct
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.ports import Disk
 
 OFFSET_ENTRY = Struct(">ii")

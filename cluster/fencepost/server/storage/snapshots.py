@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from struct import Struct, error
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.ports import Disk
 from fencepost.protocol.records import advance_sequence
 from fencepost.server.storage.producers import NO_SEQUENCE, BatchSequence, ProducerState, ProducerStates

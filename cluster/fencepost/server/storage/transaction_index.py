@@ -10,8 +10,7 @@ from collections.abc import Iterable
 from struct import Struct
 from typing import NamedTuple, Protocol
 
-from crc32c import crc32c
-
+from fencepost.base.checksum import crc32c
 from fencepost.base.ports import Disk
 
 _VERSION = 0
