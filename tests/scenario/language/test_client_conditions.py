@@ -254,7 +254,8 @@ def test_acked_ranges_match_set_based_model() -> None:
             epoch, first = rng.randrange(3), 2 * rng.randrange(10)
             assert ranges.add(epoch, first, first + 2) == ((epoch, first) not in acked)
             acked |= {(epoch, first), (epoch, first + 1)}
-        missing = [(epoch, offset) for epoch, first, end in ranges.missing_from(log) for offset in range(first, end)]
+        lost_ranges = ranges.lost(lambda _, log=log: [log])
+        missing = [(epoch, offset) for epoch, first, end in lost_ranges for offset in range(first, end)]
         assert sorted(missing) == sorted(one for one in acked if one[1] >= log.start and log.epoch_at(one[1]) != one[0])
 
 

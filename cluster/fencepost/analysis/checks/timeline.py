@@ -15,7 +15,7 @@ from typing import Any
 from fencepost.analysis.checks.config_history import ConfigHistory
 from fencepost.analysis.checks.contract import DiskFault
 from fencepost.analysis.model.cluster import ClusterState
-from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.epoch_runs import EpochRuns, holdings
 from fencepost.analysis.model.faults import effect
 from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
 from fencepost.analysis.model.setting import Setting
@@ -137,12 +137,8 @@ class PartitionLog:
 
     def holdings(self, origin: Leadership, offsets: Ranges) -> Iterator[tuple[Leadership, Ranges]]:
         """Yield the leader that appended some records and every later one, each with those that it has."""
-        held = offsets
-        yield origin, held
-        for later in self.leaders[self.leaders.index(origin) + 1 :]:
-            log = later.inherited  # its log has no information about offsets below its start
-            held = held.below(log.start) | (offsets.within(log.start) - log.lacks(origin.epoch, offsets))
-            yield later, held
+        leaders = self.leaders[self.leaders.index(origin) :]
+        return zip(leaders, holdings(origin.epoch, offsets, (one.inherited for one in leaders[1:])), strict=True)
 
     def surviving(self, origin: Leadership) -> Ranges:
         """Return the offsets at which every election has kept a leader's record, or the last one brought it back."""

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
-from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.epoch_runs import EpochRuns, holdings
 from fencepost.analysis.model.ranges import Ranges
 
 
@@ -22,8 +22,6 @@ class AckedRanges:
 
     def __init__(self) -> None:
         self._by_epoch: dict[int, Ranges] = {}
-        self._lost_below_start: list[AckedRange] = []
-        self._start = 0
 
     def __bool__(self) -> bool:
         return bool(self._by_epoch)
@@ -51,16 +49,14 @@ class AckedRanges:
         runs = (run for run in log.runs() if run[2] in self._by_epoch)
         return sum(len(self._by_epoch[epoch].within(max(first, start), end)) for start, end, epoch in runs)
 
-    def missing_from(self, log: EpochRuns) -> list[AckedRange]:
-        """Return the acknowledged ranges missing from a leader's log. Records deleted from its start do not count."""
-        missing = list(self._lost_below_start)
-        for epoch, offsets in self._by_epoch.items():
-            missing += [AckedRange(epoch, gap.start, gap.stop) for gap in log.lacks(epoch, offsets.within(self._start))]
-        return missing
+    def epochs_at(self, offset: int) -> list[int]:
+        """Return the leader epochs in which a record with this offset was acknowledged."""
+        return [epoch for epoch, offsets in self._by_epoch.items() if offset in offsets]
 
-    def deleting_below(self, offset: int, log: EpochRuns) -> None:
-        """Record the losses below `offset` before that part of the leader's log is deleted."""
-        if offset > self._start:
-            lost = self.missing_from(log)
-            self._lost_below_start = [each._replace(end=min(each.end, offset)) for each in lost if each.first < offset]
-            self._start = offset
+    def lost(self, later_logs: Callable[[int], Iterable[EpochRuns]]) -> list[AckedRange]:
+        """Return the lost ranges. `later_logs` returns the logs of the leaders after an epoch."""
+        missing: list[AckedRange] = []
+        for epoch, offsets in self._by_epoch.items():
+            *_, held = holdings(epoch, offsets, later_logs(epoch))
+            missing += [AckedRange(epoch, gap.start, gap.stop) for gap in offsets - held]
+        return missing

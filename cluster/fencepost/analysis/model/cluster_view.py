@@ -311,11 +311,11 @@ class ClusterView:
         """Acknowledged records missing from the leaders' logs. None if nothing was acknowledged or a leader is down."""
         lost = {}
         for key, partition in self.partitions.items():
-            if partition.acked_ranges:
+            if partition.acknowledged:
                 leader = self.acting_leader(key)
                 if leader is None:
                     return None
-                lost[key] = partition.acked_ranges.missing_from(leader.log)
+                lost[key] = partition.lost(leader)
         return lost or None
 
     def consumer_lag(self, client: str) -> int | None:

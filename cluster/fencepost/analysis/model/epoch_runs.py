@@ -7,6 +7,7 @@ records needs only a few ranges, called runs here.
 from __future__ import annotations
 
 from bisect import bisect_right
+from collections.abc import Iterable, Iterator
 
 from fencepost.analysis.model.ranges import Ranges
 
@@ -79,10 +80,7 @@ class EpochRuns:
         return list(zip(self.starts, ends, self.epochs, strict=False))  # an empty log has an end offset but no runs
 
     def lacks(self, epoch: int, offsets: Ranges) -> Ranges:
-        """Return the given offsets of an epoch that this log lacks. Offsets below its start do not count.
-
-        This is the definition of loss: an acknowledged record is lost if its partition's leader lacks it.
-        """
+        """Return the given offsets of an epoch that this log lacks. Offsets below its start do not count."""
         held = Ranges(*(range(first, end) for first, end, own in self.runs() if own == epoch))
         return offsets.within(self.start) - held
 
@@ -107,3 +105,16 @@ class EpochRuns:
         while self.end < min(end, other.end):
             run_end = min(other._run_end(self.end), end)
             self.append(self.end, run_end - 1, other.epoch_at(self.end))
+
+
+def holdings(epoch: int, offsets: Ranges, later_logs: Iterable[EpochRuns]) -> Iterator[Ranges]:
+    """Yield some records of a leader epoch, and then those of them that the log of each later leader has.
+
+    This is the definition of loss: an acknowledged record is lost if the last leader does not have it. A log has no
+    information about the offsets below its start, so for those the previous log decides.
+    """
+    held = offsets
+    yield held
+    for log in later_logs:
+        held = held.below(log.start) | (offsets.within(log.start) - log.lacks(epoch, offsets))
+        yield held

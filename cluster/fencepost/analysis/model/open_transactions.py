@@ -26,6 +26,8 @@ class OpenTransactions:
     def __init__(self) -> None:
         self.unstable: list[OpenTransaction] = []
         """In order of their first offsets."""
+        self.dropped: dict[int, OpenTransaction] = {}
+        """By producer ID: open transactions of which a new leader has no record. They may still be aborted."""
 
     def appended(self, producer_id: int, offset: int, now_us: int) -> None:
         """Record a transactional batch."""
@@ -46,6 +48,8 @@ class OpenTransactions:
 
     def truncated(self, log_end_offset: int) -> None:
         """Roll back the transactions and markers that the new leader's log lacks."""
+        dropped = (one for one in self.unstable if one.first_offset >= log_end_offset and one.marker_offset is None)
+        self.dropped |= {one.producer_id: one for one in dropped}
         self.unstable = [one for one in self.unstable if one.first_offset < log_end_offset]
         for transaction in self.unstable:
             if transaction.marker_offset is not None and transaction.marker_offset >= log_end_offset:

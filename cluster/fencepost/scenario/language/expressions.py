@@ -23,7 +23,7 @@ from fencepost.analysis.model.changes import (
 from fencepost.analysis.model.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, Latency
 from fencepost.base.trace.clients import ProduceCompleted, RequestFailed
-from fencepost.base.trace.events import ConsumerPlaced
+from fencepost.base.trace.events import ConsumerPlaced, RecordAcknowledged
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
 from fencepost.lab.quantities import parse_duration_us
@@ -297,7 +297,8 @@ class _Parser:
             return _Part(lambda scope: read(scope.view), kinds)
         if word == "lost" and self.vocabulary.any_client:
             return _Part(
-                lambda scope: scope.totals.get(word, lost(scope.view)), (*STATE_CHANGES, ProduceCompleted.kind)
+                lambda scope: scope.totals.get(word, lost(scope.view)),
+                (*STATE_CHANGES, ProduceCompleted.kind, RecordAcknowledged.kind),
             )
         if word in TOTALS:
             return _Part(lambda scope: scope.totals.get(word), at_end_only=True)

@@ -41,6 +41,7 @@ type Batch = Offsets & {
   value?: string;
   span?: number;
   repeats?: Place;
+  copies?: number;
 };
 type SentRecord = {
   name: string;

@@ -13,6 +13,7 @@ from fencepost.analysis.checks.accounts.logs import batch_doubt, batch_finding
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.model.retries import CopyFinder
 from fencepost.analysis.model.wording import span
 from fencepost.base.plain_text import shown
 
@@ -23,15 +24,6 @@ def find_duplicates(evidence: Evidence) -> None:
     _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
     if any(not _is_complete(evidence, batch) for batch in visible):
         _compare_summaries(evidence, visible)
-
-
-def may_be_retry(original: Batch, again: Batch) -> bool:
-    """Whether a client may have had to resend a batch: it got no acknowledgement, or it lost the connection."""
-    one, other = original.connection, again.connection
-    if original is again or one.client != other.client or one.host != other.host:
-        return False
-    reconnected = one is not other or original.leader is not again.leader
-    return reconnected or (original.acknowledged_us is None and original.event.acks != 0)
 
 
 def _is_complete(evidence: Evidence, batch: Batch) -> bool:
@@ -53,20 +45,15 @@ def _compare_contents(evidence: Evidence, batches: Iterable[Batch]) -> None:
 
 def _compare_summaries(evidence: Evidence, batches: Iterable[Batch]) -> None:
     """Compare batches whose records are not all on disk by their checksums and first records."""
-    by_checksum: dict[tuple[object, ...], Batch] = {}
-    by_first_record: dict[tuple[object, ...], Batch] = {}
+    copies = CopyFinder[Batch]()
     unanswered: dict[tuple[str, str], Batch] = {}
     for batch in batches:
         event, is_complete = batch.event, _is_complete(evidence, batch)
-        resent = by_checksum.setdefault((batch.log, event.client, event.checksum, event.count), batch)
-        is_comparable = event.first_record >= 0 and bool(event.value)
-        same = by_first_record.setdefault((event.topic, event.first_record, event.key, event.value), batch)
-        if may_be_retry(resent, batch):
-            if not (is_complete and _is_complete(evidence, resent)):
-                evidence.findings.add(_duplicate(evidence, resent, resent.offsets, batch, event.base_offset))
-        elif is_comparable and same is not batch:
-            if not (is_complete and _is_complete(evidence, same)):
-                evidence.findings.add(_duplicate(evidence, same, same.offsets[:1], batch, event.base_offset))
+        if found := copies.original_of(batch, batch.log):
+            original, records = found
+            if not (is_complete and _is_complete(evidence, original)):
+                offsets = original.offsets[:records]
+                evidence.findings.add(_duplicate(evidence, original, offsets, batch, event.base_offset))
         elif earlier := unanswered.get((event.client, event.topic)):
             place = f"{earlier.log.key}@{earlier.offsets[0]}"
             reason = f"{shown(event.client)} got no acknowledgement for {place} and may have resent it in another batch"

@@ -37,6 +37,16 @@ class Batch:
         return range(self.event.base_offset, self.event.base_offset + self.event.count)
 
     @property
+    def host(self) -> str:
+        """The machine of its client."""
+        return self.connection.host
+
+    @property
+    def route(self) -> tuple[Connection, Leadership]:
+        """The connection over which it arrived, and the leader that appended it."""
+        return self.connection, self.leader
+
+    @property
     def survives(self) -> bool:
         """Whether no election has dropped it."""
         return self.log.survives(self.leader, self.event.base_offset)

@@ -10,21 +10,32 @@ Built-in workloads report their own records. For any other client, the counters 
 
 from __future__ import annotations
 
-from collections import OrderedDict
+from dataclasses import dataclass
 from typing import Any
 
 from fencepost.analysis.model.event_text import is_routine_error
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.folds.transactions import TransactionFold
+from fencepost.analysis.model.retries import CopyFinder
+from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace import clients, events, groups
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import ClientFaulted
 
-_CHECKSUMS_MAX = 2000
-_RETRY_MIN_US = 5000
-"""Identical batches that arrive within this time count as distinct records with equal timestamps, not a retry."""
-
+_BATCHES_COMPARED_MAX = 10_000
 _RECORD_DETAILS = ("key", "size", "headers", "payload", "decoded", "tombstone")
+
+
+@dataclass(slots=True, eq=False)
+class _Batch:
+    """An external client's batch, as `retries.Attempt` describes it. `span` is the number of its transaction."""
+
+    event: clients.ProduceAppended
+    host: str
+    route: tuple[str, int, int]
+    span: int | None
+    acknowledged_us: int | None = None
 
 
 class ClientFold:
@@ -36,7 +47,9 @@ class ClientFold:
         self._transactions = transactions
         self._unread: dict[tuple[str, str], tuple[int, int]] = {}
         """By workload and partition: how many records of its last fetch are unprocessed, and the offset after it."""
-        self._checksums: OrderedDict[tuple[str, str, int], tuple[int, clients.ProduceAppended]] = OrderedDict()
+        self._copies = CopyFinder[_Batch](self._is_visible, _BATCHES_COMPARED_MAX)
+        self._unacknowledged: dict[tuple[str, str, int, int], _Batch] = {}  # by broker, partition and offset
+        self._hosts: dict[tuple[str, int], str] = {}  # by broker and connection
 
     def handlers(self) -> Handlers:
         return {
@@ -125,6 +138,10 @@ class ClientFold:
     # --- any client, as the brokers see it ----------------------------------------------------------
 
     def _on_connection(self, traced: Traced, event: clients.ClientConnected | clients.ClientDisconnected) -> None:
+        if isinstance(event, clients.ClientConnected):
+            self._hosts[traced.node, event.connection] = event.host
+        else:
+            self._hosts.pop((traced.node, event.connection), None)
         self._put_connections(event.client)
 
     def _on_node(self, traced: Traced, event: events.NodeFaulted | events.NodeStopped) -> None:
@@ -142,25 +159,37 @@ class ClientFold:
             details["span"] = self._transactions.span_of(event)
         if self._out.is_external(event.client):
             details["key"] = event.key
-            if (original := self._original_of(traced, event, partition)) is not None:
-                details["repeats"] = {
-                    "partition": partition,
-                    "offset": original.base_offset,
-                    "epoch": original.leader_epoch,
-                }
+            details |= self._repetition(traced.node, event, details.get("span"))
         end = event.base_offset + event.count
         self._out.frame.records.append((partition, event.base_offset, end, event.leader_epoch, "", "batch", details))
 
-    def _original_of(
-        self, traced: Traced, event: clients.ProduceAppended, partition: str
-    ) -> clients.ProduceAppended | None:
-        """Return the batch that this one retries."""
-        first_us, first = self._checksums.setdefault((event.client, partition, event.checksum), (traced.time_us, event))
-        if len(self._checksums) > _CHECKSUMS_MAX:
-            self._checksums.popitem(last=False)
-        return first if event.checksum and traced.time_us - first_us >= _RETRY_MIN_US else None
+    def _repetition(self, broker: str, event: clients.ProduceAppended, span: int | None) -> dict[str, Any]:
+        """Return the place of the batch that this one repeats, and the number of copies."""
+        if event.client in OWN_CLIENTS:
+            return {}
+        host = self._hosts.get((broker, event.connection), "")
+        batch = _Batch(event, host, (broker, event.connection, event.leader_epoch), span)
+        if event.acks != 0:
+            self._unacknowledged[broker, event.topic, event.partition, event.base_offset] = batch
+        found = self._copies.original_of(batch, (event.topic, event.partition))
+        if found is None:
+            return {}
+        original = found[0].event
+        place = {"partition": f"{original.topic}-{original.partition}", "offset": original.base_offset}
+        return {"repeats": {**place, "epoch": original.leader_epoch}, "copies": found[1]}
+
+    def _is_visible(self, batch: _Batch) -> bool:
+        """Whether a batch is in its leader's log, and was not aborted."""
+        event = batch.event
+        span = self._out.state.get(f"span/{event.topic}-{event.partition}/{batch.span}") or {}
+        partition = self._cluster.partitions.get(TopicPartition(event.topic, event.partition))
+        is_held = partition is not None and partition.survives(event.leader_epoch, event.base_offset)
+        return is_held and span.get("outcome") != "aborted"
 
     def _on_completed(self, traced: Traced, event: clients.ProduceCompleted) -> None:
+        batch = self._unacknowledged.pop((traced.node, event.topic, event.partition, event.base_offset), None)
+        if batch is not None and event.is_acknowledged:
+            batch.acknowledged_us = traced.time_us
         self._out.put(f"client/{event.client}/acks", "all" if event.acks < 0 else event.acks)
         if self._out.is_external(event.client):
             seen = self._cluster.observed_client(event.client)

@@ -24,7 +24,6 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import Any
 
-from fencepost.analysis.model.acked_ranges import AckedRanges
 from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.entities import Partition, Replica
@@ -36,6 +35,7 @@ from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import events
 from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import Traced
+from fencepost.base.trace.transactions import TransactionEnded
 
 _ALONE_US = 100_000
 """An acknowledged record that has a single copy for longer than this makes the headline."""
@@ -96,7 +96,6 @@ class _Tracked:
     alone_first: int = -1
     alone_since_us: int = 0
     at_risk_us: int = -_RISK_SHOWN_US
-    external_acks: AckedRanges = field(default_factory=AckedRanges)
     lost: int = 0
     lost_marked: int = 0
     loss_cause: LossCause = "unreplicated"
@@ -135,6 +134,8 @@ class PartitionFold:
             events.RecordSent: self._on_sent,
             events.RecordAcknowledged: self._on_acknowledged,
             ProduceCompleted: self._on_produce_completed,
+            TransactionEnded: self._on_marker,
+            events.PhaseBegan: self._on_phase,
             **dict.fromkeys((*nodes, events.ControllerActivated, events.ControllerResigned), self._on_node),
         }
 
@@ -257,26 +258,33 @@ class PartitionFold:
     def _on_acknowledged(self, traced: Traced, event: events.RecordAcknowledged) -> None:
         if event.offset >= 0:
             tracked = self._track(event)
-            self._acknowledged(tracked, event.offset, tracked.partition.led.epoch_at(event.offset))
+            self._acknowledged(tracked, event.offset)
 
     def _on_produce_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         if self._out.is_external(event.client) and event.is_acknowledged and event.leader_epoch >= 0:
             tracked = self._track(event)
-            tracked.external_acks.add(event.leader_epoch, event.base_offset, event.base_offset + event.count)
             if tracked.leader is not None and tracked.leader.node != traced.node:
-                self._acknowledged(tracked, event.base_offset, event.leader_epoch)
+                self._acknowledged(tracked, event.base_offset)
 
-    def _acknowledged(self, tracked: _Tracked, offset: int, epoch: int) -> None:
+    def _acknowledged(self, tracked: _Tracked, offset: int) -> None:
         if tracked.only:
             self._grown[tracked] = None
-        if tracked.leader is not None and tracked.leader.log.epoch_at(offset) != epoch:
+        epochs = tracked.partition.acknowledged.epochs_at(offset)
+        if tracked.leader is not None and epochs != [tracked.leader.log.epoch_at(offset)]:
             self._count_lost(tracked, tracked.leader)  # a stale leader acknowledged the record
 
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        tracked = self._track(event)
+        if tracked.lost and tracked.leader is not None:
+            self._count_lost(tracked, tracked.leader)  # the records of an aborted transaction are not lost
+
+    def _on_phase(self, traced: Traced, event: events.PhaseBegan) -> None:
+        for tracked in self._tracked.values():
+            if tracked.lost and tracked.leader is not None:
+                self._count_lost(tracked, tracked.leader)  # a mark starts the count again
+
     def _count_lost(self, tracked: _Tracked, leader: Replica) -> None:
-        acks = tracked.partition.reported_acks, tracked.external_acks
-        ranges = [
-            [first, end, epoch, end - first] for one in acks for epoch, first, end in one.missing_from(leader.log)
-        ]
+        ranges = [[first, end, epoch, end - first] for epoch, first, end in tracked.partition.lost(leader)]
         total = sum(records for *_, records in ranges)
         if leader.role == "leader":  # until then, an elected follower may still receive records
             if total > tracked.lost_marked:

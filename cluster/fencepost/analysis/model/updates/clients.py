@@ -9,6 +9,7 @@ from fencepost.analysis.model.entities import (
 )
 from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH
 from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import (
     ClientConnected,
     ClientDisconnected,
@@ -63,9 +64,12 @@ def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowle
     if event.offset < 0:
         return
     partition = cluster.partition(event.topic, event.partition)
-    epoch = partition.led.epoch_at(event.offset)
+    partition.has_workload = True
+    # Two leaders may have acknowledged this offset. Traces of Apache Kafka have no responses at all.
+    unclaimed = set(partition.responded.epochs_at(event.offset)) - set(partition.acknowledged.epochs_at(event.offset))
+    epoch = max(unclaimed, default=partition.led.epoch_at(event.offset))
     if epoch != UNKNOWN_EPOCH:
-        partition.reported_acks.add(epoch, event.offset, event.offset + 1)
+        partition.acknowledged.add(epoch, event.offset, event.offset + 1)
 
 
 def _on_failed(cluster: ClusterView, traced: Traced, event: RecordFailed) -> None:
@@ -168,10 +172,13 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
     partition = cluster.partitions.get(TopicPartition(event.topic, event.partition))
     is_new = True
     if partition is not None and not cluster.is_ignored(traced.node, event.topic):
-        is_new = partition.acked_ranges.add(event.leader_epoch, event.base_offset, event.base_offset + event.count)
+        records = event.leader_epoch, event.base_offset, event.base_offset + event.count
+        is_new = partition.responded.add(*records)
+        if event.client not in OWN_CLIENTS and not cluster.reports_itself(event.client):
+            partition.acknowledged.add(*records)
         if is_new and event.producer_id >= 0 and (transaction := partition.transactions.of(event.producer_id)):
             transaction.client = event.client
-            transaction.acked.add(event.leader_epoch, event.base_offset, event.base_offset + event.count)
+            transaction.acked.add(*records)
     if is_new:
         client.acks.mark(traced.time_us, event.count)
 

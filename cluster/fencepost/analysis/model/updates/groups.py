@@ -84,9 +84,11 @@ def _on_transaction_ended(cluster: ClusterView, traced: Traced, event: Transacti
     replica = partition.replicas.get(traced.node)
     if replica is not None and replica.leader_epoch < partition.acting_epoch:
         return  # a deposed leader's marker will be truncated
-    if not event.is_commit and (aborted := partition.transactions.of(event.producer_id)):
+    ending = partition.transactions.dropped.pop(event.producer_id, None), partition.transactions.of(event.producer_id)
+    for aborted in () if event.is_commit else filter(None, ending):
         for records in aborted.acked:
-            partition.acked_ranges.remove(records)
+            partition.responded.remove(records)
+            partition.acknowledged.remove(records)
             cluster.observed[aborted.client].aborted += records.end - records.first
         aborted.acked = AckedRanges()  # the marker may be written again
     partition.transactions.ended(event.producer_id, event.offset)

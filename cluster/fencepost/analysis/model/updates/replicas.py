@@ -47,6 +47,7 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
     partition = cluster.partition(event.topic, event.partition)
     if event.role == "leader" and event.leader_epoch >= partition.acting_epoch:
         partition.acting_epoch = event.leader_epoch
+        partition.inherited.setdefault(event.leader_epoch, replica.log.copy())
         partition.inherited_end = min(partition.committed.end, event.log_end_offset)
         partition.transactions.truncated(event.log_end_offset)
         del partition.markers[bisect_left(partition.markers, event.log_end_offset) :]
@@ -96,7 +97,6 @@ def _on_log_start(cluster: ClusterView, traced: Traced, event: LogStartMoved) ->
         replica = cluster.replica_of(event.topic, event.partition, traced.node)
         partition = cluster.partition(event.topic, event.partition)
         if cluster.acting_leader(partition.key) is replica:
-            partition.acked_ranges.deleting_below(event.log_start_offset, replica.log)
             del partition.markers[: bisect_left(partition.markers, event.log_start_offset)]
         replica.log.forget_below(event.log_start_offset)
         replica.log_start_offset = event.log_start_offset

@@ -21,7 +21,9 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
         for client in cluster.observed.values():
             client.reset_counts()
         for partition in cluster.partitions.values():
-            partition.acked_ranges = AckedRanges()
+            partition.responded, partition.acknowledged = AckedRanges(), AckedRanges()
+            partition.inherited.clear()
+            partition.transactions.dropped.clear()
             for transaction in partition.transactions.unstable:
                 transaction.acked = AckedRanges()
         for meters in cluster.meters.values():

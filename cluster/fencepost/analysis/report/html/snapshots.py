@@ -105,7 +105,7 @@ class Snapshots:
         cluster, partition = self._cluster, self._cluster.partitions[key]
         state = {f"partition/{key}/{name}": value for name, value in metadata_keys(cluster, partition).items()}
         leader = cluster.acting_leader(key)
-        missing = partition.acked_ranges.missing_from(leader.log) if leader else []
+        missing = partition.lost(leader) if leader else []
         state[f"partition/{key}/lost"] = [[first, end, epoch, end - first] for epoch, first, end in missing]
         only, doomed = alone_ranges(partition), doomed_ranges(partition, leader)
         for node, replica in partition.replicas.items():

@@ -49,6 +49,16 @@ export function recordHistory(player, selection) {
   };
 }
 
+/** The places in a partition's log that repeat an earlier record. Aborted records are not duplicates. @param {Player} player @param {string} name */
+export function duplicatesIn({ records, get }, name) {
+  const { log } = partitionOf(get, name);
+  /** @param {Place} place */
+  const isVisible = (place) =>
+    holds(place.partition === name ? log : partitionOf(get, place.partition).log, place) &&
+    get(`span/${place.partition}/${records.batchAt(place)?.span}`)?.outcome !== "aborted";
+  return records.repeated(name).filter((place) => isVisible(place) && records.earlierCopies(place).some(isVisible));
+}
+
 /** The place of the first lost record. @param {Get} get @returns {Place | undefined} */
 export function firstLost(get, partitions = partitionNames(get)) {
   const partition = partitions.find((name) => get(`partition/${name}/lost`)?.length);

@@ -72,7 +72,7 @@ export class Records {
   #addBatch(partition, batch) {
     listAt(this.#byEpoch, `${partition}/${batch.epoch}`).push(batch);
     this.batches(partition).push(batch);
-    for (let offset = batch.first; batch.repeats && offset < batch.end; offset++)
+    for (let offset = batch.first; offset < batch.first + (batch.copies ?? 0); offset++)
       this.repeated(partition).push({ partition, offset, epoch: batch.epoch });
     // The broker reports the first record of a batch. The others follow in the order in which they were sent.
     const first = this.byName.get(batch.value ?? "");
@@ -130,12 +130,14 @@ export class Records {
     );
   }
 
-  /** Lower offsets of the same partition at which this record was stored too. @param {Place} place */
+  /** The earlier places at which this record was stored too. @param {Place} place */
   earlierCopies(place) {
     const record = this.at(place);
     if (record) return record.places.filter((one) => one.partition === place.partition && one.offset < place.offset);
     const batch = this.batchAt(place);
-    return batch?.repeats ? [{ ...batch.repeats, offset: batch.repeats.offset + place.offset - batch.first }] : [];
+    return batch?.repeats && place.offset < batch.first + (batch.copies ?? 0)
+      ? [{ ...batch.repeats, offset: batch.repeats.offset + place.offset - batch.first }]
+      : [];
   }
 
   /**

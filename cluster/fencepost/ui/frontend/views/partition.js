@@ -5,7 +5,7 @@ import { cleanupLegend, crossPath, epochStyle } from "../draw/drawing.js";
 import { drawReplicaLogs, roleOf } from "../draw/replica-logs.js";
 import { count, duration, number, SECOND } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
-import { firstLost } from "../model/history.js";
+import { duplicatesIn, firstLost } from "../model/history.js";
 import { placeKey } from "../model/records.js";
 import {
   assignmentOf,
@@ -15,7 +15,6 @@ import {
   durableEnd,
   faultsOf,
   finalEnd,
-  holds,
   isUp,
   partitionNames,
   partitionOf,
@@ -142,13 +141,6 @@ function clientsAt({ player, get }, { name, topic }) {
   );
 }
 
-/** The offsets in the leader's log that repeat an earlier record. @param {Player} player @param {Partition} partition */
-function duplicatesIn(player, { name, log }) {
-  return player.records
-    .repeated(name)
-    .filter((place) => holds(log, place) && player.records.earlierCopies(place).some((copy) => holds(log, copy)));
-}
-
 /** @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {Map<string, Point>} places @param {number} top @param {number} height */
 function drawClients(d, scene, partition, places, top, height) {
   const all = clientsAt(scene, partition);
@@ -196,10 +188,12 @@ export const partitionView = {
     const { player, session, get, focus, narrow } = scene;
     const partition = partitionOf(get, focus);
     const selected = player.records.find(session.selected).places.filter((place) => place.partition === focus);
-    const duplicates = duplicatesIn(player, partition);
+    const duplicates = duplicatesIn(player, focus);
+    const copies = new Set(duplicates.map(placeKey));
     const newest = duplicates.at(-1);
     const highest = Math.max(...partition.replicas.map((replica) => replica.end));
     const keep = [...selected, ...(newest ? [newest, ...player.records.earlierCopies(newest)] : [])]
+      .filter((place) => place.partition === focus)
       .map((place) => place.offset)
       .filter((offset) => offset < highest);
     // Offsets are reused, so record numbers say more where two runs or two copies are compared.
@@ -219,10 +213,10 @@ export const partitionView = {
     };
     let height = drawReplicaLogs(d, partition, {
       ...layout,
-      decorate(place, replica) {
+      decorate(place) {
         const record = player.records.at(place);
         const name = record?.name ?? placeKey(place);
-        const isDuplicate = player.records.earlierCopies(place).some((copy) => holds(replica, copy));
+        const isDuplicate = copies.has(placeKey(place));
         return {
           style: `${isDuplicate ? "duplicate" : ""} ${name === session.selected ? "selected" : ""}`,
           label: showsNumbers && record ? String(record.number) : "",
@@ -259,7 +253,9 @@ export const partitionView = {
         "on disk": "synced",
         ...(partition.replicas.length > 1 && { "log end that the leader knows of": "known" }),
         ...cleanupLegend(partition.replicas),
-        ...(newest && { "duplicate (cells show record numbers)": "duplicate" }),
+        ...(newest && {
+          [player.records.at(newest) ? "duplicate (cells show record numbers)" : "duplicate"]: "duplicate",
+        }),
       });
 
     const lost = firstLost(get, [focus]);
