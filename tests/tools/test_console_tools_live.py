@@ -211,6 +211,14 @@ def test_quotas_of_users_and_clients_are_set_shown_and_removed(tools: Tools) -> 
     assert tools.tool(*clients, "--entity-type", "users").stdout == ""
 
 
+def test_console_consumer_commits_its_position_in_a_partition_without_records(tools: Tools) -> None:
+    tools.tool("topics", "--create", "--topic", "halves", "--partitions", "2")
+    tools.tool("console-producer", "--topic", "halves", lines="1\n")
+    tools.tool("console-consumer", "--topic", "halves", "--group", "halves", "--from-beginning", "--max-messages", "1")
+    rows = tools.tool("consumer-groups", "--describe", "--group", "halves").stdout.strip().splitlines()[1:]
+    assert sorted(row.split()[3] for row in rows) == ["0", "1"]
+
+
 def test_group_is_described_reset_and_deleted(tools: Tools) -> None:
     tools.tool("console-producer", "--topic", "moved", lines="1\n2\n3\n4\n")
     consume = ("console-consumer", "--topic", "moved", "--group", "movers", "--from-beginning", "--max-messages")

@@ -153,5 +153,5 @@ def _print_records(
     from fencepost.tools.records.record_source import OFFSETS_ARE_STORED_HERE, consume, select
 
     with closing(make_consumer({**properties, **OFFSETS_ARE_STORED_HERE}, say)) as consumer, Interrupts() as interrupts:
-        select(consumer, selection, say)
+        select(consumer, selection, properties, say)
         print_records(consume(consumer, *until, say, interrupts), prints, skips_errors=skips_errors)

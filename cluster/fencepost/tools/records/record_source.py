@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -14,7 +14,7 @@ from fencepost.tools.interrupts import Interrupts
 from fencepost.tools.records.message_formatter import ConsumedRecord
 
 if TYPE_CHECKING:
-    from confluent_kafka import Consumer
+    from confluent_kafka import Consumer, TopicPartition
 
 EARLIEST = -2
 LATEST = -1
@@ -24,6 +24,7 @@ POLL_S = 0.1
 """Also the maximum delay before Ctrl-C takes effect."""
 
 METADATA_TIMEOUT_S = 2.0
+_START_OFFSETS_TIMEOUT_S = 5.0
 
 OFFSETS_ARE_STORED_HERE = {"enable.auto.offset.store": "false"}
 """Properties that `consume` requires of its consumer."""
@@ -41,9 +42,15 @@ class Selection:
     offset: int = LATEST
 
 
-def select(consumer: Consumer, selection: Selection, say: Say) -> None:
+def select(consumer: Consumer, selection: Selection, properties: Mapping[str, str], say: Say) -> None:
     """Subscribe the consumer, or assign it a single partition without joining a group."""
     from confluent_kafka import OFFSET_BEGINNING, OFFSET_END, TopicPartition
+
+    reset = {"earliest": EARLIEST, "latest": LATEST}.get(properties.get("auto.offset.reset", "latest").lower())
+
+    def on_assign(_: Consumer, partitions: list[TopicPartition]) -> None:
+        if partitions and reset is not None and properties.get("enable.auto.commit", "true").lower() == "true":
+            _commit_start_offsets(consumer, partitions, reset, say)
 
     with kafka_errors("Cannot consume"):
         if selection.partition is not None:
@@ -53,10 +60,26 @@ def select(consumer: Consumer, selection: Selection, say: Say) -> None:
                 say(f"Topic {selection.topic} has no partition {selection.partition}, only {partitions}; waiting.")
             start = {EARLIEST: OFFSET_BEGINNING, LATEST: OFFSET_END}.get(selection.offset, selection.offset)
             consumer.assign([TopicPartition(selection.topic, selection.partition, start)])
-        elif selection.topic is not None:
-            consumer.subscribe([selection.topic])
         else:
-            consumer.subscribe([f"^{selection.pattern}"])
+            consumer.subscribe([selection.topic or f"^{selection.pattern}"], on_assign=on_assign)
+
+
+def _commit_start_offsets(consumer: Consumer, partitions: list[TopicPartition], reset: int, say: Say) -> None:
+    """Commit the start position in each partition for which the group has no offset.
+
+    The Java consumer commits its position even if it reads nothing, so its next start gets the records that arrived in
+    between. librdkafka commits only after a record.
+    """
+    from confluent_kafka import KafkaException, TopicPartition
+
+    try:
+        committed = consumer.committed(partitions, timeout=_START_OFFSETS_TIMEOUT_S)
+        new = [TopicPartition(one.topic, one.partition, reset) for one in committed if one.offset < 0 and not one.error]
+        starts = consumer.offsets_for_times(new, timeout=_START_OFFSETS_TIMEOUT_S) if new else []
+        if known := [one for one in starts if one.offset >= 0]:
+            consumer.commit(offsets=known, asynchronous=False)
+    except KafkaException as error:
+        say(f"The start position was not committed: {error.args[0].str()}.")
 
 
 def consume(
