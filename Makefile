@@ -9,7 +9,7 @@ LOCK := tests/requirements.lock
 # Python images often disable the bytecode cache, which makes every process recompile its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: demo test thorough lowest check parity bench explore oracle soak lessons format proto coverage lock docs clean
+.PHONY: demo test thorough lowest check parity bench explore oracle soak lessons lessons-on-kafka format proto coverage lock docs clean
 
 demo: $(READY) ## Kill a leader under load: in the simulator with acks=all and acks=1, then on real processes
 	$(BIN)/fencepost run demo --all-variants
@@ -68,6 +68,9 @@ soak: $(READY) ## New examples for property-based tests, then a live cluster und
 lessons: $(READY) ## Every lesson, variant and exercise on fifty seeds, and the lessons once on real processes
 	LESSON_SEEDS=50 $(BIN)/python -m pytest -n auto tests/scenario/course/test_lessons.py tests/scenario/course/test_exercises.py
 	for lesson in scenarios/lessons/*.yaml; do $(BIN)/fencepost run $$lesson --on local --all-variants || exit 1; done
+
+lessons-on-kafka: $(READY) ## The lessons' commands with Kafka's own tools, then every lesson that Apache Kafka can run
+	PARITY=lessons FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m pytest tests/scenario/course/test_lesson_commands.py tests/parity/test_scenarios.py
 
 format: $(READY)
 	$(BIN)/ruff format .

@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: leader-crash
-duration: 46s
+duration: 33s
 lesson:
   chapter: Replication
   title: A leader crashes
@@ -10,13 +10,8 @@ lesson:
     acks: >-
       The producer setting for who must have a record before it is acknowledged. acks=all means the whole ISR, acks=1
       only the leader.
-    min.insync.replicas: The smallest ISR with which the leader accepts acks=all.
-    heartbeat: A periodic request that shows that a process is alive.
-    fence: To exclude a broker or client that is presumed dead or was replaced.
-    epoch: A counter that increases with each new leader, so that an outdated one can be recognized.
-  predict: >-
-    The leader of orders-0 is killed under load. The producer uses acks=all, and min.insync.replicas is 2. What does the
-    producer notice?
+  opening: {at: 3s, view: partition, focus: orders-0}
+  predict: The leader of orders-0 is killed while a producer writes with acks=all. What does the producer notice?
   choices:
     - Nothing, because another replica takes over within milliseconds
     - A short pause, and the last acknowledged records are lost
@@ -24,22 +19,31 @@ lesson:
   answer: A pause of about nine seconds, but no acknowledged record is lost
   answer-check: [long-pause, failover, durable]
   moments:
-    - at: 9s
+    - at: 4s
       view: partition
       focus: orders-0
       point: leader
-      text: All three replicas are in the ISR, and records are being acknowledged.
+      text: >-
+        All three replicas are in the ISR, one more than min.insync.replicas requires. Records are being acknowledged.
+      terms:
+        min.insync.replicas: The smallest ISR with which the leader accepts acks=all.
       check: [isr(orders-0).size == 3, rate(acked(p1)) > 8]
     - after: crash + 4s
       view: partition
       focus: orders-0
+      point: p1
       text: The leader is dead and nothing is acknowledged. The controller is still waiting for its next heartbeat.
+      terms:
+        heartbeat: A periodic request that shows that a process is alive.
       check: [leader(orders-0) == none, rate(acked(p1)) == 0, metric(FencedBrokerCount) == 0]
     - after: elected + 2s
       view: partition
       focus: orders-0
       point: leader
       text: The controller has fenced the broker and elected a follower. Writes continue in epoch 1, with an ISR of two.
+      terms:
+        fence: To exclude a broker or client that is presumed dead or was replaced.
+        epoch: A counter that increases with each new leader, so that an outdated one can be recognized.
       check: [leader-epoch(orders-0) == 1, isr(orders-0).size == 2, rate(acked(p1)) > 0]
     - after: rejoined + 1s
       view: partition
@@ -53,8 +57,13 @@ lesson:
     and elects a new leader.
   change:
     variant: stop-in-good-order
+    after: crash + 4s
+    view: partition
+    focus: orders-0
+    point: leader
     text: Shut the broker down gracefully instead of killing it.
-    result: The broker hands over leadership before it exits, so the long pause disappears.
+    result: After a graceful shutdown, a follower takes over at once, and the long pause disappears.
+    check: [leader(orders-0) != $victim, rate(acked(p1)) > 8]
   in-production:
     metric: >-
       FencedBrokerCount and UnderReplicatedPartitions rise after the timeout. OfflinePartitionsCount stays at 0, because
@@ -69,10 +78,10 @@ cluster:
   controllers: 1
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
+  p1: {produce: orders, rate: 10/s, acks: all}
   r1: {consume: orders}
 steps:
-  - {id: crash, at: 10s, kill: leader(orders-0), as: victim}
+  - {id: crash, at: 5s, kill: leader(orders-0), as: victim}
   - {id: elected, after: crash, when: leader(orders-0) != $victim, timeout: 15s, note: A replica from the ISR is the new leader}
   - {id: back, after: crash + 20s, start: $victim}
   - {id: rejoined, after: back, when: isr(orders-0).size == 3, timeout: 15s, note: The old leader is back in the ISR}

@@ -1,16 +1,11 @@
-lab: v1
+lab: v2
 name: high-watermark
-duration: 37s
+duration: 32s
 lesson:
   chapter: Replication
   title: The high watermark
   teaches: Consumers read only up to the high watermark, which follows the slowest replica in the ISR.
-  terms:
-    log end offset: The offset that a replica will give its next record.
-    high watermark: The lowest log end offset in the ISR.
-    committed record: >-
-      A record below the high watermark. This is the third meaning of "committed": it is about replication, unlike a
-      group's committed offset or a committed transaction.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     A partition has a leader and two followers. One follower's fetch requests are delayed by two seconds. The producer
     uses acks=1 and runs at full speed. When do consumers see a record?
@@ -26,16 +21,23 @@ lesson:
       view: partition
       focus: orders-0
       point: high-watermark
-      text: Both followers keep up, so the high watermark is at the end of the log.
+      text: Both followers keep up, so the high watermark equals the leader's log end offset.
+      terms:
+        log end offset: The offset that a replica will give its next record.
+        high watermark: >-
+          The lowest log end offset in the ISR that the leader knows of. A follower reports its own with each fetch
+          request.
       check: [isr(orders-0).size == 3]
     - after: settled + 1s
       view: partition
       focus: orders-0
       point: high-watermark
       text: >-
-        The slow follower holds the high watermark back. Records above it are acknowledged, but the consumer cannot read
-        them.
-      check: [lag(orders-0) > 4, isr(orders-0).size == 3, rate(acked(p1)) > 8, consumed(r1) <= hw(orders-0)]
+        The leader learns of b3's progress late, so the high watermark stays behind. Records above it are acknowledged,
+        but not committed: the consumer cannot read them.
+      terms:
+        committed record: A record below the high watermark. It is unrelated to a group's committed offset.
+      check: [lag(orders-0) > 2, isr(orders-0).size == 3, rate(acked(p1)) > 3, consumed(r1) <= hw(orders-0)]
     - after: gone + 5s
       view: partition
       focus: orders-0
@@ -55,8 +57,14 @@ lesson:
     long as it stays in the ISR.
   change:
     variant: fast-link
+    after: settled + 1s
+    when: hw(orders-0) == leo(orders-0)
+    view: partition
+    focus: orders-0
+    point: high-watermark
     text: Reduce the follower's delay to one millisecond.
-    result: The high watermark keeps up with the end of the log while that follower is alive.
+    result: With a fast follower, the high watermark stays at the end of the log, and the consumer keeps up.
+    check: [isr(orders-0).size == 3, rate(consumed(r1)) > 3]
   in-production:
     metric: >-
       Compare LogEndOffset across replicas. UnderReplicatedPartitions stays at 0 while the slow follower is in the ISR.
@@ -70,16 +78,16 @@ cluster:
   controllers: 1
   topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: 1}
+  p1: {produce: orders, rate: 5/s, acks: 1}
   r1: {consume: orders}
 steps:
-  - {id: crawl, at: 5s, slow: b3 -> leader(orders-0), apis: [Fetch], latency: 2s, for: 30s, as: laggard}
+  - {id: crawl, at: 5s, slow: b3 -> leader(orders-0), apis: [Fetch], latency: 2s, for: 25s, as: laggard}
   - {id: settled, after: crawl + 5s, note: Every fetch of the slow follower is now delayed}
-  - {id: gone, after: crawl + 15s, kill: $laggard}
+  - {id: gone, after: crawl + 10s, kill: $laggard}
   - {id: shrunk, after: gone, when: isr(orders-0).size == 2, timeout: 15s, note: The slow follower has left the ISR}
 expect:
   - {id: always-behind, never: hw(orders-0) == leo(orders-0), between: [settled, gone]}
-  - {id: writes-go-on, always: rate(acked(p1)) > 8, between: [settled, gone]}
+  - {id: writes-go-on, always: rate(acked(p1)) > 3, between: [settled, gone]}
   - {id: jump, eventually: hw(orders-0) == leo(orders-0), within: 1s, of: shrunk}
   - {id: below, always: consumers-below-high-watermark}
   - {id: durable, finally: no-lost-acks}

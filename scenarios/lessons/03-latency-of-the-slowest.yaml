@@ -1,10 +1,11 @@
-lab: v1
+lab: v2
 name: latency-of-the-slowest
-duration: 40s
+duration: 25s
 lesson:
   chapter: Replication
   title: The slowest replica sets the pace
   teaches: acks=all waits for every replica in the ISR, so a partition is as slow as its slowest replica.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     Two replicas respond within a millisecond, and the third needs half a second. min.insync.replicas is 2. When is a
     record with acks=all acknowledged?
@@ -15,9 +16,9 @@ lesson:
   answer: After half a second or more, because the third replica is in the ISR
   answer-check: [slow-acknowledgements, stays-in-sync]
   moments:
-    - at: 7s
-      view: partition
-      focus: orders-0
+    - at: 5s
+      view: metrics
+      focus: Produce latency of p1
       text: With three fast replicas, a record is acknowledged within milliseconds.
       check: ["latency(p1, p50, 2s) < 10ms"]
     - after: slow-link + 5250ms
@@ -29,7 +30,7 @@ lesson:
         The high watermark waits for the slow follower. It stays in the ISR, because it is far less than 30 seconds
         behind.
       check: [isr(orders-0).size == 3, hw(orders-0) < leo(orders-0)]
-    - after: slow-link + 15s
+    - after: slow-link + 10s
       view: metrics
       focus: RemoteTimeMs
       text: Produce requests now wait at least half a second for the slow follower.
@@ -45,8 +46,12 @@ lesson:
     up for replica.lag.time.max.ms.
   change:
     variant: all-links-fast
+    after: slow-link + 10s
+    view: metrics
+    focus: Produce latency of p1
     text: Make the third replica fast too.
-    result: Acknowledgements no longer take half a second.
+    result: With three fast replicas, acknowledgements take milliseconds instead of half a second or more.
+    check: ["latency(p1, p50, 2s) < 20ms"]
   in-production:
     metric: RemoteTimeMs for Produce requests is the time spent waiting for followers.
     check: [waits-for-followers]
@@ -59,17 +64,15 @@ cluster:
   controllers: 1
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 5/s, acks: all}
 steps:
-  - {id: slow-link, at: 8s, slow: one(followers(orders-0)) -> leader(orders-0), apis: [Fetch], latency: 500ms, for: 25s}
+  - {id: slow-link, at: 6s, slow: one(followers(orders-0)) -> leader(orders-0), apis: [Fetch], latency: 500ms, for: 12s}
 expect:
   - {id: stays-in-sync, always: isr(orders-0).size == 3, between: [slow-link, slow-link.end]}
   - {id: others-keep-up, always: lag(orders-0) < 50}
-  - {id: reader-waits, sometimes: lag(r1) > 3, between: [slow-link, slow-link.end]}
   - {id: waits-for-followers, sometimes: "metric(RemoteTimeMs, Produce, p99) > 400ms", optional: true}
   - {id: slow-acknowledgements, always: "latency(p1, p50, 3s) >= 500ms", between: [slow-link + 6s, slow-link.end]}
 variants:
   all-links-fast:
     patch: {steps: {slow-link: {latency: 2ms}}}
-    verdicts: {reader-waits: violated, waits-for-followers: violated, slow-acknowledgements: violated}
+    verdicts: {waits-for-followers: violated, slow-acknowledgements: violated}

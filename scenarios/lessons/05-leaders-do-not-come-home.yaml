@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: leaders-do-not-come-home
-duration: 50s
+duration: 36s
 lesson:
   chapter: Replication
   title: Leadership after a restart
@@ -8,6 +8,7 @@ lesson:
   terms:
     preferred leader: >-
       The first broker in a partition's replica list. Kafka spreads preferred leaders evenly over the brokers.
+  opening: {at: 3s, view: cluster, focus: orders}
   predict: >-
     A leader is restarted for an upgrade, and soon rejoins the ISR. Which broker leads its partition 20 seconds later?
   choices:
@@ -17,7 +18,7 @@ lesson:
   answer: The broker that took over; the restarted one is a follower
   answer-check: [comes-home]
   moments:
-    - at: 7s
+    - at: 4s
       view: cluster
       focus: orders
       text: Each broker leads one of the three partitions.
@@ -38,8 +39,12 @@ lesson:
     leader, if that is in the ISR. An operator can request the election sooner.
   change:
     variant: preferred-election
+    after: later + 3s
+    view: cluster
+    focus: orders
     text: Request a preferred leader election after the restart.
-    result: The restarted broker leads its partition again.
+    result: After the election, the restarted broker leads its partition again, and the load is even.
+    check: [leader(orders-0) == $updated, metric(PreferredReplicaImbalanceCount) == 0]
   in-production:
     metric: PreferredReplicaImbalanceCount counts the partitions that their preferred leader does not lead.
     check: [imbalance-reported]
@@ -54,10 +59,9 @@ cluster:
   controllers: 1
   topics: {orders: {partitions: 3, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 3/s, keys: 12}
 steps:
-  - {id: update, at: 8s, stop: preferred(orders-0), as: updated, for: 5s}
+  - {id: update, at: 5s, stop: preferred(orders-0), as: updated, for: 5s}
   - {id: in-sync, after: update.end, when: isr(orders-0).size == 3, timeout: 20s}
   - {id: later, after: in-sync + 5s, note: The restarted broker has been in sync for a while}
 expect:

@@ -1,17 +1,16 @@
-lab: v1
+lab: v2
 name: no-split-brain
-duration: 60s
+duration: 50s
 lesson:
   chapter: Leader election
   title: No split brain
   teaches: >-
     Only a majority of controllers can elect an active controller, so two of them never make conflicting decisions.
   terms:
-    quorum: The controllers together. They use the Raft protocol, in which every decision needs a majority.
     active controller: The elected leader of the quorum. Raft calls its epoch a term.
-    metadata log: The quorum's log of decisions, such as leader and ISR changes.
     network partition: >-
       A failure that splits machines into groups that cannot reach each other. It is unrelated to a topic's partitions.
+  opening: {at: 3s, view: quorum}
   predict: >-
     A network partition separates the active controller and one broker from two controllers and two brokers. How many
     active controllers are there 30 seconds later?
@@ -29,7 +28,9 @@ lesson:
     - after: split
       when: active-controller in $side.main
       view: quorum
-      text: The other two controllers are a majority. They elect one of themselves in a higher epoch.
+      text: The other two controllers are a majority of the quorum. They elect one of themselves in a higher epoch.
+      terms:
+        quorum: The controllers together. They use the Raft protocol, in which every decision needs a majority.
       check: [controller-epoch > 1, majority-elects]
     - after: split + 8s
       view: quorum
@@ -39,16 +40,24 @@ lesson:
       view: partition
       focus: orders-0
       point: leader
-      text: The new controller has replaced the unreachable leader of orders-0, and the producer is writing again.
-      check: [leader(orders-0) in $side.main, rate(acked(p1)) > 5]
+      text: >-
+        The new controller has written a new leader for orders-0 to the metadata log. The producer found it after its
+        request timed out, and is writing again.
+      terms:
+        metadata log: The quorum's log of decisions, such as leader and ISR changes.
+      check: [leader(orders-0) in $side.main, rate(acked(p1)) > 3]
   explains: >-
     Elections and entries in the metadata log both need a majority. Any two majorities share a member, and a member
     votes once per epoch, so an epoch never has two active controllers. A controller without a majority can decide
     nothing, and resigns.
   change:
     variant: majority-is-cut-off
+    after: split + 8s
+    view: quorum
     text: Put two controllers on the side with the single broker.
-    result: The side with two brokers now has no majority. It elects nothing, and the producer cannot write.
+    result: >-
+      The active controller now keeps its majority. The controller on the other side is alone, and cannot be elected.
+    check: [active-controller in $side.cut, metric(ActiveControllerCount) == 1]
   in-production:
     metric: The sum of ActiveControllerCount over all controllers should be 1.
     check: [one-active]
@@ -63,15 +72,15 @@ cluster:
   controllers: 3
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {request.timeout.ms: 4000}}
+  p1: {produce: orders, rate: 5/s, acks: all}
 steps:
-  - {id: split, at: 10s, partition: {cut: [active-controller, leader(orders-0)], main: [rest]}, as: side, for: 35s}
-  - {id: later, after: split + 30s, note: All timeouts have expired}
+  - {id: split, at: 5s, partition: {cut: [active-controller, leader(orders-0)], main: [rest]}, as: side, for: 38s}
+  - {id: later, after: split + 35s, note: All timeouts have expired}
   - {id: mended, after: split.end, when: isr(orders-0).size == 3, timeout: 20s}
 expect:
   - {id: one-controller, always: one-active-controller-per-epoch}
   - {id: majority-elects, eventually: active-controller in $side.main, within: 8s, of: split}
-  - {id: majority-writes, eventually: rate(acked(p1)) > 5, between: [split + 15s, split.end]}
+  - {id: majority-writes, eventually: rate(acked(p1)) > 3, between: [split + 15s, split.end]}
   - {id: durable, finally: no-lost-acks}
   - {id: one-active, always: metric(ActiveControllerCount) == 1, between: [split + 10s, later], optional: true}
 variants:

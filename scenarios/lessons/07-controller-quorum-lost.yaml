@@ -1,10 +1,11 @@
-lab: v1
+lab: v2
 name: controller-quorum-lost
-duration: 70s
+duration: 56s
 lesson:
   chapter: Leader election
   title: Losing the quorum
   teaches: Without a majority of controllers, brokers keep working, but a failed leader cannot be replaced.
+  opening: {at: 3s, view: quorum}
   predict: >-
     Two of three controllers crash. Twelve seconds later, the leader of a partition crashes too. When can producers
     write?
@@ -18,7 +19,7 @@ lesson:
     - after: quorum-lost + 8s
       view: quorum
       text: There is no active controller, yet records are acknowledged at the usual rate.
-      check: [active-controller == none, rate(acked(p1)) > 8]
+      check: [active-controller == none, rate(acked(p1)) > 3]
     - after: crash + 18s
       view: partition
       focus: orders-0
@@ -40,8 +41,13 @@ lesson:
     leader, an ISR or a topic, and a majority must store each change. Without one, the cluster keeps its last state.
   change:
     variant: five-controllers
+    after: crash + 18s
+    view: partition
+    focus: orders-0
+    point: leader
     text: Run five controllers instead of three.
-    result: Three controllers remain, so the crashed leader is replaced as usual.
+    result: Three of five controllers remain, so the crashed leader is replaced as usual.
+    check: [leader(orders-0) != $victim, rate(acked(p1)) > 3]
   in-production:
     metric: The sum of ActiveControllerCount drops to 0 before clients notice anything.
     check: [no-active-controller]
@@ -54,21 +60,20 @@ cluster:
   controllers: 3
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 5/s, acks: all}
 steps:
-  - {id: first-lost, at: 7s, kill: c1}
-  - {id: quorum-lost, at: 8s, kill: c2}
-  - {id: crash, at: 20s, kill: leader(orders-0), as: victim}
+  - {id: first-lost, at: 4s, kill: c1}
+  - {id: quorum-lost, at: 5s, kill: c2}
+  - {id: crash, at: 17s, kill: leader(orders-0), as: victim}
   - {id: still-dead, after: crash + 1s, note: No follower can be elected without the quorum}
-  - {id: quorum-back, at: 42s, start: c2}
+  - {id: quorum-back, at: 37s, start: c2}
   - {id: elected, after: quorum-back, when: leader(orders-0) != $victim, timeout: 25s}
 expect:
   - {id: works-without, always: "rate(acked(p1)) > 3", between: [quorum-lost, crash]}
   - {id: nobody-is-elected, always: leader(orders-0) == none, between: [still-dead, quorum-back]}
   - {id: durable, finally: no-lost-acks}
   - {id: no-active-controller, always: metric(ActiveControllerCount) == 0, between: [quorum-lost + 8s, crash], optional: true}
-  - {id: writes-resume, eventually: rate(acked(p1)) > 3, within: 25s, of: quorum-back}
+  - {id: writes-resume, eventually: rate(acked(p1)) > 3, within: 18s, of: quorum-back}
 variants:
   five-controllers:
     patch: {cluster: {controllers: 5}}

@@ -1,13 +1,11 @@
-lab: v1
+lab: v2
 name: zombie-leader
-duration: 80s
+duration: 52s
 lesson:
   chapter: Leader election
   title: A zombie leader
   teaches: A leader that was replaced without noticing can append records, but cannot acknowledge them under acks=all.
-  terms:
-    zombie: A process that has been replaced but is still running and does not know it.
-    truncate: To delete records from the end of a log.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     The leader and one producer are disconnected from the rest of the cluster, which elects a new leader. That producer
     keeps writing to the old leader with acks=all. What happens to its records?
@@ -23,15 +21,15 @@ lesson:
       focus: orders-0
       point: high-watermark
       text: >-
-        b1 still appends records from p-cut. No follower fetches them, so its high watermark stops and nothing is
+        b1 has appended a record from p-cut. No follower fetches it, so the high watermark stops and nothing is
         acknowledged.
       check: [view(b1).leo(orders-0) > view(b1).hw(orders-0), rate(acked(p-cut)) == 0]
-    - after: moved + 15s
+    - after: split + 34s
       view: partition
       focus: orders-0
       point: b1
       text: Two brokers now act as leader, each in its own epoch. Only the new one acknowledges records.
-      check: [zombie-leader(orders-0) == b1, leader-epoch(orders-0) > view(b1).leader-epoch(orders-0), rate(acked(p-main)) > 5]
+      check: [zombie-leader(orders-0) == b1, leader-epoch(orders-0) > view(b1).leader-epoch(orders-0), rate(acked(p-main)) > 1]
     - after: mended + 1s
       view: partition
       focus: orders-0
@@ -44,8 +42,13 @@ lesson:
     rejects an old epoch. acks=1 needs neither.
   change:
     variant: acks-1
+    after: mended + 1s
+    view: partition
+    focus: orders-0
+    point: b1
     text: Let the disconnected producer use acks=1.
-    result: The zombie acknowledges records, and they are lost when it truncates its log.
+    result: With acks=1, the zombie acknowledged records, and they were lost when it truncated its log.
+    check: [view(b1).role(orders-0) == follower, durable]
   in-production:
     metric: The sum of LeaderCount over all brokers exceeds the number of partitions.
     check: [two-leaders]
@@ -58,19 +61,19 @@ cluster:
   controllers: 1
   topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}}
 clients:
-  p-main: {produce: orders, rate: 10/s, acks: all, config: {request.timeout.ms: 4000}}
-  p-cut: {produce: orders, rate: 10/s, acks: all, config: {request.timeout.ms: 4000}}
+  p-main: {produce: orders, rate: 2/s, acks: all}
+  p-cut: {produce: orders, rate: 2/s, acks: all}
 steps:
-  - {id: split, at: 10s, partition: {cut: [leader(orders-0), p-cut], main: [rest]}, as: side, for: 40s}
+  - {id: split, at: 5s, partition: {cut: [leader(orders-0), p-cut], main: [rest]}, as: side, for: 36s}
   - {id: moved, after: split, when: leader(orders-0) in $side.main, timeout: 20s, note: The disconnected leader is now a zombie}
   - {id: mended, after: split.end, when: isr(orders-0).size == 3, timeout: 25s, note: The zombie has truncated its log and is a follower}
 expect:
   - {id: durable, finally: no-lost-acks}
   - {id: zombie-seen, sometimes: zombie-leader(orders-0), optional: true}
   - {id: no-zombie-acks, always: rate(acked(p-cut)) == 0, between: [moved, split.end]}
-  - {id: main-writes, eventually: rate(acked(p-main)) > 5, between: [moved, split.end]}
+  - {id: main-writes, eventually: rate(acked(p-main)) > 1, between: [moved, split.end]}
   - {id: one-leader-an-epoch, always: one-leader-per-epoch}
-  - {id: healed, eventually: isr(orders-0).size == 3, within: 25s, of: split.end}
+  - {id: healed, eventually: isr(orders-0).size == 3, within: 10s, of: split.end}
   - {id: two-leaders, sometimes: metric(LeaderCount) == 2, between: [moved, split.end], optional: true}
   - {id: zombie-appends, always: view(b1).leo(orders-0) > view(b1).hw(orders-0), between: [moved, moved + 20s], optional: true}
   - {id: same-log, finally: replicas-identical-below-high-watermark}

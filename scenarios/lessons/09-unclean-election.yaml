@@ -1,12 +1,13 @@
-lab: v1
+lab: v2
 name: unclean-election
-duration: 90s
+duration: 82s
 lesson:
   chapter: Leader election
   title: Unclean leader election
   teaches: When every in-sync replica is down, you must choose between availability and durability.
   terms:
     unclean election: Electing a replica that is out of sync and may lack committed records.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     Both followers drop out of the ISR, and then the leader crashes. The followers are running and reachable. Unclean
     elections are disabled, which is the default. What happens?
@@ -22,7 +23,7 @@ lesson:
       focus: orders-0
       point: leader
       text: The leader is alone in the ISR. It acknowledges records that neither follower has.
-      check: [isr(orders-0).size == 1, rate(acked(p1)) > 2]
+      check: [isr(orders-0).size == 1, rate(acked(p1)) > 0]
     - after: mend + 15s
       view: partition
       focus: orders-0
@@ -40,8 +41,13 @@ lesson:
     leader lacks is lost, even if consumers have already read it.
   change:
     variant: unclean
+    after: mend + 15s
+    view: partition
+    focus: orders-0
+    point: leader
     text: Enable unclean leader election.
-    result: A follower takes over and writes resume, but acknowledged records are lost.
+    result: A follower takes over and writes resume, but the acknowledged records that it lacks are lost.
+    check: [leader(orders-0) != $victim, rate(acked(p1)) > 0, durable]
   in-production:
     metric: OfflinePartitionsCount shows the outage. UncleanLeaderElectionsPerSec shows that records may have been lost.
     check: [offline, only-clean-elections]
@@ -52,10 +58,9 @@ lesson:
 cluster:
   brokers: 3
   controllers: 1
-  network: {latency: 10ms}    # slows the clients' retry loops, which keeps the run short
-  topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 1}}}
+  topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all}
+  p1: {produce: orders, rate: 2/s, acks: all}
   r1: {consume: orders}
 steps:
   - {id: cut, at: 5s, partition: {leading: [leader(orders-0)], following: [followers(orders-0)]}, note: Only the links between the leader and its followers fail}
@@ -66,7 +71,7 @@ steps:
   - {id: rejoined, after: back, when: isr(orders-0).size == 3, timeout: 30s}
 expect:
   - {id: durable, finally: no-lost-acks}
-  - {id: available, eventually: rate(acked(p1)) > 2, between: [mend, back], verdict: violated}
+  - {id: available, eventually: rate(acked(p1)) > 0, between: [mend, back], verdict: violated}
   - {id: follower-leads, eventually: leader(orders-0) != $victim, between: [mend, back], verdict: violated}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
   - {id: offline, always: metric(OfflinePartitionsCount) == 1, between: [mend + 12s, back], optional: true}

@@ -1,14 +1,13 @@
-lab: v1
+lab: v2
 name: truncation-by-epoch
-duration: 50s
+duration: 36s
 lesson:
   chapter: Leader election
   title: Why followers truncate by epoch
   teaches: >-
     Leader epochs show where two logs diverge. A follower's high watermark does not, because it lags behind the
     leader's.
-  terms:
-    KIP: A Kafka Improvement Proposal, the design document for a change to Kafka.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     Before Kafka 0.11, a follower truncated its log to its own high watermark when the leader changed. With that rule, a
     leader crashes, and so does its successor just after the election. Can a record that all replicas had be lost?
@@ -45,8 +44,13 @@ lesson:
     epoch begins, and a follower removes only what the leader lacks. This run enables the old rule on purpose.
   change:
     variant: epoch
+    after: last + 1s
+    view: partition
+    focus: orders-0
+    point: b3
     text: Truncate by leader epoch, as Kafka does today.
-    result: The same two crashes lose nothing.
+    result: With epochs, b3 truncates nothing that the leader has, and the same two crashes lose no record.
+    check: [leader(orders-0) == b3, durable]
   in-production:
     metric: No metric shows this loss. UncleanLeaderElectionsPerSec stays at 0.
     check: [no-unclean-election]
@@ -61,10 +65,9 @@ cluster:
   topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 10/s, acks: all}
-  r1: {consume: orders}
 steps:
-  - {id: lag, at: 8s, slow: followers(orders-0) -> brokers, apis: [Fetch], latency: 400ms, direction: backward, for: 40s}
-  - {id: first, at: 12s, kill: leader(orders-0), as: old}
+  - {id: lag, at: 4s, slow: followers(orders-0) -> brokers, apis: [Fetch], latency: 400ms, direction: backward, for: 30s}
+  - {id: first, at: 8s, kill: leader(orders-0), as: old}
   - {id: moved, after: first, when: leader(orders-0) != $old, timeout: 20s}
   - {id: second, after: moved + 200ms, kill: leader(orders-0), as: heir}
   - {id: last, after: second, when: leader(orders-0) != $heir, timeout: 20s}

@@ -1,12 +1,13 @@
-lab: v1
+lab: v2
 name: histories-compared-once
-duration: 60s
+duration: 38s
 lesson:
   chapter: Leader election
   title: Finding where two logs diverge
   teaches: >-
     A follower must go back through its epochs until it finds one that the leader also has. One comparison is not
     enough.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     Two brokers lead in turn, and each writes records that the other never receives. When both are running again, are
     their logs identical?
@@ -23,12 +24,12 @@ lesson:
       point: b1
       text: b1 has crashed with records from epoch 0 that b2 never fetched.
       check: [view(b2).leo(orders-0) < acked(p1)]
-    - after: moved + 4s
+    - after: first + 13500ms
       view: partition
       focus: orders-0
       point: b2
       text: b2 leads in epoch 1 and writes other records at the same offsets.
-      check: [leader(orders-0) == b2, leader-epoch(orders-0) == 1, rate(acked(p1)) > 2]
+      check: [leader(orders-0) == b2, leader-epoch(orders-0) == 1, acked(p2) == 9]
     - after: led + 1s
       view: partition
       focus: orders-0
@@ -47,8 +48,13 @@ lesson:
     continues until it reaches an epoch that both have. This run enables the old rule on purpose.
   change:
     variant: iterative
+    after: rejoined + 1s
+    view: partition
+    focus: orders-0
+    point: b2
     text: Compare epochs as Kafka does today.
-    result: The logs end up identical. Records are still lost, because of acks=1 and the unclean election.
+    result: b2 now truncates all of epoch 1, so the logs are identical. Its acks=1 records are lost either way.
+    check: [isr-full, same-log]
   in-production:
     metric: UncleanLeaderElectionsPerSec shows the elections that make logs diverge.
     check: [unclean-election]
@@ -59,18 +65,17 @@ lesson:
 cluster:
   brokers: 2
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
   legacy: {epoch-lookup: once}
   topics:
-    orders: {replicas: [[b1, b2]], config: {min.insync.replicas: 1, unclean.leader.election.enable: true}}
+    orders: {replicas: [[b1, b2]], config: {unclean.leader.election.enable: true}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: 1}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 3/s, acks: 1, count: 27}
+  p2: {produce: orders, rate: 3/s, acks: 1, count: 9, starts: 19s}
 steps:
-  - {id: lag, at: 5s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 1s, for: 6s}
+  - {id: lag, at: 5s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 1500ms, for: 6s}
   - {id: first, at: 9s, kill: leader(orders-0), as: old, note: Its last records are on no other replica}
   - {id: moved, after: first, when: leader(orders-0) != $old, timeout: 20s}
-  - {id: second, after: moved + 5s, kill: leader(orders-0), as: heir, note: Its last five seconds of records are on no other replica}
+  - {id: second, after: first + 14s, kill: leader(orders-0), as: heir, note: Its records from epoch 1 are on no other replica}
   - {id: unclean, after: second + 1s, start: $old}
   - {id: led, after: unclean, when: leader(orders-0) == $old, timeout: 30s}
   - {id: back, after: led + 2s, start: $heir}

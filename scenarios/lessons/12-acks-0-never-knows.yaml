@@ -1,13 +1,14 @@
-lab: v1
+lab: v2
 name: acks-0-never-knows
-duration: 35s
+duration: 20s
 lesson:
   chapter: Acknowledgements
   title: acks=0 never finds out
   teaches: With acks=0, the broker sends no response, so the producer cannot know which records were lost.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
-    A producer with acks=0 sends ten records per second without waiting for responses. The leader freezes for two seconds
-    and then crashes. How many errors does the producer get for the records of those two seconds?
+    A producer with acks=0 sends ten records per second without waiting for responses. The leader freezes for two
+    seconds and then crashes. How many errors does the producer get for the records of those two seconds?
   choices:
     - One for each record that was not stored
     - None, and nothing is lost, because TCP guarantees delivery
@@ -15,25 +16,25 @@ lesson:
   answer: None, and those records are lost
   answer-check: [no-error, durable]
   moments:
-    - at: 7s
+    - at: 4s
       view: partition
       focus: orders-0
       point: p1
       text: The producer counts a record as delivered as soon as it is sent. So far, that is true.
-      check: [leo(orders-0) > 60, failed(p1) == 0]
+      check: [leo(orders-0) > 30, failed(p1) == 0]
     - after: freeze + 1900ms
       view: partition
       focus: orders-0
       point: p1
       text: The frozen leader stores nothing, but the producer still counts every record as delivered.
-      check: [acked(p1) > 95, metric(MessagesInPerSec) < 83, failed(p1) == 0, unknown(p1) == 0]
+      check: [acked(p1) > 65, metric(MessagesInPerSec) < 53, failed(p1) == 0, unknown(p1) == 0]
     - after: elected + 3s
       view: partition
       focus: orders-0
-      point: leader
+      point: p1
       text: >-
-        The new leader continues where the old one froze. About 20 records are missing, with no error and no gap in the
-        offsets.
+        The new leader continued where the old one froze. Its log is about 20 records shorter than what p1 has sent, and
+        p1 got no error.
       check: [acked(p1) > leo(orders-0), failed(p1) == 0, durable]
   explains: >-
     With acks=0, the producer hands a record to the operating system and is done. TCP delivers bytes to a machine, not
@@ -41,8 +42,13 @@ lesson:
     resend those records to the new leader.
   change:
     variant: acks-all
+    after: elected + 3s
+    view: partition
+    focus: orders-0
+    point: p1
     text: Use acks=all.
-    result: Every record that the producer counts as delivered is in the log.
+    result: With acks=all, the producer resends what was not acknowledged, and the log has every record.
+    check: [acked(p1) <= leo(orders-0), durable]
   in-production:
     metric: MessagesInPerSec on the brokers falls short of what the producer has sent.
     check: [brokers-received-less]
@@ -60,10 +66,9 @@ clients:
   p1: {produce: orders, rate: 10/s, acks: 0}
   r1: {consume: orders}
 steps:
-  - {id: freeze, at: 8s, pause: leader(orders-0), as: victim}
-  - {id: crash, at: 10s, kill: $victim}
+  - {id: freeze, at: 5s, pause: leader(orders-0), as: victim}
+  - {id: crash, at: 7s, kill: $victim}
   - {id: elected, after: crash, when: leader(orders-0) != $victim, timeout: 15s}
-  - {id: back, after: crash + 20s, start: $victim}
 expect:
   - {id: durable, finally: no-lost-acks, verdict: violated}
   - {id: no-error, finally: failed == 0}

@@ -1,12 +1,13 @@
-lab: v1
+lab: v2
 name: acks-1-loses
-duration: 50s
+duration: 30s
 lesson:
   chapter: Acknowledgements
   title: acks=1 can lose records
   teaches: With acks=1, an acknowledged record is lost if the leader fails before a follower has fetched it.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
-    A producer uses acks=1, and the followers are 300 ms behind. The leader crashes, and returns 20 seconds later with
+    A producer uses acks=1, and the followers are a second behind. The leader crashes, and returns 20 seconds later with
     its disk intact. What happens to the acknowledged records?
   choices:
     - All are kept, because the broker returns with its log
@@ -16,7 +17,7 @@ lesson:
   answer-check: [durable, same-log]
   moments:
     - after: lag + 1500ms
-      when: lag(orders-0) > 8
+      when: lag(orders-0) > 5
       view: partition
       focus: orders-0
       point: high-watermark
@@ -34,6 +35,8 @@ lesson:
       text: >-
         The old leader has returned as a follower and truncated its log to match. The only copy of those records is
         gone.
+      terms:
+        truncate: To delete records from the end of a log.
       check: [$victim in followers(orders-0), same-log, durable]
   explains: >-
     With acks=1, the leader responds as soon as it has appended a record. If it crashes before the followers fetch, a
@@ -41,8 +44,13 @@ lesson:
     epochs to find where its own log diverges, and truncates it there.
   change:
     variant: acks-all
+    after: elected + 2s
+    view: partition
+    focus: orders-0
+    point: leader
     text: Use acks=all.
-    result: The same crash loses no acknowledged record.
+    result: With acks=all, those records were never acknowledged. The producer resends them, and none is lost.
+    check: [acked(p1) <= leo(orders-0), durable]
   in-production:
     metric: >-
       No broker metric shows this loss, and UncleanLeaderElectionsPerSec stays at 0. Compare what was produced with what
@@ -54,14 +62,14 @@ lesson:
   read: ["Kafka documentation: Configuration, Producer Configs, acks", KIP-101, KIP-679]
 cluster:
   brokers: 3
-  controllers: 3
+  controllers: 1
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 50/s, acks: 1}
+  p1: {produce: orders, rate: 10/s, acks: 1}
   r1: {consume: orders}
 steps:
-  - {id: lag, at: 8s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 300ms, for: 4s}
-  - {id: crash, at: 10s, kill: leader(orders-0), as: victim}
+  - {id: lag, at: 4s, slow: followers(orders-0) -> leader(orders-0), apis: [Fetch], latency: 1s, for: 5s}
+  - {id: crash, at: 6800ms, kill: leader(orders-0), as: victim}
   - {id: elected, after: crash, when: leader(orders-0) != $victim, timeout: 15s, note: A follower is the new leader}
   - {id: back, after: crash + 20s, start: $victim}
   - {id: rejoined, after: back, when: isr(orders-0).size == 3, timeout: 15s, note: The old leader has truncated its log and rejoined the ISR}
@@ -74,5 +82,5 @@ expect:
   - {id: no-unclean-election, always: metric(UncleanLeaderElectionsPerSec) == 0, optional: true}
 variants:
   acks-all:
-    patch: {clients: {p1: {acks: all, config: {enable.idempotence: true}}}}
+    patch: {clients: {p1: {acks: all}}}
     verdicts: {durable: holds}

@@ -1,15 +1,16 @@
-lab: v1
+lab: v2
 name: isr-of-one
-duration: 60s
+duration: 38s
 lesson:
   chapter: Acknowledgements
   title: When "all" means one
   teaches: acks=all means all in-sync replicas. With min.insync.replicas=1, that can be a single copy.
   terms:
     page cache: Memory where the operating system holds written data before it reaches the disk. A power loss erases it.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     min.insync.replicas is 1, and both followers leave the ISR. The leader keeps serving acks=all, and then loses power.
-    Its page cache holds data for five seconds. Which acknowledged records are lost?
+    Its page cache reaches the disk within five seconds. Which acknowledged records can be lost?
   choices:
     - None, because acks=all waits for all three replicas
     - All of them since the followers left
@@ -35,8 +36,7 @@ lesson:
       focus: orders-0
       point: leader
       text: >-
-        After the power loss, the leader returns with a shorter log. The records that were only in its page cache are
-        lost.
+        After the power loss, the leader returns with a shorter log. The records that had not reached its disk are lost.
       check: [leader(orders-0) == $victim, durable]
   explains: >-
     acks=all waits for the ISR, and the ISR can shrink to the leader alone. min.insync.replicas sets the lower limit,
@@ -44,8 +44,13 @@ lesson:
     records.
   change:
     variant: min-isr-2
+    after: back + 1s
+    view: partition
+    focus: orders-0
+    point: p1
     text: Raise min.insync.replicas to 2.
-    result: The lone leader accepts no writes, and no acknowledged record is lost.
+    result: With a minimum of two, the lone leader acknowledges nothing, so the power loss takes no acknowledged record.
+    check: [acked(p1) <= view(b1).leo(orders-0), durable]
   in-production:
     metric: AtMinIsrPartitionCount rises. UnderMinIsrPartitionCount stays at 0, because one replica meets the minimum.
     check: [at-min-isr, meets-the-minimum]
@@ -56,9 +61,8 @@ lesson:
 cluster:
   brokers: 3
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
   storage: {writeback: 5s}
-  topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 1}}}
+  topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
   p1: {produce: orders, rate: 10/s, acks: all}
 steps:

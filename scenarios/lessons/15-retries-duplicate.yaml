@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: retries-duplicate
-duration: 30s
+duration: 16s
 lesson:
   chapter: Acknowledgements
   title: Retries create duplicates
@@ -8,6 +8,7 @@ lesson:
   terms:
     idempotence: >-
       A producer setting (enable.idempotence) that numbers each batch, so that the broker can recognize a retry.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     The broker stores every batch, but 30% of its responses are lost. The producer uses acks=all and retries, without
     idempotence. What do consumers see?
@@ -41,8 +42,12 @@ lesson:
     batches per partition, and acknowledges a retry without appending it. New leaders find these numbers in the log.
   change:
     variant: idempotent
+    after: deaf.end + 3s
+    view: partition
+    focus: orders-0
     text: Enable idempotence.
-    result: The producer still retries, but each record is stored once.
+    result: With idempotence, the producer still retries, but each record is stored once.
+    check: [leo(orders-0) <= sent(p1), once]
   in-production:
     metric: MessagesInPerSec on the brokers exceeds what the application has sent.
     check: [more-stored-than-sent]
@@ -55,10 +60,10 @@ cluster:
   controllers: 1
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: false, request.timeout.ms: 4000}}
+  p1: {produce: orders, rate: 2/s, acks: all, config: {enable.idempotence: false}}
   r1: {consume: orders}
 steps:
-  - {id: deaf, at: 5s, lose-reply: leader(orders-0), apis: [Produce], rate: 30%, for: 20s}
+  - {id: deaf, at: 5s, lose-reply: leader(orders-0), apis: [Produce], rate: 30%, for: 7s}
   - {id: retrying, after: deaf + 1s, note: Every lost response causes a retry}
 expect:
   - {id: once, finally: no-duplicates, verdict: violated}

@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: commit-before-or-after
-duration: 40s
+duration: 60s
 lesson:
   chapter: Consumer groups
   title: Commit before or after processing
@@ -8,6 +8,7 @@ lesson:
     If a consumer commits before processing, a crash skips records. If it commits afterwards, a crash repeats them.
   terms:
     poll: The call with which a consumer takes its next batch of records.
+  opening: {at: 4s, view: group, focus: g1}
   predict: >-
     A consumer polls 20 records at a time, processes them, and then commits. It crashes in the middle of a batch and is
     restarted. What happens to the records of that batch?
@@ -35,7 +36,11 @@ lesson:
       view: group
       focus: g1
       point: worker
-      text: The restarted worker resumed at offset 20 and has processed those ten records again.
+      text: >-
+        The group waited for the crashed member's session timeout. Then the restarted worker resumed at offset 20, and
+        has processed those ten records again.
+      terms:
+        session timeout: "How long a group waits for a member's heartbeat before removing it: 45 seconds."
       check: [committed(g1) == 20, none-repeated]
     - after: half-done.end
       when: lag(group:g1) == 0
@@ -46,11 +51,17 @@ lesson:
   explains: >-
     Processing and committing are two steps, and a crash can fall between them. Committing afterwards gives
     at-least-once processing, so the work must be safe to repeat. Committing first gives at-most-once. Exactly-once
-    requires writing the result and the offset in one transaction.
+    requires storing the result and the offset in one atomic step.
   change:
     variant: commit-before
+    after: half-done.end
+    when: consumed(worker) == 35
+    view: group
+    focus: g1
+    point: worker
     text: Commit each batch before processing it.
-    result: Nothing is repeated, but the rest of the interrupted batch is never processed.
+    result: Nothing is repeated, but the last ten records of the interrupted batch are never processed.
+    check: [committed(g1) == 60, none-skipped]
   in-production:
     metric: The group's lag returns to 0 either way. Only the application can count repeats and gaps.
     check: [lag-clears]
@@ -64,7 +75,7 @@ cluster:
   config: {offsets.topic.num.partitions: 1}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  worker: {consume: orders, group: g1, work: 100ms, commit: after, starts: 2s, config: {max.poll.records: 20}}
+  worker: {consume: orders, group: g1, work: 100ms, commit: after, config: {auto.offset.reset: earliest, max.poll.records: 20}}
 steps:
   - {id: orders-come, at: 500ms, produce: {topic: orders, count: 60}}
   - {id: half-done, after: orders-come, when: consumed(worker) >= 30, timeout: 30s, kill: worker, for: 2s}
@@ -73,7 +84,7 @@ expect:
   - {id: none-repeated, finally: worked-at-most-once, verdict: violated}
   - {id: durable, finally: no-lost-acks}
   - {id: offsets-kept, always: committed-offsets-kept, optional: true}
-  - {id: lag-clears, eventually: "metric(lag, group:g1) == 0", within: 25s, of: half-done, optional: true}
+  - {id: lag-clears, eventually: "metric(lag, group:g1) == 0", within: 52s, of: half-done, optional: true}
 variants:
   commit-before:
     patch: {clients: {worker: {commit: before}}}
@@ -86,7 +97,7 @@ variants:
       cluster:
         config: {transaction.state.log.num.partitions: 1}
         topics: {results: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
-      clients: {worker: {consume: null, group: null, work: null, commit: null, transact: orders, to: results, rate: 5/s}}
+      clients: {worker: {consume: null, group: null, work: null, commit: null, transact: orders, to: results, rate: 5/s, config: {auto.offset.reset: null}}}
       steps: {half-done: {when: leo(results-0) >= 30}}
       expect:
         none-skipped: {finally: copied-exactly-once}

@@ -1,14 +1,11 @@
-lab: v1
+lab: v2
 name: rebalance-storm
-duration: 52s
+duration: 48s
 lesson:
   chapter: Consumer groups
   title: Rebalances during a deployment
   teaches: With the classic group protocol, the whole group rebalances whenever a member leaves or joins.
-  terms:
-    generation: A counter that increases with each rebalance of a group.
-    session timeout: How long a group waits for a member's heartbeat before removing it.
-    static member: A consumer with a fixed group.instance.id, which keeps its partitions across a restart.
+  opening: {at: 4s, view: group, focus: g1}
   predict: >-
     Four consumers share four partitions. They are restarted one after another, and each is down for five seconds. How
     often does the whole group rebalance?
@@ -23,14 +20,15 @@ lesson:
       view: group
       focus: g1
       text: In generation 1, each of the four members owns one partition.
+      terms:
+        generation: A counter that increases with each rebalance of a group.
       check: [generation(g1) == 1, members(g1) == 4, assigned(w1) == 1]
     - after: restart-w1 + 4s
       view: group
       focus: g1
-      point: w1
       text: w1 has left. The group has rebalanced, and three members share the four partitions.
       check: [generation(g1) == 2, members(g1) == 3]
-    - after: restart-w1.end + 4s
+    - after: restart-w1.end + 3500ms
       view: group
       focus: g1
       point: w1
@@ -42,13 +40,17 @@ lesson:
       text: Four restarts have caused eight rebalances.
       check: [generation(g1) == 9]
   explains: >-
-    In a classic rebalance, every member gives up its partitions and waits until all have rejoined. A static member can
-    be away for up to its session timeout without a rebalance; its partitions wait for it. The newer protocol
-    (group.protocol=consumer, KIP-848) pauses only the partitions that move.
+    In a classic rebalance, every member gives up its partitions and waits until all have rejoined. A static member,
+    which has a fixed group.instance.id, can be away for up to its session timeout without a rebalance. Its partitions
+    wait for it.
   change:
     variant: static-members
+    after: late
+    view: group
+    focus: g1
     text: Give each consumer a group.instance.id.
-    result: The same four restarts cause no rebalance.
+    result: With static members, the same four restarts cause no rebalance instead of eight.
+    check: [generation(g1) == 1, members(g1) == 4]
   in-production:
     metric: group-completed-rebalance-count rises twice with each restart.
     check: [storm]
@@ -62,18 +64,18 @@ cluster:
   config: {offsets.topic.num.partitions: 1}
   topics: {orders: {partitions: 4, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 8/s, acks: all, config: {enable.idempotence: true}}
-  w1: &worker {consume: orders, group: g1, work: 1ms, config: {session.timeout.ms: 15000, heartbeat.interval.ms: 1000}}
+  p1: {produce: orders, rate: 4/s, keys: 16}
+  w1: &worker {consume: orders, group: g1, work: 1ms}
   w2: *worker
   w3: *worker
   w4: *worker
 steps:
   - {id: steady, when: group-state(g1) == Stable, timeout: 20s}
-  - {id: restart-w1, at: 9s, stop: w1, for: 5s}
-  - {id: restart-w2, at: 19s, stop: w2, for: 5s}
-  - {id: restart-w3, at: 29s, stop: w3, for: 5s}
-  - {id: restart-w4, at: 39s, stop: w4, for: 5s}
-  - {id: late, at: 49s, note: The deployment is complete}
+  - {id: restart-w1, at: 8s, stop: w1, for: 5s}
+  - {id: restart-w2, at: 17s, stop: w2, for: 5s}
+  - {id: restart-w3, at: 26s, stop: w3, for: 5s}
+  - {id: restart-w4, at: 35s, stop: w4, for: 5s}
+  - {id: late, at: 45s, note: The deployment is complete}
 expect:
   - {id: eight-rebalances, always: generation(g1) == 9, within: 2s, of: late}
   - {id: stops, sometimes: group-state(g1) != Stable, between: [steady, late]}

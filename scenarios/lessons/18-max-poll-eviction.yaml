@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: max-poll-eviction
 duration: 90s
 lesson:
@@ -8,6 +8,7 @@ lesson:
     A consumer that takes too long between polls leaves its group and receives the same records again, possibly forever.
   terms:
     max.poll.interval.ms: The longest time that a group member may take between two polls.
+  opening: {at: 6s, view: group, focus: g1}
   predict: >-
     A topic has 40 records. A consumer polls 20 at a time, needs one second for each, and commits after each batch.
     max.poll.interval.ms is 10 seconds. How many records has it committed after 90 seconds?
@@ -44,8 +45,13 @@ lesson:
     resumes at the last committed offset. An equally slow member would fail in the same way.
   change:
     variant: smaller-batches
+    at: 50s
+    view: group
+    focus: g1
+    point: worker
     text: Poll five records at a time.
-    result: Each batch finishes in time. All 40 records are processed once and committed.
+    result: Each batch now finishes in time. All 40 records are processed once and committed.
+    check: [consumed(worker) == 40, committed(g1) == 40]
   in-production:
     metric: group-completed-rebalance-count keeps rising while the committed offset does not move.
     check: [keeps-rebalancing]
@@ -60,7 +66,7 @@ cluster:
   config: {offsets.topic.num.partitions: 1}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  worker: {consume: orders, group: g1, work: 1s, commit: after, config: {max.poll.records: 20, max.poll.interval.ms: 10000}}
+  worker: {consume: orders, group: g1, work: 1s, commit: after, config: {auto.offset.reset: earliest, max.poll.records: 20, max.poll.interval.ms: 10000}}
 steps:
   - {id: orders-come, at: 1s, produce: {topic: orders, count: 40}}
   - {id: works, after: orders-come, when: consumed(worker) > 0, timeout: 20s}

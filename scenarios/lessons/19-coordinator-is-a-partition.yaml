@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: coordinator-is-a-partition
-duration: 60s
+duration: 46s
 lesson:
   chapter: Consumer groups
   title: The group coordinator
@@ -8,6 +8,7 @@ lesson:
   terms:
     __consumer_offsets: The internal topic that stores each group's members and committed offsets.
     coordinator: The broker that manages a group. It is the leader of the group's partition of __consumer_offsets.
+  opening: {at: 5s, view: group, focus: g1}
   predict: >-
     __consumer_offsets has one replica, and its broker crashes. The topic orders has three replicas and remains
     available after the failover. What happens to a group that reads orders and commits after each batch?
@@ -22,19 +23,20 @@ lesson:
       view: group
       focus: g1
       text: The worker keeps up and commits its offsets to the coordinator.
-      check: [lag(group:g1) < 20]
+      check: [lag(group:g1) < 8]
     - after: crash + 15s
       view: cluster
+      focus: __consumer_offsets
       text: One broker is down. orders accepts writes, but the only partition of __consumer_offsets is offline.
-      check: [metric(OfflinePartitionsCount) == 1, leader(__consumer_offsets-0) == none, rate(acked(p1)) > 5]
+      check: [metric(OfflinePartitionsCount) == 1, leader(__consumer_offsets-0) == none, rate(acked(p1)) > 2]
     - after: crash + 25s
       view: group
       focus: g1
       point: worker
       text: The worker cannot find a coordinator, so its commit blocks and its lag grows.
-      check: [rate(consumed(worker)) == 0, lag(group:g1) > 150, "errors(worker, COORDINATOR_NOT_AVAILABLE) > 0"]
+      check: [rate(consumed(worker)) == 0, lag(group:g1) > 70, "errors(worker, COORDINATOR_NOT_AVAILABLE) > 0"]
     - after: crash.end
-      when: lag(group:g1) < 20
+      when: lag(group:g1) < 8
       view: group
       focus: g1
       point: worker
@@ -46,8 +48,13 @@ lesson:
     examples set it to 1.
   change:
     variant: three-replicas
+    after: crash + 25s
+    view: group
+    focus: g1
+    point: worker
     text: Give __consumer_offsets three replicas.
-    result: Another broker becomes the coordinator, and the group continues after the failover.
+    result: With three replicas, another broker becomes the coordinator, and the group keeps up.
+    check: [rate(consumed(worker)) > 2, lag(group:g1) < 8]
   in-production:
     metric: OfflinePartitionsCount rises although all of your own topics have leaders.
     check: [offline]
@@ -61,14 +68,14 @@ cluster:
   config: {offsets.topic.replication.factor: 1, offsets.topic.num.partitions: 1}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
-  p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: true}}
+  p1: {produce: orders, rate: 4/s, acks: all}
   worker: {consume: orders, group: g1, work: 1ms, commit: after}
 steps:
-  - {id: works, when: consumed(worker) > 20, timeout: 20s}
-  - {id: crash, after: works + 3s, kill: coordinator(group:g1), as: dead, for: 35s}
+  - {id: works, when: consumed(worker) > 4, timeout: 20s}
+  - {id: crash, after: works + 3s, kill: coordinator(group:g1), as: dead, for: 28s}
 expect:
-  - {id: stands-still, sometimes: "lag(group:g1) > 150", between: [crash, crash.end]}
-  - {id: comes-back, eventually: "lag(group:g1) < 25", within: 20s, of: crash.end}
+  - {id: stands-still, sometimes: "lag(group:g1) > 70", between: [crash, crash.end]}
+  - {id: comes-back, eventually: "lag(group:g1) < 10", within: 10s, of: crash.end}
   - {id: offline, sometimes: metric(OfflinePartitionsCount) > 0, optional: true}
 variants:
   three-replicas:

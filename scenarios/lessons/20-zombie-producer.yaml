@@ -1,13 +1,14 @@
-lab: v1
+lab: v2
 name: zombie-producer
-duration: 60s
+duration: 26s
 lesson:
   chapter: Transactions
   title: Fencing a zombie producer
   teaches: A new producer with the same transactional.id aborts the old producer's transaction and fences it.
   terms:
     transactional.id: A name that identifies a transactional producer across restarts.
-    transaction coordinator: The broker that tracks the transactions of a transactional.id.
+    zombie: A process that has been replaced, but is still running and does not know it.
+  opening: {at: 5s, view: transactions, focus: orders-0}
   predict: >-
     A producer is disconnected in the middle of a transaction. A new instance starts with the same transactional.id.
     Then the old one reconnects and tries to continue. Which of its new records do read_committed consumers see?
@@ -24,14 +25,14 @@ lesson:
       point: p1
       text: p1 is disconnected while its transaction is open.
       check: [txn-state(job) == Ongoing, lso(orders-0) < hw(orders-0)]
-    - after: cut + 2s
-      when: txn-state(job) == CompleteAbort
+    - after: cut + 4s
       view: transactions
       focus: orders-0
+      point: p1-again
       text: >-
-        p1-again starts with the same transactional.id. Before it may write, the coordinator aborts the open
-        transaction.
-      check: [sent(p1-again) == 0, no-aborted]
+        p1-again has started with the same transactional.id. Before it could write, the transaction coordinator aborted
+        the open transaction.
+      check: [txn-state(job) == Ongoing, no-aborted]
     - after: long-back
       view: transactions
       focus: orders-0
@@ -44,8 +45,13 @@ lesson:
     instance is active, even if the old process is still running.
   change:
     variant: distinct-ids
+    after: long-back
+    view: transactions
+    focus: orders-0
+    point: p1
     text: Give the new instance its own transactional.id.
-    result: The old instance is not fenced, and both keep writing.
+    result: With two IDs, the old instance is not fenced, and both keep writing.
+    check: [failed(p1) == 0, acked(p1) > 8, acked(p1-again) > 0]
   in-production:
     metric: ErrorsPerSec with error=INVALID_PRODUCER_EPOCH shows a zombie's writes.
     check: [zombie-rejected]
@@ -61,19 +67,19 @@ cluster:
   config: {min.insync.replicas: 2, transaction.state.log.num.partitions: 1}
   topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
-  p1: {produce: orders, rate: 10/s, transactional-id: job, transaction: 4s, config: {request.timeout.ms: 40000}}
-  p1-again: {produce: orders, rate: 10/s, transactional-id: job, transaction: 4s, starts: 18s}
+  p1: {produce: orders, rate: 1/s, transactional-id: job, transaction: 4s}
+  p1-again: {produce: orders, rate: 1/s, transactional-id: job, transaction: 4s, starts: 10s}
   r1: {consume: orders, config: {isolation.level: read_committed}}
 steps:
-  - {id: cut, at: 14s, isolate: p1, for: 14s, note: In the middle of a transaction}
-  - {id: replaced, after: cut + 8s, note: The new instance has started}
-  - {id: long-back, after: cut.end + 10s, note: The old instance reconnected ten seconds ago}
-  - {id: still-later, after: long-back + 15s, note: The observation ends}
+  - {id: cut, at: 6500ms, isolate: p1, for: 7s, note: In the middle of a transaction}
+  - {id: replaced, after: cut + 5s, note: The new instance has started}
+  - {id: long-back, after: cut.end + 6s, note: The old instance reconnected six seconds ago}
+  - {id: still-later, after: long-back + 5s, note: The observation ends}
 expect:
   - {id: old-is-silent, always: rate(acked(p1)) == 0, between: [long-back, still-later]}
   - {id: old-wrote-before, sometimes: acked(p1) > 0}
   - {id: told-so, sometimes: failed(p1) > 0}
-  - {id: new-writes, sometimes: acked(p1-again) > 50}
+  - {id: new-writes, sometimes: acked(p1-again) > 5}
   - {id: no-aborted, finally: aborted-never-read}
   - {id: decided-first, always: read-committed-below-lso}
   - {id: all-or-none, finally: transactions-atomic}

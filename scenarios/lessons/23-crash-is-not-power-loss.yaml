@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: crash-is-not-power-loss
-duration: 40s
+duration: 25s
 lesson:
   chapter: Disks and power loss
   title: A crash is not a power loss
@@ -8,6 +8,7 @@ lesson:
     A process that crashes keeps everything that it wrote. A machine that loses power keeps only what reached the disk.
   terms:
     fsync: The system call that forces data from the page cache to the disk. Kafka calls this a flush.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     Kafka does not call fsync for each record. All three brokers are killed with kill -9 at the same instant, and
     restarted. Which acknowledged records are lost?
@@ -21,12 +22,16 @@ lesson:
     - at: 9s
       view: partition
       focus: orders-0
+      point: page-cache
       text: Over 80 records are acknowledged, and no broker has flushed any of them.
       check: [acked(p1) > 80, metric(LogFlushRateAndTimeMs) == 0]
     - after: crash + 2s
-      view: cluster
-      focus: orders
-      text: All three broker processes are dead. Their operating systems, and the page caches, are still running.
+      view: partition
+      focus: orders-0
+      point: page-cache
+      text: >-
+        All three broker processes are dead. Their records are still in the page caches, which belong to the operating
+        systems.
       check: [leader(orders-0) == none, metric(PartitionCount) == none]
     - after: led-again + 50ms
       view: partition
@@ -40,8 +45,13 @@ lesson:
     replicas fail together.
   change:
     variant: power-loss
+    after: led-again + 50ms
+    view: partition
+    focus: orders-0
+    point: leader
     text: Cut the power instead of killing the processes.
-    result: The page caches are erased, and acknowledged records are lost.
+    result: A power loss erases the page caches, and the acknowledged records that were not on disk are lost.
+    check: [leo(orders-0) < acked(p1), durable]
   in-production:
     metric: LogFlushRateAndTimeMs shows how rarely Kafka flushes.
     check: [never-flushed]
@@ -52,8 +62,6 @@ lesson:
 cluster:
   brokers: 3
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
-  storage: {writeback: 30s}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 10/s, acks: all}
@@ -65,7 +73,7 @@ steps:
 expect:
   - {id: durable, finally: no-lost-acks}
   - {id: all-gone, sometimes: leader(orders-0) == none}
-  - {id: led, eventually: all-partitions-led, within: 25s, of: back}
+  - {id: led, eventually: all-partitions-led, within: 11s, of: back}
   - {id: same-log, finally: replicas-identical-below-high-watermark}
   - {id: never-flushed, always: metric(LogFlushRateAndTimeMs) == 0, between: [writing, crash], optional: true}
 variants:

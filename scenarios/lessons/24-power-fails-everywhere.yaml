@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: power-fails-everywhere
-duration: 45s
+duration: 30s
 lesson:
   chapter: Disks and power loss
   title: Power fails everywhere
@@ -9,6 +9,7 @@ lesson:
     rack: >-
       A label (broker.rack) for brokers that can fail together, such as an availability zone. Kafka spreads replicas
       over racks.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     The producer uses acks=all, and all three replicas are in the ISR. All brokers lose power at once, and then restart.
     Are any acknowledged records lost?
@@ -22,7 +23,10 @@ lesson:
     - at: 11s
       view: partition
       focus: orders-0
-      text: Every acknowledged record is on three brokers, but only in their page caches.
+      point: page-cache
+      text: >-
+        Every acknowledged record is on three brokers, but no broker has flushed it. A power loss can erase what is only
+        in the page cache.
       check: [isr-full, acked(p1) > 100, metric(LogFlushRateAndTimeMs) == 0]
     - after: blackout + 2s
       view: cluster
@@ -42,8 +46,14 @@ lesson:
     before every acknowledgement.
   change:
     variant: one-rack
+    after: light + 10s
+    when: isr-full
+    view: partition
+    focus: orders-0
+    point: leader
     text: Cut the power to only one rack.
-    result: The other two replicas keep every acknowledged record.
+    result: When only one rack loses power, the other two replicas keep every acknowledged record.
+    check: [acked(p1) <= leo(orders-0), durable]
   in-production:
     metric: LogFlushRateAndTimeMs shows whether brokers flush their writes.
     check: [never-flushed]
@@ -54,11 +64,9 @@ lesson:
 cluster:
   brokers: [{id: b1, rack: a}, {id: b2, rack: b}, {id: b3, rack: c}]
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   p1: {produce: orders, rate: 10/s, acks: all}
-  r1: {consume: orders}
 steps:
   - {id: writing, at: 1s, note: The producer is writing}
   - {id: blackout, at: 12s, power-off: brokers, as: dark}

@@ -1,12 +1,13 @@
-lab: v1
+lab: v2
 name: last-replica-standing
-duration: 60s
+duration: 38s
 lesson:
   chapter: Disks and power loss
   title: The last replica standing
   teaches: Without eligible leader replicas, the last member of the ISR is elected again even if it has lost data.
   terms:
     ELR: The eligible leader replicas (KIP-966). They have left the ISR, but are known to have every committed record.
+  opening: {at: 3s, view: partition, focus: orders-0}
   predict: >-
     ELR is disabled. Both followers leave the ISR, so with min.insync.replicas=2 nothing more is acknowledged. Then the
     leader loses power and restarts. The followers still have every acknowledged record. Is anything lost?
@@ -33,7 +34,7 @@ lesson:
       view: partition
       focus: orders-0
       point: b1
-      text: b1 returns without the contents of its page cache, and is elected anyway.
+      text: b1 returns without the records that had not reached its disk, and is elected anyway.
       check: [leader(orders-0) == b1]
     - after: rejoined + 500ms
       view: partition
@@ -47,8 +48,13 @@ lesson:
     controller remembers them, and prefers them to a broker that did not shut down cleanly.
   change:
     variant: eligible-leader-replicas
+    after: rejoined + 500ms
+    view: partition
+    focus: orders-0
+    point: leader
     text: Enable eligible leader replicas.
-    result: A follower is elected, and nothing is lost.
+    result: With ELR, a follower that has every acknowledged record is elected, and nothing is lost.
+    check: [leader(orders-0) != b1, durable]
   in-production:
     metric: >-
       UnderMinIsrPartitionCount shows the risk. ElectionFromEligibleLeaderReplicasPerSec counts elections from the ELR.
@@ -60,8 +66,6 @@ lesson:
 cluster:
   brokers: 3
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
-  storage: {writeback: 60s}
   features: {eligible.leader.replicas.version: 0}
   topics: {orders: {replicas: [[b1, b2, b3]], config: {min.insync.replicas: 2}}}
 clients:

@@ -1,15 +1,16 @@
-lab: v1
+lab: v2
 name: group-without-read
-duration: 60s
+duration: 36s
 lesson:
   chapter: Security
   title: A consumer needs two permissions
   teaches: A consumer needs READ permission on its group as well as on its topic.
   terms:
     ACL: An access control rule that allows or denies a user an operation on a topic or a group.
+  opening: {at: 9s, view: group, focus: shop}
   predict: >-
-    A consumer in the group shop is reading the topic orders. An administrator denies it READ on the group, and leaves
-    the topic's ACLs unchanged. What happens to the consumer?
+    A consumer in the group shop reads the topic orders. While it is stopped, an administrator denies it READ on the
+    group, and leaves the topic's ACLs unchanged. What happens when it starts again?
   choices:
     - It keeps reading, but cannot commit
     - It keeps reading until the next rebalance
@@ -17,20 +18,22 @@ lesson:
   answer: It is rejected, and reads nothing until the permission is restored
   answer-check: [reads-nothing, rejected, catches-up]
   moments:
-    - at: 11s
+    - at: 9500ms
       view: group
       focus: shop
       point: r1
       text: The consumer may use both the topic and the group, and keeps up.
-      check: [rate(consumed(r1)) > 5]
+      check: [rate(consumed(r1)) > 1]
     - after: refused
       view: cluster
       focus: orders
       point: r1
-      text: The consumer's group requests fail with GROUP_AUTHORIZATION_FAILED. The producer is unaffected.
-      check: ["errors(r1, GROUP_AUTHORIZATION_FAILED) > 0", rate(consumed(r1)) == 0, rate(acked(p1)) > 5]
+      text: >-
+        The consumer has started again, but its group requests fail with GROUP_AUTHORIZATION_FAILED. The producer is
+        unaffected.
+      check: ["errors(r1, GROUP_AUTHORIZATION_FAILED) > 0", rate(consumed(r1)) == 0, rate(acked(p1)) > 1]
     - after: allowed
-      when: lag(group:shop) < 20
+      when: lag(group:shop) < 12
       view: group
       focus: shop
       point: r1
@@ -38,12 +41,17 @@ lesson:
       check: [catches-up, none-skipped]
   explains: >-
     Joining a group, sending heartbeats and committing all need READ on the group. Fetching needs only READ on the
-    topic, but a consumer that is not a member has no partitions to fetch. The Java client throws
-    GroupAuthorizationException from poll, which usually ends the application.
+    topic, but a consumer that cannot join has no partitions, and the Java client throws GroupAuthorizationException
+    from poll. A running member can keep fetching until its session timeout.
   change:
     variant: denied-another-group
+    after: refused + 3s
+    view: group
+    focus: shop
+    point: r1
     text: Deny READ on another group instead.
-    result: The consumer keeps reading.
+    result: An ACL for another group does not affect the consumer. It rejoins and keeps reading.
+    check: [rate(consumed(r1)) > 1]
   in-production:
     metric: ErrorsPerSec with error=GROUP_AUTHORIZATION_FAILED. The authorizer log names the user.
     check: [rejected]
@@ -59,16 +67,17 @@ cluster:
   security: sasl
   topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
-  p1: {produce: orders, rate: 10/s}
+  p1: {produce: orders, rate: 2/s}
   r1: {consume: orders, group: shop}
 steps:
-  - {id: denied, at: 12s, revoke: {user: r1, operation: read, group: shop}}
-  - {id: refused, after: denied + 8s, note: The ACL has been in effect for eight seconds}
-  - {id: allowed, after: refused + 10s, grant: {user: r1, operation: read, group: shop}}
+  - {id: restart, at: 10s, stop: r1, for: 3s}
+  - {id: denied, at: 11s, revoke: {user: r1, operation: read, group: shop}}
+  - {id: refused, after: restart.end + 6s, note: The consumer has had time to join}
+  - {id: allowed, after: refused + 6s, grant: {user: r1, operation: read, group: shop}}
 expect:
   - {id: reads-nothing, always: rate(consumed(r1)) == 0, between: [refused, allowed]}
-  - {id: producer-goes-on, always: rate(acked(p1)) > 5, between: [refused, allowed]}
-  - {id: catches-up, eventually: "lag(group:shop) < 20", within: 25s, of: allowed}
+  - {id: producer-goes-on, always: rate(acked(p1)) > 1, between: [refused, allowed]}
+  - {id: catches-up, eventually: "lag(group:shop) < 12", within: 10s, of: allowed}
   - {id: rejected, sometimes: "metric(ErrorsPerSec, GROUP_AUTHORIZATION_FAILED) > 0", optional: true}
   - {id: none-skipped, finally: worked-at-least-once}
 variants:

@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: password-changed
-duration: 46s
+duration: 36s
 lesson:
   chapter: Security
   title: A changed password
@@ -8,6 +8,7 @@ lesson:
     Brokers check a password only when a client connects, so an old password keeps working until the connection breaks.
   terms:
     SASL: The protocol with which a client logs in to a broker.
+  opening: {at: 3s, view: cluster, focus: orders}
   predict: >-
     The password of a producer's user is changed, but the producer keeps the old one. Ten seconds later, all brokers
     restart. When does the producer fail?
@@ -23,7 +24,7 @@ lesson:
       focus: orders
       point: p1
       text: The password has changed, but the producer's open connections still work.
-      check: [rate(acked(p1)) > 5, metric(failed-authentication-total) == 0]
+      check: [rate(acked(p1)) > 1, metric(failed-authentication-total) == 0]
     - after: later
       view: cluster
       focus: orders
@@ -43,8 +44,13 @@ lesson:
     mistake shows up soon after the change.
   change:
     variant: same-password
+    after: later + 3s
+    view: cluster
+    focus: orders
+    point: p1
     text: Restart the brokers without changing the password.
-    result: The producer reconnects and continues.
+    result: With the password unchanged, the producer logs in again after the restart and continues.
+    check: [rate(acked(p1)) > 1]
   in-production:
     metric: failed-authentication-total rises after the restart.
     check: [logins-fail]
@@ -59,15 +65,15 @@ cluster:
   security: sasl
   topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
-  p1: {produce: orders, rate: 10/s, config: {retry.backoff.ms: 1000}}
+  p1: {produce: orders, rate: 2/s}
 steps:
-  - {id: changed, at: 10s, password: {user: p1}}
+  - {id: changed, at: 4s, password: {user: p1}}
   - {id: restart, after: changed + 10s, kill: brokers, as: victims}
   - {id: up, after: restart + 2s, start: $victims}
   - {id: later, after: up + 12s, note: All brokers are running again}
-  - {id: end, after: later + 10s, note: The observation ends}
+  - {id: end, after: later + 6s, note: The observation ends}
 expect:
-  - {id: works-on, always: rate(acked(p1)) > 5, between: [changed, restart]}
+  - {id: works-on, always: rate(acked(p1)) > 1, between: [changed, restart]}
   - {id: locked-out, always: rate(acked(p1)) == 0, between: [later, end]}
   - {id: logins-fail, sometimes: metric(failed-authentication-total) > 0, optional: true}
   - {id: producer-recovers, finally: clients-recover, verdict: violated}

@@ -1,56 +1,68 @@
-lab: v1
+lab: v2
 name: topics-and-offsets
-duration: 11s
+duration: 34s
 lesson:
   chapter: Kafka basics
-  title: Topics, partitions and offsets
+  title: Writing and reading
   teaches: A topic is a set of append-only logs. Reading a record does not remove it.
   terms:
-    record: One message, such as an order.
-    broker: A Kafka server. Several brokers form a cluster.
-    topic: A named stream of records, such as orders.
-    partition: >-
-      One part of a topic. It is a log: a list that grows only at its end. The partitions of orders are called orders-0,
-      orders-1, and so on.
-    offset: The position of a record in its partition, counted from 0.
-    producer: A program that writes records. The broker acknowledges each one.
-    consumer: A program that fetches records from brokers.
+    topic: A named place in Kafka for records of one kind.
+    partition: One row of a topic. Records are added at the end and numbered from 0.
+  opening:
+    at: 11s
+    view: records
+    focus: orders
+    point: Shipping
+    text: One program writes orders to Kafka, and two others read them.
+    check: [acked(Shop) == 12, consumed(Billing) == 6, consumed(Shipping) == 1]
   predict: >-
-    A producer spreads 12 records over two partitions, and a consumer reads all of them. Later, a second consumer reads
-    the topic from the beginning. How many records does it get?
+    Billing and Shipping are separate programs. In partition 0, Billing has read records 0 to 3, and Shipping only
+    record 0. Which record will Shipping get next from partition 0?
   choices:
-    - None, because the first consumer has taken them
-    - Six, because each consumer gets one partition
-    - All 12, because reading does not remove records
-  answer: All 12, because reading does not remove records
-  answer-check: [second-gets-all]
+    - "Record 4, figs: the first that neither has read"
+    - "Record 5, oats: the newest"
+    - "Record 1, jam: the first that it has not read"
+  answer: "Record 1, jam: the first that it has not read"
+  answer-check: [shipping-gets-all]
   moments:
-    - when: acked(p1) == 2
-      view: topic
+    - when: consumed(Shipping) == 2
+      view: records
       focus: orders
-      text: >-
-        The first two records went to separate partitions. Both have offset 0, because each partition counts on its own.
-      check: [leo(orders-0) == 1, leo(orders-1) == 1]
-    - at: 7s
-      view: topic
+      point: Shipping
+      text: Shipping has read record 1, although Billing read it before. Each consumer has its own pointer.
+      terms:
+        record: One message, such as an order.
+        consumer: A program that reads records.
+      check: [consumed(Billing) > 6]
+    - at: 15s
+      view: records
       focus: orders
-      point: first
-      text: The first consumer has read all 12 records. They are still there, at offsets 0 to 5 of each partition.
-      check: [consumed(first) == 12, leo(orders-0) == 6, leo(orders-1) == 6, log-start(orders-0) == 0]
-    - at: 10s
-      view: topic
+      point: orders-1@0
+      text: Each partition counts on its own. The producer wrote to both, so both have a record at offset 0.
+      terms:
+        producer: A program that writes records.
+        offset: The number of a record in its partition.
+      check: [leo(orders-0) == 6, leo(orders-1) == 6]
+    - at: 33s
+      view: records
       focus: orders
-      point: second
-      text: The second consumer has started at offset 0 and read the same 12 records.
-      check: [consumed(second) == 12]
+      point: orders
+      text: Both consumers have read all 12 records, and the broker still has every one of them.
+      terms:
+        broker: A Kafka server. It stores partitions, and acknowledges each write.
+      check: [consumed(Billing) == 12, consumed(Shipping) == 12, log-start(orders-0) == 0]
   explains: >-
     Kafka does not delete a record when it is read. Each consumer only keeps track of the next offset to read in each
-    partition, so many applications can read one topic at their own pace. Records are deleted when they exceed the
-    topic's retention period, whether or not they were read.
+    partition, so many programs can read one topic at their own pace.
   change:
     variant: one-partition
-    text: Let the second consumer read only orders-0.
-    result: It gets only the records in that partition.
+    at: 33s
+    view: records
+    focus: orders
+    point: Shipping
+    text: Let Shipping read only partition 0.
+    result: Shipping gets only the six records of partition 0. Billing is not affected.
+    check: [consumed(Shipping) == 6, consumed(Billing) == 12]
   in-production:
     metric: LogEndOffset is the next offset of a partition. It grows with every record.
     check: [six-per-partition]
@@ -65,16 +77,20 @@ lesson:
   mistakes:
     - Thinking of a topic as a queue from which consumers remove messages.
   read: ["Kafka documentation: Introduction, Main Concepts and Terminology"]
-cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 2}}}
+cluster:
+  brokers: 1
+  controllers: 1
+  config: {offsets.topic.replication.factor: 1, offsets.topic.num.partitions: 1}
+  topics: {orders: {partitions: 2}}
 clients:
-  p1: {produce: orders, rate: 2/s, count: 12}
-  first: {consume: orders}
-  second: {consume: orders, starts: 8s}
+  Shop: {produce: orders, rate: 4/s, count: 12, starts: 8s, values: [tea, salt, jam, eggs, rice, soap, milk, corn, figs, nuts, oats, kale]}
+  Billing: {consume: orders, group: billing, work: 480ms}
+  Shipping: {consume: orders, group: shipping, work: 2s}
 expect:
-  - {id: second-gets-all, sometimes: consumed(second) == 12}
-  - {id: second-gets-one-partition, sometimes: consumed(second) == 6}
+  - {id: shipping-gets-all, sometimes: consumed(Shipping) == 12}
+  - {id: billing-gets-all, sometimes: consumed(Billing) == 12}
   - {id: six-per-partition, sometimes: "metric(LogEndOffset, orders-0) == 6", optional: true}
 variants:
   one-partition:
-    patch: {clients: {second: {partition: 0}}}
-    verdicts: {second-gets-all: violated}
+    patch: {clients: {Shipping: {group: null, work: null, partition: 0}}}
+    verdicts: {shipping-gets-all: violated}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: keys-and-ordering
 duration: 8s
 lesson:
@@ -9,6 +9,7 @@ lesson:
     key: >-
       An optional part of a record that says what it is about, such as a customer ID. The rest of the record is its
       value.
+  opening: {at: 0s, view: records, focus: orders}
   predict: >-
     A topic has three partitions. A producer sends six records with the key alice and six with the key carol. Where do
     the records for alice go?
@@ -20,19 +21,19 @@ lesson:
   answer-check: [one-partition-per-key, in-order]
   moments:
     - when: acked(p1) == 1
-      view: topic
+      view: records
       focus: orders
       point: orders-0
       text: The producer computes a number from the key (a hash). For alice, that selects orders-0.
       check: [leo(orders-0) == 1]
     - when: acked(p1) == 4
-      view: topic
+      view: records
       focus: orders
       point: orders-2
       text: The key carol selects orders-2. The second record for each key follows the first.
       check: [leo(orders-0) == 2, leo(orders-2) == 2]
     - at: 7s
-      view: topic
+      view: records
       focus: orders
       point: orders-1
       text: Each customer's records are in order in one partition. No key selects orders-1, so it stays empty.
@@ -43,8 +44,14 @@ lesson:
     partitions later changes where a key's new records go.
   change:
     variant: no-keys
+    at: 7s
+    view: records
+    focus: orders
     text: Send the records without keys.
-    result: The records spread over all three partitions, so nothing keeps one customer's records in order.
+    result: >-
+      Without keys, the producer sticks to one partition for about 16 KB, and then picks another. Nothing keeps a
+      customer's records together.
+    check: [acked(p1) == 12, one-partition-per-key]
   in-production:
     metric: LogEndOffset grows unevenly across partitions when a few keys dominate.
     check: [one-partition-unused]
@@ -63,13 +70,14 @@ lesson:
   read: ["Kafka documentation: Design, The Producer, Load balancing"]
 cluster: {brokers: 1, controllers: 1, topics: {orders: {partitions: 3}}}
 clients:
-  p1: {produce: orders, rate: 2/s, count: 12, keys: [alice, carol]}
-  r1: {consume: orders}
+  p1: {produce: orders, rate: 2/s, count: 12, starts: 1s, keys: [alice, carol], values: [tea, cake, jam, eggs, rice, soap, milk, corn, figs, nuts, oats, kale]}
+steps:
+  - {id: written, when: acked(p1) == 12, note: All records are written}
 expect:
-  - {id: one-partition-per-key, sometimes: leo(orders-0) == 6}
+  - {id: one-partition-per-key, always: leo(orders-0) == 6, within: 500ms, of: written}
   - {id: in-order, finally: per-key-order}
   - {id: one-partition-unused, always: "metric(LogEndOffset, orders-1) == 0", optional: true}
 variants:
   no-keys:
-    patch: {clients: {p1: {keys: null}}, expect: {in-order: null}}
-    verdicts: {one-partition-per-key: violated, one-partition-unused: violated}
+    patch: {clients: {p1: {keys: null, partitioner: sticky}}, expect: {in-order: null}}
+    verdicts: {one-partition-per-key: violated, one-partition-unused: any}

@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: batching
 duration: 9s
 lesson:
@@ -6,10 +6,9 @@ lesson:
   title: Batches, linger.ms and batch.size
   teaches: A producer sends a batch when it is full or when linger.ms has passed, whichever comes first.
   terms:
-    batch: Records for one partition that are sent together.
-    batch.size: The maximum size of a batch, in bytes.
+    batch.size: The most bytes that a producer collects for one partition and sends together, as a batch.
     linger.ms: How long a producer waits for more records before sending a batch.
-    latency: The time from sending a record to its acknowledgement.
+  opening: {at: 500ms, view: topic, focus: orders}
   predict: >-
     An application sends five small records per second. batch.size has room for about 20 of them, and linger.ms is 1900.
     When does the first record reach the broker?
@@ -35,7 +34,9 @@ lesson:
     - at: 7s
       view: topic
       focus: orders
-      text: Thirty records took only three requests. In exchange, some of them waited almost two seconds.
+      text: Thirty records took only three requests. In exchange, their latency was up to two seconds.
+      terms:
+        latency: The time from sending a record to its acknowledgement.
       check: [batches(p1) == 3, acked(p1) == 30, "latency(p1, max) > 1800ms"]
   explains: >-
     Every request has a fixed cost, so larger batches increase throughput and compress better. linger.ms limits the
@@ -43,8 +44,12 @@ lesson:
     producer's memory, so flush the producer before the program exits.
   change:
     variant: small-batches
+    at: 7s
+    view: topic
+    focus: orders
     text: Lower batch.size so that only a few records fit.
-    result: Batches fill up and leave before linger.ms has passed, which takes more requests.
+    result: Small batches fill up and leave before linger.ms has passed. Records wait less, but need more requests.
+    check: [batches(p1) > 6, acked(p1) >= 27]
   in-production:
     metric: MessagesInPerSec divided by RequestsPerSec for Produce is the number of records per request.
     check: [thirty-records, three-requests]

@@ -1,6 +1,6 @@
-lab: v1
+lab: v2
 name: where-consumers-start
-duration: 18s
+duration: 24s
 lesson:
   chapter: Kafka basics
   title: Where a consumer starts
@@ -8,9 +8,7 @@ lesson:
   terms:
     consumer group: The consumers of one application, identified by group.id.
     committed offset: "A bookmark that a group saves in Kafka: the next offset to read in a partition."
-    lag: The number of records after the committed offset.
-    auto.offset.reset: >-
-      A consumer setting, earliest or latest. The console consumer's --from-beginning flag sets it to earliest.
+  opening: {at: 3500ms, view: records, focus: orders}
   predict: >-
     A consumer in the group shop uses --from-beginning. It reads ten records, commits, and stops. Five more records
     arrive. It restarts with the same settings. Which records does it read?
@@ -21,19 +19,26 @@ lesson:
   answer: Only the five new ones
   answer-check: [reads-all-fifteen, none-repeated]
   moments:
-    - at: 6s
+    - at: 9s
       view: group
       focus: shop
       point: r1
-      text: The group was new, so the consumer started at offset 0. It has read ten records and committed offset 10.
+      text: >-
+        The group was new, so auto.offset.reset made the consumer start at offset 0. It has read ten records and
+        committed offset 10.
+      terms:
+        auto.offset.reset: >-
+          A consumer setting, earliest or latest. The console consumer's --from-beginning flag sets it to earliest.
       check: [consumed(r1) == 10, committed(shop) == 10]
     - after: more + 1s
       view: group
       focus: shop
-      point: r1
+      point: orders-0
       text: The consumer is stopped, and five records have arrived. Kafka keeps the committed offset, so the lag is 5.
+      terms:
+        lag: The number of records after the committed offset.
       check: [members(shop) == 0, lag(group:shop) == 5]
-    - at: 17s
+    - at: 23s
       view: group
       focus: shop
       point: r1
@@ -45,10 +50,15 @@ lesson:
     topic again, use a new group.id or reset the group's offsets.
   change:
     variant: from-latest
+    at: 23s
+    view: group
+    focus: shop
+    point: r1
     text: Leave out --from-beginning (auto.offset.reset=latest).
     result: >-
-      The new group starts at the end. It reads and commits nothing, so it also misses the records that arrive while it
-      is stopped.
+      The new group starts at the end and commits that position. It never reads the first ten records, only the five new
+      ones.
+    check: [consumed(r1) == 5, committed(shop) == 15]
   in-production:
     metric: The group's lag, which kafka-consumer-groups.sh --describe shows.
     check: [lag-while-stopped]
@@ -74,8 +84,8 @@ cluster:
 clients:
   r1: {consume: orders, group: shop, work: 100ms, config: {auto.offset.reset: earliest}}
 steps:
-  - {id: away, at: 7s, stop: r1, for: 4s}
-  - {id: more, at: 9s, produce: {topic: orders, count: 5}}
+  - {id: away, at: 10s, stop: r1, for: 4s}
+  - {id: more, at: 11s, produce: {topic: orders, count: 5}}
 expect:
   - {id: reads-all-fifteen, sometimes: consumed(r1) == 15}
   - {id: reads-anything, sometimes: consumed(r1) > 0}
@@ -83,5 +93,5 @@ expect:
   - {id: lag-while-stopped, sometimes: "metric(lag, group:shop) == 5", optional: true}
 variants:
   from-latest:
-    patch: {clients: {r1: {config: {auto.offset.reset: latest}}}, expect: {none-repeated: null}}
-    verdicts: {reads-all-fifteen: violated, reads-anything: violated, lag-while-stopped: any}
+    patch: {clients: {r1: {config: {auto.offset.reset: latest}}}}
+    verdicts: {reads-all-fifteen: violated}

@@ -1,13 +1,11 @@
-lab: v1
+lab: v2
 name: sharing-work
 duration: 18s
 lesson:
   chapter: Kafka basics
   title: Sharing work with group.id
   teaches: A group assigns each partition to one member, so the number of partitions limits how many members can work.
-  terms:
-    member: A consumer in a group.
-    rebalance: Redistributing the partitions when a member joins or leaves.
+  opening: {at: 4s, view: group, focus: shop}
   predict: A topic has two partitions. Three consumers with the same group.id read it. How do they share the records?
   choices:
     - Each gets a third of the records
@@ -21,12 +19,16 @@ lesson:
       focus: shop
       point: w1
       text: w1 is the only member, so it reads both partitions.
+      terms:
+        member: A consumer in a group.
       check: [assigned(w1) == 2, members(shop) == 1]
     - at: 10s
       view: group
       focus: shop
       point: w2
       text: w2 has joined. After a rebalance, each member reads one partition.
+      terms:
+        rebalance: Redistributing the partitions when a member joins or leaves.
       check: [assigned(w1) == 1, assigned(w2) == 1]
     - at: 17s
       view: group
@@ -40,8 +42,13 @@ lesson:
     every record, and has its own committed offsets.
   change:
     variant: own-group
+    at: 17s
+    view: records
+    focus: orders
+    point: w3
     text: Give the third consumer its own group.id.
-    result: It reads both partitions, independently of the other two consumers.
+    result: In a group of its own, w3 reads both partitions, independently of the other two consumers.
+    check: [assigned(w3) == 2, consumed(w3) > 0]
   in-production:
     metric: Compare the group's members with the topic's number of partitions.
     check: [three-members]
@@ -63,9 +70,9 @@ cluster:
   topics: {orders: {partitions: 2}}
 clients:
   p1: {produce: orders, rate: 2/s}
-  w1: {consume: orders, group: shop, config: {heartbeat.interval.ms: 1000}}
-  w2: {consume: orders, group: shop, starts: 6s, config: {heartbeat.interval.ms: 1000}}
-  w3: {consume: orders, group: shop, starts: 11s, config: {heartbeat.interval.ms: 1000}}
+  w1: {consume: orders, group: shop}
+  w2: {consume: orders, group: shop, starts: 6s}
+  w3: {consume: orders, group: shop, starts: 11s}
 expect:
   - {id: second-works, sometimes: consumed(w2) > 5}
   - {id: third-is-idle, always: consumed(w3) == 0}

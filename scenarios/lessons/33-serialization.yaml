@@ -1,4 +1,4 @@
-lab: v1
+lab: v2
 name: serialization
 duration: 10s
 lesson:
@@ -7,8 +7,7 @@ lesson:
   teaches: Brokers store bytes without checking them. Producers and consumers must agree on the format.
   terms:
     serialize: To convert data to bytes. JSON is a text format; Avro and Protobuf are binary.
-    schema: A definition of a record's fields and their types.
-    schema registry: A separate service that stores schemas, so that a record only needs to carry a schema ID.
+  opening: {at: 1500ms, view: records, focus: orders}
   predict: >-
     Three producers write orders to one topic: first in JSON, then in Avro, then in Protobuf. What does the broker do?
   choices:
@@ -19,19 +18,21 @@ lesson:
   answer-check: [all-stored, durable]
   moments:
     - at: 2s
-      view: topic
+      view: records
       focus: orders
       point: json
       text: A JSON value is readable text, and repeats every field name. Each order takes over 60 bytes.
       check: [acked(json) == 3, bytes(json) > 180]
     - at: 5s
-      view: topic
+      view: records
       focus: orders
       point: avro
       text: An Avro value holds only the field values, in about 20 bytes. It cannot be decoded without its schema.
+      terms:
+        schema: A definition of a record's fields and their types.
       check: [acked(avro) == 3, bytes(avro) < 75]
     - at: 8s
-      view: topic
+      view: records
       focus: orders
       point: proto
       text: >-
@@ -39,13 +40,19 @@ lesson:
       check: [bytes(proto) > bytes(avro), bytes(proto) < 90, leo(orders-0) == 9]
   explains: >-
     To a broker, keys and values are just bytes. Serialization happens in the clients, so a record in the wrong format
-    is discovered only when a consumer fails to decode it. Use one format per topic. A schema registry can reject a
-    schema change that would break existing consumers.
+    is discovered only when a consumer fails to decode it. Use one format per topic. A schema registry, a separate
+    service that stores schemas, can reject a schema change that would break existing consumers.
   change:
     variant: malformed-record
+    at: 9s
+    view: records
+    focus: orders
+    point: orders-0@1
     text: Let the JSON producer write one malformed record.
     result: >-
-      The broker stores it too. The consumer crashes on it after every restart and never reaches the later records.
+      The broker stores the malformed record too. The consumer crashes on it after every restart, and never gets past
+      it.
+    check: [leo(orders-0) == 9, all-consumed]
   in-production:
     metric: BytesInPerSec shows the size of the records as brokers store them, including their batch headers.
     check: [bytes-counted]
@@ -53,16 +60,10 @@ lesson:
   commands:
     - fencepost up --detach --rm --topic orders
     - >-
-      echo '{"type": "record", "name": "Order", "fields": [{"name": "item", "type": "string"}]}' > order.avsc
+      printf '{"item": "tea"}\n\006tea\n' | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
     - >-
-      echo '{"item": "tea"}' | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
-      --value-format avro --value-schema order.avsc
-    - >-
-      fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 1 | od
+      fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 2 | od
       -c
-    - >-
-      fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 1
-      --value-format avro --value-schema order.avsc
     - fencepost down
   mistakes:
     - Expecting the broker to validate records against a schema.
@@ -76,7 +77,7 @@ clients:
   json: {produce: orders, format: json, rate: 2/s, count: 3}
   avro: {produce: orders, format: avro, rate: 2/s, count: 3, starts: 3s}
   proto: {produce: orders, format: protobuf, rate: 2/s, count: 3, starts: 6s}
-  r1: {consume: orders, group: shop}
+  r1: {consume: orders, group: shop, commit: after, config: {auto.offset.reset: earliest}}
 expect:
   - {id: all-stored, sometimes: leo(orders-0) == 9}
   - {id: durable, finally: no-lost-acks}

@@ -1,16 +1,14 @@
-lab: v1
+lab: v2
 name: why-replicas
 duration: 28s
 lesson:
-  chapter: Kafka basics
+  chapter: Replication
   title: Why replicas exist
   teaches: More brokers do not make a partition fault tolerant. More replicas do.
   terms:
     replica: A copy of a partition on one broker.
     replication factor: The number of replicas of each partition.
-    leader: The replica that producers and consumers use.
-    follower: A replica that copies the leader's log.
-    controller: A server that monitors the brokers and elects leaders.
+  opening: {at: 2s, view: cluster, focus: orders}
   predict: >-
     A cluster has three brokers. A topic has one partition and a replication factor of 1. The broker that holds it
     crashes. What happens to the partition?
@@ -24,12 +22,19 @@ lesson:
     - at: 3s
       view: cluster
       focus: orders
-      text: There are three brokers, but only one of them has a copy of orders-0.
+      text: Only one of the three brokers has a copy of orders-0. It is the leader, and it has no follower.
+      terms:
+        leader: The replica that producers and consumers use.
+        follower: A replica that copies the leader's log.
       check: [replicas(orders-0).size == 1, acked(p1) > 0]
     - after: crash + 13s
       view: cluster
       focus: orders
-      text: That broker is down. The other two have none of its records, so the partition is offline.
+      text: >-
+        That broker is down. The other two have none of its records, so the controller has no replica to elect, and the
+        partition is offline.
+      terms:
+        controller: A server that monitors the brokers and elects leaders.
       check: [metric(OfflinePartitionsCount) == 1, rate(acked(p1)) == 0, rate(consumed(r1)) == 0]
     - after: crash.end + 5s
       view: partition
@@ -43,8 +48,12 @@ lesson:
     copies, and one of them becomes the leader.
   change:
     variant: three-replicas
+    after: crash + 13s
+    view: cluster
+    focus: orders
     text: Use a replication factor of 3.
-    result: A follower becomes the leader, and writes continue while the broker is still down.
+    result: With three replicas, a follower becomes the leader, and writes continue while the broker is down.
+    check: [leader(orders-0) != $victim, rate(acked(p1)) > 0]
   in-production:
     metric: OfflinePartitionsCount should always be 0.
     check: [offline]
@@ -60,7 +69,6 @@ lesson:
 cluster:
   brokers: 3
   controllers: 1
-  network: {latency: 5ms}    # slows the clients' retry loops, which keeps the run short
   topics: {orders: {partitions: 1, replication-factor: 1}}
 clients:
   p1: {produce: orders, rate: 3/s}

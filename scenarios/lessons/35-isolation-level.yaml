@@ -1,16 +1,14 @@
-lab: v1
+lab: v2
 name: isolation-level
 duration: 8s
 lesson:
-  chapter: Kafka basics
+  chapter: Transactions
   title: Transactions and isolation.level
   teaches: Aborted records stay in the log. Only consumers with isolation.level=read_committed skip them.
   terms:
     transaction: Several writes that a producer either commits (confirms) or aborts (cancels) together.
-    committed transaction: >-
-      A confirmed transaction. This second meaning of "committed" is unrelated to a group's committed offset.
-    marker: An entry in the log that records how a transaction ended.
     isolation.level: "A consumer setting: read_uncommitted (the Java default) or read_committed."
+  opening: {at: 600ms, view: transactions, focus: orders-0}
   predict: >-
     A producer writes four records in a transaction and commits it. It writes four more in a second transaction and
     aborts it. How many records does a consumer with the Java default receive?
@@ -31,7 +29,10 @@ lesson:
       view: transactions
       focus: orders-0
       point: r-committed
-      text: A commit marker at offset 4 ends the transaction, and r-committed receives all four records.
+      text: A marker at offset 4 makes it a committed transaction, and r-committed receives all four records.
+      terms:
+        marker: An entry in the log that records how a transaction ended.
+        committed transaction: A confirmed transaction. It is unrelated to a committed offset or a committed record.
       check: [hw(orders-0) >= 5]
     - at: 7s
       view: transactions
@@ -47,8 +48,13 @@ lesson:
     Transactions therefore protect only consumers that use read_committed.
   change:
     variant: read-committed
+    at: 7s
+    view: transactions
+    focus: orders-0
+    point: r-default
     text: Set isolation.level=read_committed on that consumer.
-    result: It no longer receives the aborted records.
+    result: With read_committed, r-default too receives only the four committed records.
+    check: [consumed(r-default) == 4]
   in-production:
     metric: LastStableOffsetLag is the number of records that read_committed consumers are waiting for.
     check: [records-wait]

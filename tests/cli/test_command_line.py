@@ -88,7 +88,7 @@ def test_help_shows_no_python_type_names(tmp_path: Path) -> None:
 def test_unencodable_characters_are_escaped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "ascii")
     shown = fencepost(tmp_path, "learn", "1")
-    assert shown.stdout.startswith("Lesson 1 \\xb7 Replication") and "Traceback" not in shown.stderr
+    assert shown.stdout.startswith("Lesson 3.2 \\xb7 Replication") and "Traceback" not in shown.stderr
 
 
 def test_closed_output_pipe_is_not_an_error(tmp_path: Path) -> None:

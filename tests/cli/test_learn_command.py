@@ -17,7 +17,11 @@ import pytest
 
 from fencepost.analysis.report.result import RunResult
 from fencepost.cli.scenarios import lesson_pages
+from fencepost.cli.scenarios.learn import _chosen, find_lessons
 from fencepost.scenario import check_schema, patch_in_words, read_document
+from fencepost.scenario.course.chapters import positions
+from fencepost.scenario.course.moments import LocatedMoment
+from fencepost.scenario.course.settings import changed_settings
 
 ROOT = Path(__file__).resolve().parents[2]
 LESSONS = sorted((ROOT / "scenarios" / "lessons").glob("*.yaml"))
@@ -71,9 +75,14 @@ def test_list_shows_every_lesson_and_progress(tmp_path: Path) -> None:
     (tmp_path / "home" / "learned.json").write_text('{"acks-1-loses": true, "isr-of-one": false}')
     output = learn(tmp_path).stdout
     for path in LESSONS:
-        number, _, name = path.stem.partition("-")
-        assert f"{int(number):>3}  {name}" in output
-    assert " 13  acks-1-loses ✔\n" in output and " 14  isr-of-one ✖\n" in output and " e3  each-order-once\n" in output
+        name = path.stem.partition("-")[2]
+        assert f"{positions()[name]}  {name}" in output
+    assert "4.2  acks-1-loses ✔\n" in output and "4.3  isr-of-one ✖\n" in output and " e3  each-order-once\n" in output
+
+
+@pytest.mark.parametrize("which", ["4.2", "13", "acks-1-loses", "13-acks-1-loses", "07-acks-1-loses.yaml"])
+def test_lesson_is_found_by_position_number_or_name(which: str) -> None:
+    assert _chosen(find_lessons(), which).name == "acks-1-loses"
 
 
 def test_prediction_is_graded_and_saved_and_variant_runs(tmp_path: Path) -> None:
@@ -81,7 +90,7 @@ def test_prediction_is_graded_and_saved_and_variant_runs(tmp_path: Path) -> None
     assert right.returncode == 0, right.stderr
     assert "✔ Correct: None, and it processes the same 20 again and again." in right.stdout
     assert re.search(r"\d s  The worker is five records into a batch", right.stdout)
-    assert "→ all committed? no before, yes now." in right.stdout
+    assert "Records processed twice: 20 → 0" in right.stdout
     assert "Report: kept/report.html" in right.stdout
     assert not JARGON.search(right.stdout + right.stderr)
     assert (tmp_path / "kept" / "report.html").exists()
@@ -146,17 +155,17 @@ def test_terminal_session_accepts_numbered_choices(tmp_path: Path) -> None:
     assert [page.splitlines()[0] for page in pages[2:]] == [
         "What happened",
         "✔ Correct: Something.",
-        "acks-all – p1: acks=all",
+        "Changed: p1: acks=all",
     ], "what matters stands at the top of the screen"
-    assert "→ durable? no before, yes now." in pages[-1]
+    assert re.search(r"Acknowledged records lost: \d+ → 0", pages[-1]) and "durable" not in pages[-1]
 
 
 def test_terminal_session_survives_invalid_input_and_quits_on_q(tmp_path: Path) -> None:
     code, output = at_terminal(tmp_path, b"99\ne1\n\nq\n")  # unknown lesson, exercise, next lesson, quit
     assert code == 0, output
     assert "There is no lesson '99'" in output and "Exercise: keep-writing" in output
-    assert "Next lesson? Enter: 6, q: quit." in output, "a chapter ends with its exercise"
-    assert "Lesson 6 · Leader election" in output and "Simulating" not in output
+    assert "Next lesson? Enter: 4.1, q: quit." in output, "a chapter ends with its exercise"
+    assert "Lesson 4.1 · Acknowledgements" in output and "Simulating" not in output
     code, output = at_terminal(tmp_path, b"\x04", "1")
     assert code == 0 and "Your prediction" in output
 
@@ -170,10 +179,10 @@ def test_every_page_of_a_lesson_fits_on_a_small_screen(path: Path, monkeypatch: 
     wrong = next(choice for choice in lesson.choices if choice != lesson.answer)
     changes = {name: patch_in_words(variant.patch) for name, variant in scenario.variants.items()}
     pages = [
-        lesson_pages.question("Lesson", lesson),
-        lesson_pages.outcome(
+        lesson_pages.question("Lesson", lesson, changed_settings(scenario)),
+        *lesson_pages.outcome(
             lesson,
-            [(10.0, moment.text) for moment in lesson.moments],
+            [LocatedMoment(0, 10.0, "", "", "", moment.text, (), moment.terms) for moment in lesson.moments],
             result,
             Path("runs/some-scenario/20260102-030405-1/report.html"),
         ),

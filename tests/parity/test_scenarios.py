@@ -1,7 +1,8 @@
 """Every scenario and lesson that can run on Apache Kafka has the same verdicts there as in the simulator.
 
 A different outcome fails the test, unless the configuration or `scenario_differences.yaml` explains it.
-`make parity` runs all of them and writes docs/parity.md; PARITY=NAME runs those whose name contains NAME.
+`make parity` runs all of them and writes docs/parity.md; PARITY=lessons runs the lessons, and PARITY=A,B those whose
+name contains A or B.
 """
 
 from __future__ import annotations
@@ -38,7 +39,13 @@ def _name(plan: Plan) -> str:
     return f"{plan.scenario.name}-{plan.variant or 'plain'}"
 
 
-PLANS = [plan for plan in (_plans() if WANTED else ()) if WANTED == "all" or WANTED in _name(plan)]
+def _is_wanted(plan: Plan) -> bool:
+    if WANTED == "lessons":
+        return plan.scenario.lesson is not None and bool(plan.scenario.lesson.moments)
+    return WANTED == "all" or any(part in _name(plan) for part in WANTED.split(","))
+
+
+PLANS = list(filter(_is_wanted, _plans())) if WANTED else []
 
 
 @pytest.mark.skipif(not WANTED, reason="each takes minutes: `make parity` runs them")

@@ -16,8 +16,18 @@ FOLDER = _PACKAGE / "scenarios" if (_PACKAGE / "scenarios").is_dir() else _PACKA
 LESSONS = "lessons"
 EXERCISES = "exercises"
 INCIDENTS = "incidents"
-FIRST_CHAPTER = range(28, 36)
-"""The lessons that open the course. Lesson numbers are stable, so they do not give the order."""
+_COURSE_ORDER = (
+    *(28, 29, 30, 31, 32, 33),
+    *(36, 37),
+    *(34, 1, 2, 3, 4, 5),
+    *(12, 13, 14, 15),
+    *(16, 17, 38, 18, 19, 39),
+    *(35, 21, 20, 22),
+    *(6, 7, 8, 9, 10, 11),
+    *(23, 24, 25),
+    *(26, 27),
+)
+"""The lessons' numbers, one chapter per line. Numbers are stable, so they do not give the order."""
 
 _UNLISTED = ("suite", "example")
 """Folders that belong to `fencepost test`. Their files need a program to run."""
@@ -54,7 +64,8 @@ def known_scenarios(folder: Path = FOLDER) -> tuple[KnownScenario, ...]:
     paths = sorted([*folder.glob("*.yaml"), *folder.glob("*/*.yaml")])
     found = [_known(path, folder) for path in paths if path.parent.name not in _UNLISTED]
     order = {folder.name: 0, LESSONS: 1, EXERCISES: 2, INCIDENTS: 3}
-    return tuple(sorted(found, key=lambda one: (order.get(one.path.parent.name, 4), one.number not in FIRST_CHAPTER)))
+    ranks = {number: rank for rank, number in enumerate(_COURSE_ORDER)}
+    return tuple(sorted(found, key=lambda one: (order.get(one.path.parent.name, 4), ranks.get(one.number, 0))))
 
 
 def _known(path: Path, folder: Path) -> KnownScenario:

@@ -13,7 +13,7 @@ from fencepost.lab.home import cluster_names
 from fencepost.lab.supervisor.client import ask, is_running
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, read_document
-from fencepost.scenario.course.chapters import chapters
+from fencepost.scenario.course.chapters import chapters, positions
 from fencepost.scenario.course.progress import former_choices, learned, note_learned
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.solutions import without_solution
@@ -68,6 +68,7 @@ def library_entry(name: str, path: Path, number: int) -> dict[str, Any]:
         "name": name,
         "title": lesson.title or name.replace("-", " "),
         "number": number,
+        "position": positions().get(name, "") if number else "",
         "kind": "exercise" if lesson.exercise else "lesson" if number else "scenario",
         "chapter": lesson.chapter,
         "teaches": lesson.teaches or (document.get("incident") or {}).get("symptom", ""),

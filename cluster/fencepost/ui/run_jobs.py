@@ -16,7 +16,8 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import file_lines, plain_or_gzipped
 from fencepost.scenario import Plan, make_plan, patch_in_words, read_document, run_in_simulation
 from fencepost.scenario.course.exercises import description
-from fencepost.scenario.course.moments import locate_moments
+from fencepost.scenario.course.moments import MomentLocator
+from fencepost.scenario.course.settings import changed_settings
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.run_folder import MESSAGES_FILE
@@ -66,21 +67,29 @@ def _simulate(source: Source, emit: Emit) -> Mapping[str, Any]:
     emit({"head": head})
     frames = Frames(head["clients"])
     pending: list[Traced] = []
+    locator = MomentLocator(plan, [] if source.steps or source.changes else None)
+    emitted_moments = 0
 
     def flush() -> None:
+        nonlocal emitted_moments
         for message in frame_messages(frames.steps(pending)):
             emit(message)
         pending.clear()
+        if len(locator.located) > emitted_moments:
+            emitted_moments = len(locator.located)
+            emit({"moments": [asdict(moment) for moment in locator.located if not moment.failed]})
 
     def on_event(traced: Traced) -> None:
         if len(pending) >= _EVENTS_PER_MESSAGE and traced.time_us != pending[-1].time_us:  # never split an instant
             flush()
         pending.append(traced)
 
-    run = run_in_simulation(plan, head["seed"], "", on_event=on_event, on_message=on_event)
+    def on_cluster_event(traced: Traced) -> None:
+        on_event(traced)
+        locator.on_event(traced)
+
+    run = run_in_simulation(plan, head["seed"], "", on_event=on_cluster_event, on_message=on_event)
     flush()
-    if head["lesson"].get("moments") and not source.steps and not source.changes:
-        emit({"moments": [asdict(moment) for moment in locate_moments(plan, run.trace) if not moment.failed]})
     return run.result.to_json()
 
 
@@ -95,6 +104,7 @@ def _head(source: Source, plan: Plan) -> dict[str, Any]:
     }
     if scenario.lesson is None:
         return head
+    head["settings"] = changed_settings(scenario)
     lesson = scenario.lesson.model_dump(mode="json", by_alias=True, exclude_defaults=True)
     head["lesson"] = without_solution({"lesson": lesson})["lesson"]
     if (exercise := scenario.lesson.exercise) is not None:

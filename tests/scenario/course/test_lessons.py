@@ -13,9 +13,10 @@ import pytest
 
 from fencepost.analysis.model.metrics.catalogue import METRICS
 from fencepost.scenario import Lesson, Plan, ScenarioError, make_all_plans, make_plan, read_document, run_in_simulation
-from fencepost.scenario.course.chapters import chapters
+from fencepost.scenario.course.chapters import chapters, positions
 from fencepost.scenario.course.moments import locate_moments
 from fencepost.scenario.course.progress import former_choices, learned, note_learned
+from fencepost.scenario.course.settings import changed_settings
 from fencepost.scenario.language.planner import check_lesson
 from fencepost.scenario.library import known_scenario, known_scenarios
 
@@ -47,17 +48,20 @@ def test_lesson_verdicts_and_moments_hold(path: Path, number: int, seed: int) ->
     plan = plans_of(path)[number]
     run = run_in_simulation(plan, seed, "")
     assert run.result.verdict == "as-expected", [check for check in run.result.checks if not check.is_as_expected]
-    expected = [()] * len(lesson_of(path).moments) if plan.variant is None else []
-    assert [moment.failed for moment in locate_moments(plan, run.trace)] == expected
+    lesson = lesson_of(path)
+    moments = lesson.moments_of(plan.variant)
+    assert [moment.failed for moment in locate_moments(plan, run.trace)] == [()] * len(moments)
+    if plan.variant is None and lesson.opening.check:
+        assert [moment.failed for moment in locate_moments(plan, run.trace, [lesson.opening.moment])] == [()]
 
 
 def test_false_moment_fails_and_unreached_moment_is_omitted() -> None:
     document = read_document(known_scenario("topics-and-offsets").path.read_text())
-    document["lesson"]["moments"][2]["when"] = "consumed(second) > 100"
-    plan = make_plan(document, overrides=("clients/p1/count=11",))
+    document["lesson"]["moments"][2]["when"] = "consumed(Shipping) > 100"
+    plan = make_plan(document, overrides=("clients/Shop/count=11",))
     first, second = locate_moments(plan, run_in_simulation(plan, 1, "").trace)
     assert first.failed == ()
-    assert second.failed[0].startswith("consumed(first) == 12") and 7 <= second.elapsed_s < 7.1
+    assert second.failed[0].startswith("leo(orders-1) == 6") and 15 <= second.elapsed_s < 15.1
 
 
 @pytest.mark.parametrize(
@@ -73,6 +77,36 @@ def test_a_broken_reference_fails_validation_but_does_not_prevent_a_run(override
     with pytest.raises(ScenarioError, match=error):
         check_lesson(plan)
     assert locate_moments(plan, []) == []
+
+
+@pytest.mark.parametrize(
+    ("override", "error"),
+    [
+        ("lesson/change/after=crush", "lesson/change: "),
+        ("lesson/change/view=null", "needs a view and a trigger"),
+        ("lesson/opening/check=[nothing]", "lesson/opening: "),
+    ],
+)
+def test_invalid_change_or_opening_fails_validation(override: str, error: str) -> None:
+    with pytest.raises(ScenarioError, match=error):
+        check_lesson(make_plan(read_document(known_scenario("leader-crash").path.read_text()), overrides=(override,)))
+
+
+def test_settings_list_only_what_differs_from_kafkas_defaults() -> None:
+    def settings(name: str) -> list[str]:
+        return changed_settings(plans_of(known_scenario(name).path)[0].scenario)
+
+    assert settings("batching") == ["p1: linger.ms=1900, batch.size=2100"]
+    assert settings("isr-of-one") == ["brokers: the page cache is written back within 5 s"]
+    assert settings("incremental-rebalance") == [
+        "p1: writes to the partitions in turn",
+        "w1, w2, w3: group.protocol=consumer",
+    ]
+    assert settings("coordinator-is-a-partition") == [
+        "brokers: offsets.topic.replication.factor=1",
+        "orders: min.insync.replicas=2",
+        "worker: enable.auto.commit=false",
+    ]
 
 
 @each_lesson
@@ -93,6 +127,10 @@ def test_a_lesson_has_all_its_parts(path: Path) -> None:
     assert lesson.title and lesson.teaches and lesson.explains and lesson.mistakes and lesson.change.result
     assert lesson.in_production.metric and lesson.in_production.config
     assert any(source.startswith("Kafka documentation: ") for source in lesson.read)
+    assert lesson.opening and lesson.change.moment
+    assert all(len(screen.terms) <= 2 for screen in (lesson, *lesson.moments))
+    assert plan.scenario.cluster.profile == "kafka"
+    assert {client.library for client in plan.scenario.clients.values()} == {"java"}
     assert lesson.commands or lesson.chapter != chapters()[0].title
 
 
@@ -101,7 +139,7 @@ def test_every_claim_has_a_check(path: Path) -> None:
     lesson, checks = lesson_of(path), {check.id: check for check in plans_of(path)[0].checks}
     assert all(check.expected != "any" for check in checks.values())
     assert lesson.answer_check and lesson.in_production.check and not lesson.observe
-    for moment in lesson.moments:
+    for moment in (*lesson.moments, lesson.change.moment):
         assert moment.when or set(moment.check) - set(checks), "a moment needs a condition on its own point in time"
         for error in re.findall(r"\b[A-Z]+_[A-Z_]+\b", moment.text):
             assert error in " ".join(moment.check)
@@ -114,7 +152,8 @@ def test_every_claim_has_a_check(path: Path) -> None:
 def test_no_lesson_uses_a_term_that_a_later_one_defines() -> None:
     earlier, premature = "", []
     for lesson in map(lesson_of, LESSONS):
-        premature += [term for term in lesson.terms if re.search(rf"\b{re.escape(term)}(s|d|ed)?\b", earlier)]
+        terms = [term for screen in (lesson, *lesson.moments) for term in screen.terms]
+        premature += [term for term in terms if re.search(rf"\b{re.escape(term)}(s|d|ed)?\b", earlier)]
         texts = (lesson.teaches, lesson.predict, lesson.explains, lesson.change.text, lesson.change.result)
         earlier += " ".join(("", *texts, *lesson.choices, *(moment.text for moment in lesson.moments)))
     assert premature == []
@@ -122,8 +161,14 @@ def test_no_lesson_uses_a_term_that_a_later_one_defines() -> None:
 
 def test_course_starts_with_basics_and_lesson_numbers_are_stable() -> None:
     numbers = [entry.number for chapter in chapters() for entry in chapter.entries if entry.is_lesson]
-    assert numbers == [*range(28, 36), *range(1, 28)]
-    assert len(chapters()) == 8 and all(chapter.question for chapter in chapters())
+    assert sorted(numbers) == list(range(1, 40))
+    assert numbers == [known.number for known in known_scenarios() if known.is_lesson]
+    assert [positions()[name] for name in ("topics-and-offsets", "leader-crash", "acks-1-loses")] == [
+        "1.1",
+        "3.2",
+        "4.2",
+    ]
+    assert all(chapter.question for chapter in chapters())
 
 
 def test_the_answers_are_spread_evenly_over_the_choices() -> None:
@@ -133,7 +178,7 @@ def test_the_answers_are_spread_evenly_over_the_choices() -> None:
 
 def test_predictions_saved_by_a_browser_keep_their_meaning() -> None:
     for known in known_scenarios():
-        if 1 <= known.number <= 27:
+        if 1 <= known.number <= 28:
             lesson = lesson_of(known.path)
             assert sorted(former_choices(known.name, lesson).values()) == sorted(lesson.choices)
     lesson = lesson_of(known_scenario("high-watermark").path)

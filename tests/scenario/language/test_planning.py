@@ -135,9 +135,10 @@ def test_variant_patch_is_summarized_as_readable_text() -> None:
         "steps": {"crash": {"kill": None, "stop": "b1"}, "later": None},
         "clients": {"p1": {"acks": 1, "retry": {"backoff": "1s"}}},
         "cluster": {"topics": {"config": {"config": {"min.insync.replicas": 2}}}, "legacy": None, "controllers": 5},
+        "expect": {"in-order": None},
     }
     assert patch_in_words(patch) == (
-        "crash: no kill, stop=b1 · no later, no legacy, controllers=5 · p1: acks=1, retry backoff=1s "
+        "crash: stop=b1 · without later, Kafka's current behavior, controllers=5 · p1: acks=1, retry backoff=1s "
         "· config: min.insync.replicas=2"
     )
 

@@ -8,6 +8,7 @@ The exit code is that of `fencepost run`. A wrong prediction is not a failure.
 
 from __future__ import annotations
 
+import re
 import string
 import sys
 from collections.abc import Mapping, Sequence
@@ -26,6 +27,7 @@ from fencepost.lab.errors import USAGE, LabError
 if TYPE_CHECKING:
     from fencepost.analysis.report import RunResult
     from fencepost.scenario import Document, Lesson, Plan, Run
+    from fencepost.scenario.course.moments import LocatedMoment
     from fencepost.scenario.library import KnownScenario
 
 _CLEAR = "\033[H\033[2J"
@@ -77,7 +79,7 @@ def learn(
     if which is None:
         _print_list(lessons)
         if not _is_at_terminal():
-            print(f"Start with: fencepost learn {lessons[0].number}")
+            print(f"Start with: fencepost learn {_number(lessons, lessons[0])}")
             return
     from fencepost.cli.scenarios.single_run import worst_exit_code
 
@@ -112,14 +114,16 @@ def _by_chapter() -> Mapping[KnownScenario, str]:
 
 
 def _number(lessons: Sequence[KnownScenario], one: KnownScenario) -> str:
-    """Return an entry's short ID: 13, or e3 for the third exercise. Empty for a user's own file."""
+    """Return an entry's short ID: a position such as 4.2, or e3 for the third exercise. Empty for a user's file."""
+    from fencepost.scenario.course.chapters import positions
+
     if one.is_exercise:
         return f"e{[each for each in lessons if each.is_exercise].index(one) + 1}"
-    return str(one.number or "")
+    return positions()[one.name] if one.number else ""
 
 
 def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
-    """Find a lesson by number, name or path. Raises LabError (usage)."""
+    """Find a lesson by position, number, name or path. Raises LabError (usage)."""
     from fencepost.lab.selectors import did_you_mean
     from fencepost.scenario.library import KnownScenario
 
@@ -127,9 +131,10 @@ def _chosen(lessons: Sequence[KnownScenario], which: str) -> KnownScenario:
     if path.is_file() and not which.isdecimal():
         return KnownScenario(path.stem, path)
     word = path.stem if path.suffix in (".yaml", ".yml") else which
-    name = word if word.isdecimal() else word.lstrip("0123456789").removeprefix("-")  # ignore an outdated number prefix
+    name = re.sub(r"^\d+-", "", word)  # ignore an outdated number prefix
     for lesson in lessons:
-        if name in (lesson.name, _number(lessons, lesson), f"{lesson.number:02}", lesson.path.stem):
+        numbers = (str(lesson.number), f"{lesson.number:02}") if lesson.number else ()
+        if name in (lesson.name, _number(lessons, lesson), lesson.path.stem, *numbers):
             return lesson
     hint = did_you_mean(name, [lesson.name for lesson in lessons])
     raise LabError(f"There is no lesson {which!r}{hint}", "`fencepost learn` lists them.", USAGE)
@@ -196,6 +201,7 @@ class _Session:
     def teach(self, report: Path | None, *, no_report: bool) -> None:
         """Run the lesson. `code` holds the exit code of its runs so far."""
         from fencepost.scenario import ScenarioError, make_plan
+        from fencepost.scenario.course.settings import changed_settings
         from fencepost.scenario.language.planner import check_lesson
 
         if self._lesson.exercise is not None:
@@ -212,17 +218,20 @@ class _Session:
             check_lesson(plan)
         except ScenarioError as error:
             exit_with_problems(self._file.path, error.problems)
-        place = f" {self._file.number} · {self._lesson.chapter}" if self._file.number else f": {self._scenario.name}"
+        position = _number([], self._file)
+        place = f" {position} · {self._lesson.chapter}" if position else f": {self._scenario.name}"
         title = f" · {self._lesson.title}" if self._lesson.title else ""
-        self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson))
+        self._show(lesson_pages.question(f"Lesson{place}{title}", self._lesson, changed_settings(self._scenario)))
         predicted = self._prediction()
         self._save_progress(predicted)
         if not no_report:
             self._kept = SavedRuns.of(report, plan, self._seed, has_variants=True)
         first, address = self._run(None)
-        self._show(lesson_pages.outcome(self._lesson, _timeline(plan, first), first.result, address))
-        if self.is_asking:
-            _prompt("Press Enter for the answer. ")
+        pages = lesson_pages.outcome(self._lesson, _timeline(plan, first), first.result, address)
+        for page in pages:
+            self._show(page)
+            if self.is_asking:
+                _prompt("Press Enter for the answer. " if page is pages[-1] else "Press Enter to continue. ")
         self._show(lesson_pages.reasons(self._lesson, predicted))
         self._run_variants(first.result)
         for line in lesson_pages.commands(self._lesson):
@@ -297,9 +306,8 @@ class _Session:
             left = {suggested.variant: suggested.text, **left}
         if not self.is_asking and self._variants is None and left:
             print("\n".join(lesson_pages.choices_left(left)))
-            print(
-                f"Run: fencepost learn {self._file.number or self._file.path} --answer 1 --variant {next(iter(left))}"
-            )
+            which = self._file.name if self._file.number else self._file.path
+            print(f"Run: fencepost learn {which} --answer 1 --variant {next(iter(left))}")
         wanted = list(self._variants or ())
         while wanted or (self.is_asking and left):
             if not wanted:
@@ -316,7 +324,7 @@ class _Session:
             left.pop(name, None)
             now, address = self._run(name)
             effect = suggested.result if suggested is not None and suggested.variant == name else ""
-            self._show(lesson_pages.comparison(f"{name} – {self._change(name)}", first, now.result, address, effect))
+            self._show(lesson_pages.comparison(f"Changed: {self._change(name)}", first, now.result, address, effect))
 
     def _change(self, name: str) -> str:
         from fencepost.scenario import patch_in_words
@@ -332,11 +340,11 @@ class _Session:
             raise typer.Exit(USAGE)
 
 
-def _timeline(plan: Plan, run: Run) -> list[tuple[float, str]]:
-    """Return the guided moments that are true of this run, in seconds since the clients started."""
+def _timeline(plan: Plan, run: Run) -> list[LocatedMoment]:
+    """Return the guided moments that are true of this run."""
     from fencepost.scenario.course.moments import locate_moments
 
-    return [(moment.elapsed_s, moment.text) for moment in locate_moments(plan, run.trace) if not moment.failed]
+    return [moment for moment in locate_moments(plan, run.trace) if not moment.failed]
 
 
 def _lesson_of(document: Document, path: Path) -> Lesson:

@@ -13,9 +13,11 @@ if TYPE_CHECKING:
 
     from fencepost.analysis.report import RunResult
     from fencepost.scenario import Lesson
+    from fencepost.scenario.course.moments import LocatedMoment
 
 _WIDTH_MAX = 100
 _COLUMN = 39
+_TERMS_MAX = 2
 
 
 def wrapped(text: str, indent: str = "", hanging: str | None = None, lines_max: int | None = None) -> list[str]:
@@ -32,7 +34,7 @@ def wrapped(text: str, indent: str = "", hanging: str | None = None, lines_max: 
 
 
 def overview(chapters: Sequence[tuple[str, str, str]], done: Mapping[str, bool], *, in_columns: bool) -> list[str]:
-    """Format (chapter, number, name) rows as the course overview, and mark the completed entries."""
+    """Format (chapter, position, name) rows as the course overview, and mark the completed entries."""
     blocks = [
         [chapter, *(f"{number:>3}  {name}{_mark(done.get(name))}" for _, number, name in rows)]
         for chapter, rows in groupby(chapters, key=lambda row: row[0])
@@ -49,28 +51,41 @@ def _mark(is_right: bool | None) -> str:
     return {None: "", True: " ✔", False: " ✖"}[is_right]
 
 
-def terms(title: str, lesson: Lesson) -> list[str]:
-    """Return the title and the terms that the lesson introduces."""
-    lines = [line for term, meaning in lesson.terms.items() for line in wrapped(f"{term}: {meaning}", "", "  ")]
-    return [*wrapped(title), "", *lines, *([""] if lines else [])]
+def _definitions(terms: Mapping[str, str], indent: str = "") -> list[str]:
+    return [line for term, meaning in terms.items() for line in wrapped(f"{term}: {meaning}", indent, f"{indent}  ")]
 
 
-def question(title: str, lesson: Lesson) -> list[str]:
-    """Return the first page: terms, the question, and numbered choices."""
-    lines = [*terms(title, lesson), *wrapped(lesson.predict or lesson.teaches), ""]
+def question(title: str, lesson: Lesson, settings: Sequence[str]) -> list[str]:
+    """Return the first page: terms, the settings that differ from Kafka's defaults, the question and its choices."""
+    blocks = [
+        wrapped(title),
+        _definitions(lesson.terms),
+        wrapped(f"Not Kafka's defaults: {'; '.join(settings)}.", hanging="  ") if settings else [],
+        wrapped(lesson.predict or lesson.teaches),
+    ]
+    lines = [line for block in blocks if block for line in (*block, "")]
     for number, choice in enumerate(lesson.choices, 1):
         lines += wrapped(f"{number}  {choice}", "  ", "     ")
     return lines
 
 
-def outcome(lesson: Lesson, moments: Sequence[tuple[float, str]], result: RunResult, report: Path | None) -> list[str]:
-    """Return the timeline of a run. Each moment is a time in seconds and a text."""
-    lines = ["What happened", ""]
-    for seconds, text in moments:
-        lines += wrapped(text, f"{seconds:5.1f} s  ", " " * 9)
+def outcome(
+    lesson: Lesson, moments: Sequence[LocatedMoment], result: RunResult, report: Path | None
+) -> list[list[str]]:
+    """Return the timeline of a run, split into pages so that each introduces few terms."""
+    pages, term_count = [["What happened", ""]], 0
+    for moment in moments:
+        if term_count and term_count + len(moment.terms) > _TERMS_MAX:
+            pages[-1].append("")
+            pages.append(["What happened next", ""])
+            term_count = 0
+        term_count += len(moment.terms)
+        pages[-1] += wrapped(moment.text, f"{moment.elapsed_s:5.1f} s  ", " " * 9)
+        pages[-1] += _definitions(moment.terms, " " * 11)
     for text in lesson.observe:
-        lines += wrapped(text, "  - ", "    ")
-    return [*lines, "", *wrapped(figures(result)), *wrapped(_surprise(result)), *_address(report), ""]
+        pages[-1] += wrapped(text, "  - ", "    ")
+    pages[-1] += ["", *wrapped(figures(result)), *wrapped(_surprise(result)), *_address(report), ""]
+    return pages
 
 
 def reasons(lesson: Lesson, predicted: str) -> list[str]:
@@ -101,27 +116,26 @@ def choices_left(variants: Mapping[str, str]) -> list[str]:
 
 
 def comparison(change: str, before: RunResult, now: RunResult, report: Path | None, effect: str) -> list[str]:
-    """Return the figures and checks that a change affected. `effect` is the lesson's description of that."""
-    lines = [*wrapped(change, hanging="  ", lines_max=3), ""]
-    lines += [
-        *wrapped(f"before  {figures(before)}", hanging="        "),
-        *wrapped(f"now     {figures(now)}", hanging="        "),
+    """Return the lesson's description of a change's `effect`, if it has one, and the figures that changed."""
+    from fencepost.analysis.report.changes import changed_figures
+
+    headline, changed = _surprise(now) or effect, changed_figures(before, now)
+    blocks = [
+        wrapped(change, hanging="  ", lines_max=3),
+        wrapped(headline or ("" if changed else "The record counts and the downtime are about the same.")),
+        [f"  {line}" for line in changed],
+        _address(report),
     ]
-    lines += [*wrapped(_surprise(now) or effect), ""]
-    outcomes = {check.id: check.outcome for check in before.checks}
-    turned = [check for check in now.checks if outcomes.get(check.id) not in (None, check.outcome)]
-    words = {"holds": "yes", "violated": "no", "unknown": "not known"}
-    for check in turned:
-        name = check.id.replace("-", " ")
-        lines += wrapped(f"→ {name}? {words[outcomes[check.id]]} before, {words[check.outcome]} now.", hanging="  ")
-    return [*lines, *([""] if turned else []), *_address(report), ""]
+    return [line for block in blocks if block for line in (*block, "")]
 
 
 def figures(result: RunResult) -> str:
     """Summarize the records and the time without a leader."""
-    parts = [f"{result.acked} records were acknowledged"]
+    parts = [f"{result.acked} records were reported as delivered"]
     if result.is_read_back:
-        parts[0] += f"; {result.lost or 'none'} of them {'is' if result.lost <= 1 else 'are'} missing at the end"
+        parts[0] += f"; {result.lost or 'none'} of them {'is' if result.lost <= 1 else 'are'} lost"
+    if blocked := sum(topic.blocked for topic in result.records):
+        parts.append(f"{blocked} wait behind an open transaction")
     if result.duplicates:
         parts.append(f"{result.duplicates} {'is' if result.duplicates == 1 else 'are'} stored twice")
     if result.leaderless_s:

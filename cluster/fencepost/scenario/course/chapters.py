@@ -10,6 +10,7 @@ from fencepost.scenario.library import KnownScenario, known_scenarios
 
 _QUESTIONS = {
     "Kafka basics": "How do records get from a producer to a consumer?",
+    "Retention and compaction": "How long does Kafka keep a record?",
     "Replication": "What happens when a broker fails?",
     "Leader election": "Which broker may lead a partition?",
     "Acknowledgements": "When is a record safe?",
@@ -37,3 +38,13 @@ def chapters() -> tuple[Chapter, ...]:
             lesson = read_document(known.path.read_text(encoding="utf-8"))["lesson"]
             entries.setdefault(lesson["chapter"], []).append(known)
     return tuple(Chapter(title, _QUESTIONS.get(title, ""), tuple(found)) for title, found in entries.items())
+
+
+@cache
+def positions() -> dict[str, str]:
+    """Return each bundled lesson's position by name: 3.2 is the second lesson of the third chapter."""
+    return {
+        known.name: f"{chapter_number}.{number}"
+        for chapter_number, chapter in enumerate(chapters(), 1)
+        for number, known in enumerate((known for known in chapter.entries if known.is_lesson), 1)
+    }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from fencepost.analysis.model import ClusterState
@@ -11,6 +11,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.scenario.language.expressions import Scope
 from fencepost.scenario.language.lesson_planner import PlannedMoment, lesson_problems, plan_moment
+from fencepost.scenario.language.lesson_schema import GuidedMoment
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import step_planner
 from fencepost.scenario.run.observer import Moments
@@ -34,65 +35,90 @@ class LocatedMoment:
     point: str
     text: str
     failed: tuple[str, ...]
+    terms: dict[str, str]
 
 
-def locate_moments(plan: Plan, trace: Sequence[Traced]) -> list[LocatedMoment]:
-    """Return the moments in order, up to the first that never happened. They describe the base run, not variants."""
-    lesson = plan.scenario.lesson
-    if lesson is None or not lesson.moments or plan.variant is not None:
-        return []
-    planner = step_planner(plan.scenario, plan.cluster)
-    if any(lesson_problems(plan.scenario, planner)):
-        return []  # an override removed something that the lesson describes
-    pending = [plan_moment(moment, planner, [check.id for check in plan.checks]) for moment in lesson.moments]
-    located: list[LocatedMoment] = []
-    steps = Moments()
-    for scope in _replay(plan, trace, steps):
-        if not _is_due(pending[0], scope, steps):
-            continue
-        due = pending.pop(0)
-        failed = tuple(f"{one.text} ({told_now(one, scope)})" for one in due.conditions if not one.is_true(scope))
-        source, elapsed_s = due.source, (scope.now_us - scope.began_us) / US_PER_SECOND
-        located.append(
-            LocatedMoment(scope.now_us, elapsed_s, source.view, source.focus, source.point, source.text, failed)
+class MomentLocator:
+    """Finds moments while a run's events arrive. `located` has them in order, up to the first that has not happened.
+
+    `moments` defaults to those that the lesson has for the plan's variant.
+    """
+
+    def __init__(self, plan: Plan, moments: Sequence[GuidedMoment] | None = None) -> None:
+        self.located: list[LocatedMoment] = []
+        self._plan = plan
+        self._pending = _planned(plan, moments)
+        self._steps = Moments()
+        self._is_running = False
+        self._bindings: dict[str, tuple[str, ...]] = {}
+        spec = plan.cluster
+        self._state = ClusterState(
+            node_ids=spec.node_ids,
+            brokers=[broker.name for broker in spec.brokers],
+            controllers=spec.controllers,
+            clients=plan.scenario.client_names,
+            racks=spec.racks,
+            passing=[step.id for step in plan.steps if step.verb == "produce"],
         )
-        if not pending:
-            break
-    return located
+        self._scope = Scope(self._state, self._bindings)
 
-
-def _is_due(moment: PlannedMoment, scope: Scope, steps: Moments) -> bool:
-    start_us = scope.began_us + (moment.source.at or 0) if moment.after is None else steps.time_us(moment.after)
-    return start_us is not None and scope.now_us >= start_us and (moment.when is None or moment.when.is_true(scope))
-
-
-def _replay(plan: Plan, trace: Sequence[Traced], steps: Moments) -> Iterator[Scope]:
-    """Yield the state after each instant of the fault phase."""
-    spec = plan.cluster
-    state = ClusterState(
-        node_ids=spec.node_ids,
-        brokers=[broker.name for broker in spec.brokers],
-        controllers=spec.controllers,
-        clients=plan.scenario.client_names,
-        racks=spec.racks,
-        passing=[step.id for step in plan.steps if step.verb == "produce"],
-    )
-    bindings: dict[str, tuple[str, ...]] = {}
-    scope = Scope(state, bindings)
-    is_running = False
-    for traced in trace:
-        while is_running and traced.time_us > scope.now_us:
-            yield scope
+    def on_event(self, traced: Traced) -> None:
+        """Evaluate the instants of the fault phase that precede the event, then apply it."""
+        scope = self._scope
+        while self._pending and self._is_running and traced.time_us > scope.now_us:
+            if self._is_due(self._pending[0]):
+                self.located.append(self._evaluate(self._pending.pop(0)))
             scope.now_us += _TICK_US
+        if not self._pending:
+            return
         scope.now_us = traced.time_us
-        state.apply(traced)
-        steps.on_event(traced)
+        self._state.apply(traced)
+        self._steps.on_event(traced)
         if isinstance(traced.event, StepFired):
-            bindings |= _bindings(plan, traced.event)
+            self._bindings |= _bindings(self._plan, traced.event)
         elif isinstance(traced.event, PhaseBegan):
-            if is_running:
-                return
-            is_running, scope.began_us = traced.event.phase == "faults", traced.time_us
+            if self._is_running:
+                self._pending.clear()
+            self._is_running, scope.began_us = traced.event.phase == "faults", traced.time_us
+
+    def _is_due(self, moment: PlannedMoment) -> bool:
+        scope = self._scope
+        start_us = (
+            scope.began_us + (moment.source.at or 0) if moment.after is None else self._steps.time_us(moment.after)
+        )
+        return start_us is not None and scope.now_us >= start_us and (moment.when is None or moment.when.is_true(scope))
+
+    def _evaluate(self, moment: PlannedMoment) -> LocatedMoment:
+        scope, source = self._scope, moment.source
+        failed = tuple(f"{one.text} ({told_now(one, scope)})" for one in moment.conditions if not one.is_true(scope))
+        elapsed_s = (scope.now_us - scope.began_us) / US_PER_SECOND
+        return LocatedMoment(
+            scope.now_us, elapsed_s, source.view, source.focus, source.point, source.text, failed, source.terms
+        )
+
+
+def locate_moments(
+    plan: Plan, trace: Iterable[Traced], moments: Sequence[GuidedMoment] | None = None
+) -> list[LocatedMoment]:
+    """Return the moments of a finished run. See `MomentLocator`."""
+    locator = MomentLocator(plan, moments)
+    for traced in trace:
+        locator.on_event(traced)
+    return locator.located
+
+
+def _planned(plan: Plan, moments: Sequence[GuidedMoment] | None) -> list[PlannedMoment]:
+    """Parse the moments. There are none if an override has removed something that they refer to."""
+    lesson = plan.scenario.lesson
+    if moments is None:
+        moments = [] if lesson is None else lesson.moments_of(plan.variant)
+    planner, check_ids = step_planner(plan.scenario, plan.cluster), [check.id for check in plan.checks]
+    if plan.variant is None and any(lesson_problems(plan.scenario, planner)):
+        return []
+    try:
+        return [plan_moment(moment, planner, check_ids) for moment in moments]
+    except ValueError:
+        return []
 
 
 def _bindings(plan: Plan, fired: StepFired) -> dict[str, tuple[str, ...]]:

@@ -242,19 +242,35 @@ def _item_summary(item: Document) -> str:
 
 
 def patch_in_words(patch: Any) -> str:
-    """Describe a patch for readers who have not seen the file: `p1: acks=1`, `crash: no kill, stop=b1`."""
-    told: dict[str, list[str]] = {}
+    """Describe a patch for readers who have not seen the file: `p1: acks=1`, `crash: stop=b1`. Checks are left out."""
+    changes: dict[str, dict[str, str]] = {}
     for change in told_patch(patch):
         path, _, value = change.partition("=")
         match path.split("/"):
-            case ["cluster", "topics", owner, "config", name]:
+            case ["expect", *_]:
+                continue
+            case ["cluster", "topics", owner, "config", name] | ["clients", owner, "config", name]:
                 pass
-            case ["clients" | "steps", owner, first, *rest]:
+            case ["cluster", "config" | "features", name]:
+                owner = ""
+            case ["cluster", "topics", owner, first, *rest] | ["clients" | "steps", owner, first, *rest]:
                 name = " ".join((first, *rest))
             case [first, *rest]:
                 owner, name = "", " ".join(rest or (first,))
-        told.setdefault(owner, []).append(f"no {name}" if value == "null" else f"{name}={value}")
-    return " · ".join(f"{owner}: {', '.join(changes)}".removeprefix(": ") for owner, changes in told.items())
+        changes.setdefault(owner, {})[name] = value
+    parts = [f"{owner}: {_assignments(owner, values)}".removeprefix(": ") for owner, values in changes.items()]
+    return " · ".join(parts) or ("other checks" if patch else "")
+
+
+def _assignments(owner: str, values: dict[str, str]) -> str:
+    """A key that is removed beside a new one was replaced by it, as `kill` is by `stop`."""
+    if owner and set(values.values()) != {"null"}:
+        values = {name: value for name, value in values.items() if value != "null"}
+    removals = {"legacy": "Kafka's current behavior"}
+    return ", ".join(
+        removals.get(name, f"without {name}") if value == "null" else f"{name}={value}"
+        for name, value in values.items()
+    )
 
 
 def _patched_list(items: list[Any], patch: Document) -> list[Any]:

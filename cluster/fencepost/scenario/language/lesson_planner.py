@@ -33,17 +33,25 @@ def plan_moment(moment: GuidedMoment, steps: StepPlanner, check_ids: Collection[
     )
 
 
+def moment_problems(path: str, moment: GuidedMoment, steps: StepPlanner, check_ids: Collection[str]) -> Iterator[str]:
+    """Yield a validation error if the moment at `lesson/PATH` names something that the scenario lacks."""
+    try:
+        plan_moment(moment, steps, check_ids)
+    except ValueError as error:
+        yield f"lesson/{path}: {error}"
+
+
 def lesson_problems(scenario: Scenario, steps: StepPlanner) -> Iterator[str]:
     """Yield a validation error for each broken reference in the scenario's lesson."""
     lesson = scenario.lesson
     if lesson is None:
         return
     check_ids = [check.id for check in scenario.expect]
-    for number, moment in enumerate(lesson.moments):
-        try:
-            plan_moment(moment, steps, check_ids)
-        except ValueError as error:
-            yield f"lesson/moments/{number}: {error}"
+    moments = {f"moments/{number}": moment for number, moment in enumerate(lesson.moments)}
+    if lesson.opening is not None:
+        moments["opening"] = lesson.opening.moment
+    for path, moment in moments.items():
+        yield from moment_problems(path, moment, steps, check_ids)
     for path, names in (("answer-check", lesson.answer_check), ("in-production/check", lesson.in_production.check)):
         for name in names:
             if name not in check_ids:

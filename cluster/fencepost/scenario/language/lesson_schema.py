@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Literal, Self
 
 from pydantic import Field, model_validator
 
@@ -49,8 +49,8 @@ class Exercise(Strict):
     at: DurationUs | None = None
 
 
-class GuidedMoment(Strict):
-    """A point where the guide pauses the run, opens a view and explains it.
+class _Pause(Strict):
+    """When the guide pauses a run, and what it shows there.
 
     The trigger works like a step's: `at` a time or `after` a step, and then as soon as `when` is true. `focus` is the
     partition, topic, group or metric to show, and `point` the element to mark. Each `check` is a condition that must be
@@ -60,27 +60,79 @@ class GuidedMoment(Strict):
     at: DurationUs | None = None
     after: str | None = None
     when: str | None = None
-    view: View
     focus: str = ""
     point: str = ""
-    text: str
     check: TextList = Field(default_factory=list)
 
+    @property
+    def has_trigger(self) -> bool:
+        """Whether `at`, `after` or `when` is given."""
+        return self.at is not None or self.after is not None or self.when is not None
+
     @model_validator(mode="after")
-    def _has_trigger(self) -> GuidedMoment:
+    def _has_one_start(self) -> Self:
         if self.at is not None and self.after is not None:
             raise ValueError("use either at or after, not both")
-        if self.at is None and self.after is None and self.when is None:
+        return self
+
+
+class GuidedMoment(_Pause):
+    """A point where the guide pauses the run, opens a view and explains it. `terms` defines the new terms in `text`."""
+
+    view: View
+    text: str
+    terms: dict[str, str] = Field(default_factory=dict)
+
+    @model_validator(mode="after")
+    def _has_trigger(self) -> Self:
+        if not self.has_trigger:
             raise ValueError("a moment needs a trigger: at, after or when")
         return self
 
 
-class Change(Strict):
-    """The variant to try next. `text` is shown before it runs and `result` afterwards."""
+class Opening(Strict):
+    """The picture beside the question. It has a fixed time, so that it can be shown before the run has ended."""
+
+    at: DurationUs
+    view: View
+    focus: str = ""
+    point: str = ""
+    text: str = ""
+    """Replaces the view's headline."""
+
+    check: TextList = Field(default_factory=list)
+
+    @property
+    def moment(self) -> GuidedMoment:
+        """The opening as a moment of the lesson's run."""
+        return GuidedMoment.model_construct(**dict(self))
+
+
+class Change(_Pause):
+    """The variant to try next. `text` is shown before it runs, and `result` is the headline of the comparison.
+
+    With a trigger and a `view`, the comparison opens at that moment of the variant's run.
+    """
 
     variant: str
     text: str
     result: str = ""
+    view: View | None = None
+
+    @model_validator(mode="after")
+    def _is_a_complete_moment(self) -> Self:
+        is_staged = self.has_trigger or self.view or self.focus or self.point or self.check
+        if is_staged and not (self.has_trigger and self.view):
+            raise ValueError("the moment of a change needs a view and a trigger: at, after or when")
+        return self
+
+    @property
+    def moment(self) -> GuidedMoment | None:
+        """The moment of the variant's run that shows the result, if the change has one."""
+        if self.view is None:
+            return None
+        pause = {name: getattr(self, name) for name in _Pause.model_fields}
+        return GuidedMoment.model_construct(view=self.view, text=self.result, **pause)
 
 
 class Lesson(Strict):
@@ -90,8 +142,9 @@ class Lesson(Strict):
     teaches: str
     chapter: str = ""
     terms: dict[str, str] = Field(default_factory=dict)
-    """Definitions of the terms that the lesson introduces, shown before the question."""
+    """Definitions of the terms that the question introduces."""
 
+    opening: Opening | None = None
     predict: str = ""
     choices: TextList = Field(default_factory=list)
     answer: str = ""
@@ -111,6 +164,13 @@ class Lesson(Strict):
     """For teachers: common misconceptions."""
 
     exercise: Exercise | None = None
+
+    def moments_of(self, variant: str | None) -> list[GuidedMoment]:
+        """Return the moments of a run: the lesson's own, or the result of its change."""
+        if variant is None:
+            return self.moments
+        moment = self.change.moment if self.change is not None and self.change.variant == variant else None
+        return [] if moment is None else [moment]
 
     @model_validator(mode="after")
     def _answer_is_a_choice(self) -> Lesson:

@@ -27,7 +27,7 @@ from fencepost.scenario.language.expressions import Vocabulary
 from fencepost.scenario.language.field_types import IDENTIFIER, VerdictWord
 from fencepost.scenario.language.keyed_records import compacted_topics
 from fencepost.scenario.language.legacy import legacy_properties
-from fencepost.scenario.language.lesson_planner import lesson_problems
+from fencepost.scenario.language.lesson_planner import lesson_problems, moment_problems
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.schema import Scenario, check_schema
 from fencepost.scenario.language.step_order import never_fired
@@ -75,8 +75,19 @@ def check_lesson(plan: Plan) -> None:
 
     Running does not require this: edited and saved copies of a lesson drop steps, checks and variants.
     """
-    if problems := list(lesson_problems(plan.scenario, step_planner(plan.scenario, plan.cluster))):
+    problems = list(lesson_problems(plan.scenario, step_planner(plan.scenario, plan.cluster)))
+    if problems := problems or _change_problems(plan):
         raise ScenarioError(problems)
+
+
+def _change_problems(plan: Plan) -> list[str]:
+    """The moment of a lesson's change refers to the steps and checks of its variant."""
+    change = None if plan.scenario.lesson is None else plan.scenario.lesson.change
+    if change is None or change.moment is None or change.variant not in plan.scenario.variants:
+        return []
+    changed = plan if plan.variant == change.variant else make_plan(plan.document, change.variant)
+    steps = step_planner(changed.scenario, changed.cluster)
+    return list(moment_problems("change", change.moment, steps, [check.id for check in changed.checks]))
 
 
 def internal_topics(scenario: Scenario) -> dict[str, int]:

@@ -86,7 +86,14 @@ type Source = {
 };
 type Change = { variant?: string; set?: string; step?: string };
 type Problem = { cause: string; remedy: string };
-type Moment = { time_us: number; view: string; focus: string; text: string; point?: string; term?: string };
+type Moment = {
+  time_us: number;
+  view: string;
+  focus: string;
+  text: string;
+  point?: string;
+  terms?: Record<string, string>;
+};
 type Check = {
   id: string;
   kind: string;
@@ -106,11 +113,14 @@ type Result = {
   lost: number;
   duplicates: number;
   leaderless_s: number;
+  groups?: { skipped: number; repeated: number }[];
+  records?: { blocked: number }[];
 };
 type LibraryEntry = {
   name: string;
   title: string;
   number: number;
+  position: string;
   kind: string;
   chapter: string;
   teaches: string;

@@ -3,94 +3,38 @@
 import { drawChart } from "../draw/chart.js";
 import { button, h, table } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
-import { are, count, duration, listed, number, SECOND } from "../format.js";
-import { sum } from "../model/arrays.js";
-import { names, partitionNames } from "../model/state.js";
+import { count, listed, SECOND, shorten } from "../format.js";
 import { embedded } from "./backend.js";
+import { compareFigures, isReadBack, measure } from "./figures.js";
 import { navigate } from "./url.js";
 
-let showsIdentical = false;
-
-/** Loss is unknown if the logs could not be read back. @param {Result} result */
-const isReadBack = (result) => !result.checks?.some((check) => check.id === "contract" && check.outcome === "unknown");
-
-/** @param {Player} player @param {Result} result */
-function measure(player, result) {
-  const latencies = [...player.records.byName.values()].flatMap(({ sent, acked }) =>
-    acked === undefined ? [] : { t: acked, value: acked - sent },
-  );
-  /** @param {{value: number}[]} samples @param {number} share */
-  const percentile = (samples, share) =>
-    samples.map((one) => one.value).sort((a, b) => a - b)[Math.floor(samples.length * share)];
-  const partitions = partitionNames(player.latest);
-  /** @param {string} kind */
-  const groupTotal = (kind) =>
-    sum(
-      names(player.latest, "groups").flatMap((group) =>
-        partitions.map((name) => player.latest(`${kind}/${name}/${group}`)?.total ?? 0),
-      ),
-    );
-  /** @type {Record<string, string>} Most important first. */
-  const figures = {
-    "Acknowledged records lost": isReadBack(result) ? number(result.lost) : "unknown",
-    "Duplicate records": isReadBack(result) ? number(result.duplicates) : "unknown",
-    "Records skipped": number(groupTotal("skipped")),
-    "Records processed twice": number(groupTotal("repeated")),
-    "Failed sends": number(result.failed),
-    "Sends with an unknown outcome": number(result.unknown),
-    "Time without a leader": duration(result.leaderless_s * SECOND),
-    Rebalances: number(player.marks.filter((mark) => mark.kind === "rebalance").length),
-    "Records acknowledged": number(result.acked),
-    "Records consumed": number(result.consumed),
-    "Median produce latency": latencies.length ? duration(percentile(latencies, 0.5)) : "–",
-    "99th percentile produce latency": latencies.length ? duration(percentile(latencies, 0.99)) : "–",
-    "Batches appended": number(sum(partitions.map((name) => player.records.batches(name).length))),
-    ...Object.fromEntries((result.checks ?? []).map((check) => [`Check ${check.id}`, check.outcome])),
-  };
-  const bySecond = Map.groupBy(latencies, ({ t }) => Math.floor((t - player.zero) / SECOND));
-  const perSecond = Array.from(
-    { length: Math.ceil((player.length - player.zero) / SECOND) },
-    (_, second) => bySecond.get(second) ?? [],
-  );
-  /** @type {Record<string, (number | null)[]>} */
-  const charts = {
-    "Acknowledged per second": perSecond.map((samples) => samples.length),
-    "Median latency (ms)": perSecond.map((samples) => (samples.length ? percentile(samples, 0.5) / 1000 : null)),
-  };
-  return { figures, charts };
-}
-
-/** @type {WeakMap<Result, ReturnType<typeof measure>>} */
-const measured = new WeakMap();
+const ROWS_MAX = 4;
+let showsAll = false;
 
 /** Both runs' figures, once both have ended. @param {Session} session */
 function measurements({ player, other }) {
-  const [a, b] = [player, other].map((run) => {
-    if (!run?.end) return undefined;
-    if (!measured.has(run.end)) measured.set(run.end, measure(run, run.end));
-    return measured.get(run.end);
+  const [a, b] = [measure(player), measure(other)];
+  return a && b && { a, b, rows: compareFigures(a, b) };
+}
+
+/** The scenario's checks that have another outcome. A lesson's checks are for its author. @param {Session} session */
+function changedChecks({ source, player, other }) {
+  /** @type {Record<string, string>} */ const words = { holds: "true", violated: "false", unknown: "unknown" };
+  return (source.predict ? [] : (player.end?.checks ?? [])).flatMap(({ id, kind, statement, outcome }) => {
+    const now = other?.end?.checks?.find((check) => check.id === id)?.outcome ?? outcome;
+    return now === outcome ? [] : { name: `${kind} ${statement}`, before: words[outcome], after: words[now] };
   });
-  if (!a || !b) return null;
-  return {
-    a,
-    b,
-    rows: Object.keys({ ...a.figures, ...b.figures }).map((name) => ({
-      name,
-      before: a.figures[name] ?? "–",
-      after: b.figures[name] ?? "–",
-    })),
-  };
 }
 
 /** Each change, with the source that results from undoing it. @param {Session} session */
-function changesOf({ source, changed, other }) {
+function changesOf({ source, changed, player, other }) {
   const { variant = "", set = [], steps = [] } = changed ?? {};
   return [
     ...(variant === (source.variant ?? "")
       ? []
       : [
           {
-            text: variant ? `variant ${variant}` : "the scenario as written",
+            text: variant ? player.head.changes?.[variant] || `variant ${variant}` : "the scenario as written",
             without: { ...changed, variant: source.variant },
           },
         ]),
@@ -109,48 +53,37 @@ function changesOf({ source, changed, other }) {
   ];
 }
 
-/** Describes the changed run. @param {Session} session @param {Player} other @returns {Headline} */
+/** Describes the changed run by its most important difference. @param {Session} session @param {Player} other @returns {Headline} */
 export function comparisonHeadline(session, other) {
   if (other.error)
     return { text: "This change was rejected.", detail: `${other.error.cause} ${other.error.remedy}`, tone: "loss" };
-  const change =
-    listed(
-      changesOf(session).map((one) => one.text),
-      3,
-    ) || "no change";
-  const [before, after, rows] = [session.player.end, other.end, measurements(session)?.rows];
-  if (!before || !after || !rows) return { text: `Running again with ${change}…`, detail: "Same seed, same faults." };
-  const differing = rows.filter((row) => row.before !== row.after);
-  const detail = differing
-    .slice(0, 3)
+  const texts = changesOf(session).map((one) => one.text);
+  const change = texts.join().length > 60 ? count(texts.length, "change") : listed(texts, 3) || "no change";
+  const both = measurements(session);
+  if (!both) return { text: `Running again with ${change}…`, detail: "Same seed, same faults." };
+  const [before, after] = [both.a.result, both.b.result];
+  const [first, ...rest] = both.rows.filter((row) => row.differs);
+  const detail = rest
+    .slice(0, 2)
     .map((row) => `${row.name}: ${row.before} → ${row.after}.`)
     .join(" ");
   /** @param {string} outcome */
   const headline = (outcome, tone = "") => ({ text: `With ${change}, ${outcome}.`, detail, tone });
-  if (after.lost)
-    return headline(
-      `${count(after.lost, "acknowledged record")} ${are(after.lost)} ${before.lost ? "still " : ""}lost`,
-      "loss",
-    );
-  if (!isReadBack(after) || after.verdict === "inconclusive")
+  const [lost] = both.rows;
+  if (after.lost && !lost.differs) return headline(`records are still lost: ${lost.after}`, "loss");
+  if (!after.lost && (!isReadBack(after) || after.verdict === "inconclusive"))
     return {
       ...headline("the result is inconclusive", "loss"),
       detail: after.checks?.find((check) => check.outcome === "unknown")?.detail ?? detail,
     };
   if (before.acked && !after.acked) return headline("no record is acknowledged", "loss");
-  if (before.lost) return headline("no acknowledged record is lost");
-  if (before.duplicates !== after.duplicates)
-    return after.duplicates
-      ? headline(`${count(after.duplicates)} ${are(after.duplicates)} duplicated`, "loss")
-      : headline("no record is duplicated");
-  const [first] = differing;
-  return headline(
-    first ? `${first.name.toLowerCase()}: ${first.after} instead of ${first.before}` : "the figures are the same",
-  );
+  if (first) return headline(first.sentence, first.tone);
+  const checks = changedChecks(session).length;
+  return headline(checks ? `the outcome of ${count(checks, "check")} changes` : "the results are about the same");
 }
 
-/** The heading of one side. @param {Scene} scene */
-export function panelTitle({ session, player }) {
+/** The heading of one side. @param {Scene} scene @param {boolean} isGuided */
+export function panelTitle({ session, player }, isGuided) {
   const { changed } = session;
   if (player === session.player)
     return h(
@@ -165,8 +98,8 @@ export function panelTitle({ session, player }) {
     {},
     h("h2", {}, "B"),
     changes.map(({ text, without }) =>
-      embedded
-        ? h("span.chip", {}, text)
+      embedded || isGuided
+        ? h("span.chip", { title: text }, shorten(text, 56))
         : button(`${text} ✕`, () => session.compare(changes.length > 1 ? without : null), "chip", {
             "aria-label": `Undo ${text}`,
           }),
@@ -174,46 +107,49 @@ export function panelTitle({ session, player }) {
     h("span.grow"),
     changed &&
       !player.error &&
+      !isGuided &&
       button("Open this run", () => navigate(changed, null, String(session.fragment)), "link"),
   );
 }
 
-/** @param {Session} session @param {number} width */
+/** The most important differences, or every figure on request. @param {Session} session */
+export function figuresTable(session) {
+  const both = measurements(session);
+  if (!both) return null;
+  const checks = changedChecks(session);
+  const rows = showsAll
+    ? [...both.rows, ...checks]
+    : [...both.rows.filter((row) => row.differs), ...checks].slice(0, ROWS_MAX);
+  const toggle = () => {
+    showsAll = !showsAll;
+    session.update();
+  };
+  return h(
+    "section",
+    {},
+    table(
+      [rows.length ? "In the whole run" : "The totals are about the same", "A", "B"],
+      rows.map((row) => [row.name, row.before, h("b", {}, row.after)]),
+      { id: "figures" },
+    ),
+    button(showsAll ? "Show only the main differences" : "Show all figures", toggle, "link.soft"),
+  );
+}
+
+/** The figures and charts below the panels. @param {Session} session @param {number} width */
 export function differences(session, width) {
   const both = measurements(session);
   if (!both) return null;
   const { player } = session;
-  const rows = both.rows.filter((row) => showsIdentical || row.before !== row.after);
   const charts = Object.keys(both.a.charts).map((title) => {
     const d = new Drawing(width < 720 ? width : (width - 48) / 3);
     const series = [both.a, both.b].map((run, i) => ({
       name: "AB"[i],
       style: i ? "" : "dashed soft",
-      points: run.charts[title].map((value, second) => ({ t: player.zero + second * SECOND, value })),
+      points: [...run.charts[title], null].map((value, second) => ({ t: player.zero + second * SECOND, value })),
     }));
     drawChart(d, player, { x: 0, y: 0, width: d.width, height: 100 }, title, series);
     return h("section", {}, d.svg(100, { role: "img", "aria-label": title }));
   });
-  return h(
-    "div.columns",
-    {},
-    h(
-      "section",
-      {},
-      table(
-        ["At the end of the run", "A", "B"],
-        rows.map((row) => [row.name, row.before, h("b", {}, row.after)]),
-        { id: "figures" },
-      ),
-      button(
-        `${showsIdentical ? "Hide" : "Show"} identical figures`,
-        () => {
-          showsIdentical = !showsIdentical;
-          session.update();
-        },
-        "link.soft",
-      ),
-    ),
-    charts,
-  );
+  return h("div.columns", {}, figuresTable(session), charts);
 }

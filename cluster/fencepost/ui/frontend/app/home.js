@@ -12,7 +12,8 @@ import { linkTo } from "./url.js";
 /** @param {LibraryEntry} entry */
 const lessonLink = (entry) => linkTo({ scenario: entry.name, predict: "1" });
 /** @param {LibraryEntry} entry */
-const titleOf = (entry) => `${entry.kind === "exercise" ? "Exercise: " : ""}${entry.title}`;
+const titleOf = (entry) =>
+  [entry.kind === "exercise" ? "Exercise:" : entry.position, entry.title].filter(Boolean).join(" ");
 /** @param {LibraryEntry} entry */
 const signOf = (entry) => (isDone(entry) ? (resultOf(entry) ? "✓" : "✕") : "");
 /** @param {string[]} names */

@@ -1,6 +1,6 @@
 // The screen of an open run: header, headline, one view (or two in a comparison), lesson guide and timeline.
 
-import { guide, pointer, question } from "../course/guide.js";
+import { guide, showAllControls, stageLesson } from "../course/guide.js";
 import { button, h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
 import { firstLost } from "../model/history.js";
@@ -13,8 +13,12 @@ import { openCompareMenu, openMenu } from "./menu.js";
 import { footer } from "./timeline.js";
 import { isFramed, linkTo, queryOf } from "./url.js";
 
+/** @type {Headline} */ const LOADING = { text: "Loading the run…", detail: "" };
 const NARROW = 720;
 const HEADLINE_HEIGHT = 84;
+const PANEL_TITLE_HEIGHT = 64;
+const FIGURES_HEIGHT = 112;
+const SETTINGS_HEIGHT = 26;
 
 /** @param {Session} session */
 function status({ player, following, source }) {
@@ -50,8 +54,19 @@ function subjectPicker(session) {
   );
 }
 
-/** @param {Session} session @param {boolean} isAsking */
-function header(session, isAsking) {
+/** A lesson opens the views that it needs, so its header has no tabs. @param {Session} session @param {boolean} isOpening */
+const lessonHeader = (session, isOpening) => [
+  h("div.title.guided", {}, h("a.brand", linkTo({}), "Fencepost"), h("span", {}, "Learn")),
+  h(
+    "div.actions",
+    {},
+    !isOpening && button("Show all controls", () => showAllControls(session)),
+    button("Help", openHelp),
+  ),
+];
+
+/** @param {Session} session */
+function header(session) {
   const { player, other } = session;
   const canCompare =
     !player.isLive &&
@@ -70,15 +85,14 @@ function header(session, isAsking) {
       isFramed ? h("b", {}, "Fencepost") : h("a.brand", linkTo({}), "Fencepost"),
       h("span", { id: "run" }, player.head.name),
       h("span.soft", { id: "status" }, status(session)),
-      !isAsking && subjectPicker(session),
+      subjectPicker(session),
     ),
     h(
       "nav",
       { "aria-label": "Views" },
-      !isAsking &&
-        VIEWS.map((view) =>
-          button(view.title, () => session.show(view.name), "tab", { "aria-pressed": String(view === session.view) }),
-        ),
+      VIEWS.map((view) =>
+        button(view.title, () => session.show(view.name), "tab", { "aria-pressed": String(view === session.view) }),
+      ),
     ),
     h(
       "div.actions",
@@ -87,9 +101,9 @@ function header(session, isAsking) {
         button("Back to the report", () => {
           parent.location.hash = `run-${frameElement?.getAttribute("data-run")}`;
         }),
-      !isAsking && canCompare && button(other ? "Add a change" : "Compare", (event) => openCompareMenu(session, event)),
+      canCompare && button(other ? "Add a change" : "Compare", (event) => openCompareMenu(session, event)),
       button("Help", openHelp),
-      !isAsking && !embedded && button("Break something", openFaults, "fault.bold", { id: "break" }),
+      !embedded && button("Break something", openFaults, "fault.bold", { id: "break" }),
     ),
   ];
 }
@@ -132,25 +146,27 @@ function runActions(session) {
   );
 }
 
-/** @param {Scene} scene @returns {{headline: Headline, content: Child}} */
-function renderView(scene) {
-  const { session, player, width, focus, marker } = scene;
+/** @param {Scene} scene @param {Drawing} d @param {boolean} hasDetails @returns {{headline: Headline, content: Child}} */
+function renderView(scene, d, hasDetails) {
+  const { session, player, focus, marker } = scene;
   const { view } = session;
   if (player.error && !player.frames.length)
     return { headline: { text: player.error.cause, detail: player.error.remedy, tone: "loss" }, content: null };
   if (!player.frames.length)
     return {
-      headline: { text: session.source.cluster ? "Connecting to the cluster…" : "Loading the run…", detail: "" },
+      headline: session.source.cluster ? { text: "Connecting to the cluster…", detail: "" } : LOADING,
       content: null,
     };
   if (view.empty && !focus) return { headline: view.empty, content: null };
-  const d = new Drawing(width);
   const { height, headline, details } = view.render(d, scene);
 
   if (marker) d.callout(marker.anchor, marker.text);
   return {
     headline,
-    content: [d.svg(height, { role: "group", "aria-label": `${view.title} view` }), h("div.details", {}, details)],
+    content: [
+      d.svg(height, { role: "group", "aria-label": `${view.title} view` }),
+      hasDetails && h("div.details", {}, details),
+    ],
   };
 }
 
@@ -186,12 +202,20 @@ function followLostRecord(session) {
 /** @param {Session} session @param {{width: number, height: number, footer: number}} space */
 export function runScreen(session, space) {
   const { player, other, notice, rate } = session;
-  const asked = question(session);
-  if (asked) return { header: header(session, true), main: asked, guide: guide(session), footer: null };
-  followLostRecord(session);
+  const lesson = stageLesson(session);
+  const isGuided = Boolean(lesson?.isGuided);
+  if (!isGuided) followLostRecord(session);
+  const hasFigures = other && !lesson?.hasFigures;
+  const settings = lesson?.settings.join(" · ");
   const width = other && space.width >= NARROW ? (space.width - 24) / 2 : space.width;
-  const height = space.height - HEADLINE_HEIGHT - (other ? 160 : 0);
-  const scenes = (other ? [player, other] : [player]).map((run) => ({
+  const height =
+    space.height -
+    HEADLINE_HEIGHT -
+    (other ? PANEL_TITLE_HEIGHT : 0) -
+    (hasFigures ? FIGURES_HEIGHT : 0) -
+    (settings ? SETTINGS_HEIGHT : 0);
+  const runs = other ? [player, other] : [player];
+  const scenes = runs.map((run) => ({
     session,
     player: run,
     get: run.get,
@@ -199,11 +223,18 @@ export function runScreen(session, space) {
     width,
     height,
     rate,
-    marker: pointer(session),
+    marker: (run === runs.at(-1) && lesson?.marker) || null,
     narrow: width < NARROW,
   }));
-  const panels = scenes.map(renderView);
-  const headline = headlineOf(session, panels[0].headline);
+  const pool = new Map();
+  // The list of events would give away the answer to a lesson's question.
+  /** @param {Scene} scene @param {number} side */
+  const render = (scene, side) => renderView(scene, new Drawing(width, pool, side), !lesson?.isOpening);
+  if (other) render(scenes[1], 1); // fills the pool, so that A's axes cover B
+  const panels = lesson?.isLoading ? [{ headline: LOADING, content: null }] : scenes.map(render);
+  const ofRun = headlineOf(session, panels[0].headline);
+  const isConnected = !player.error && !player.disconnected;
+  const headline = lesson?.headline && isConnected ? { text: lesson.headline, detail: "", tone: "" } : ofRun;
   const main = [
     h(
       "div.top",
@@ -214,21 +245,25 @@ export function runScreen(session, space) {
         h(`h1.${headline.tone ?? ""}`, { id: "headline", tabindex: 0, "aria-describedby": "term" }, headline.text),
         h("p.soft", { id: "detail", tabindex: 0 }, headline.detail),
       ),
-      runActions(session),
+      !isGuided && runActions(session),
     ),
     h(
-      "div.columns",
+      `div.columns.${other ? "compared" : lesson?.isOpening ? "opening" : ""}`,
       { id: "stage" },
       panels.map((panel, i) =>
         h(
           "section.panel",
           {},
-          other && [panelTitle(scenes[i]), h(`p.caption.${panel.headline.tone ?? ""}`, {}, panel.headline.text)],
+          other && [
+            panelTitle(scenes[i], isGuided),
+            h(`p.caption.${panel.headline.tone ?? ""}`, {}, panel.headline.text),
+          ],
           panel.content,
         ),
       ),
     ),
-    differences(session, space.width),
+    hasFigures && differences(session, space.width),
+    settings && h("p.soft", { id: "settings" }, h("b", {}, "Differs from Kafka's defaults · "), settings),
     notice &&
       h(
         `p.notice.${notice.tone ?? ""}`,
@@ -245,9 +280,9 @@ export function runScreen(session, space) {
       ),
   ];
   return {
-    header: header(session, false),
+    header: lesson && isGuided ? lessonHeader(session, lesson.isOpening) : header(session),
     main,
     guide: guide(session),
-    footer: player.frames.length > 0 && footer(scenes, space.footer),
+    footer: player.frames.length > 0 && !lesson?.isOpening && footer(scenes, space.footer),
   };
 }

@@ -15,7 +15,7 @@ export const GLOSSARY = [
     /high watermark/,
     "high watermark",
     "high-watermark",
-    "Every in-sync replica has all records before this offset, so consumers may read up to it.",
+    "The leader knows that every in-sync replica has all records before this offset, so consumers may read up to it.",
   ),
   term(
     /log end|next offset/,
@@ -27,7 +27,7 @@ export const GLOSSARY = [
     /synced/,
     "synced",
     "crash-is-not-power-loss",
-    "Records before this offset are on disk and survive a power loss. Later ones are only in the page cache.",
+    "Records before this offset are on disk and survive a power loss. Later ones may be only in the page cache.",
   ),
   term(
     /min\.insync\.replicas|min ISR/,
@@ -175,9 +175,27 @@ export const GLOSSARY = [
     "A reassignment of a group's partitions. It starts a new generation, and commits from older generations are rejected.",
   ),
   term(
+    /share groups?/,
+    "share group",
+    "share-groups",
+    "Consumers that take single records instead of partitions, as from a work queue.",
+  ),
+  term(
+    /compact\w+/,
+    "compaction",
+    "compaction",
+    "The removal of records that a later one with the same key has replaced.",
+  ),
+  term(
+    /retention|log start/,
+    "retention",
+    "retention",
+    "Old records are deleted from the start of a log, read or not.",
+  ),
+  term(
     /\bgroups?\b/,
     "consumer group",
-    "rebalance-storm",
+    "sharing-work",
     "Consumers with the same group.id. Each partition is read by one of them.",
   ),
   term(
@@ -217,18 +235,18 @@ export const GLOSSARY = [
     "leader-crash",
     "The replica that accepts writes. The other replicas copy its log.",
   ),
-  term(/followers?/, "follower", "leader-crash", "A replica that copies the leader's log and can replace it."),
-  term(/replicas?\b/, "replica", "leader-crash", "One copy of a partition, on one broker."),
-  term(/producers?/, "producer", "acks-1-loses", "A client that writes records."),
-  term(/consumers?/, "consumer", "high-watermark", "A client that reads records in offset order."),
-  term(/\boffsets?\b/, "offset", "high-watermark", "The position of a record in its partition, counted from 0."),
+  term(/followers?/, "follower", "why-replicas", "A replica that copies the leader's log and can replace it."),
+  term(/replicas?\b/, "replica", "why-replicas", "One copy of a partition, on one broker."),
+  term(/producers?/, "producer", "topics-and-offsets", "A client that writes records."),
+  term(/consumers?/, "consumer", "topics-and-offsets", "A client that reads records in offset order."),
+  term(/\boffsets?\b/, "offset", "topics-and-offsets", "The position of a record in its partition, counted from 0."),
   term(
     /network partition/,
     "network partition",
     "no-split-brain",
     "A failure that splits machines into groups that cannot reach each other.",
   ),
-  term(/\bpartitions?\b/, "partition", "leader-crash", "One ordered log of a topic."),
+  term(/\bpartitions?\b/, "partition", "topics-and-offsets", "One ordered log of a topic."),
 ];
 
 /** The terms in a text, in order and without overlaps. @param {string} text */

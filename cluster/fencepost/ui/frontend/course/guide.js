@@ -1,7 +1,8 @@
 // The lesson guide: predict, watch the annotated moments, see the answer, change one thing, and go on.
 
+import { figuresTable } from "../app/compare.js";
 import { linkTo } from "../app/url.js";
-import { button, h } from "../draw/dom.js";
+import { button, byId, h } from "../draw/dom.js";
 import { SECOND } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { exercisePanel } from "./exercise.js";
@@ -33,6 +34,13 @@ function position(session) {
   return { steps, index, step: steps[index], mustPredict };
 }
 
+/** Sessions whose comparison has yet to move to the moment of the lesson's change. @type {WeakSet<Session>} */
+const awaitingChange = new WeakSet();
+/** Sessions in which the learner has asked for every control. @type {WeakSet<Session>} */
+const unguided = new WeakSet();
+/** The screen on which each session last received the keyboard focus. @type {WeakMap<Session, string>} */
+const focused = new WeakMap();
+
 /** @param {Session} session @param {number} index */
 function goTo(session, index) {
   const { kind, moment } = position(session).steps[index];
@@ -45,54 +53,107 @@ function goTo(session, index) {
   } else if (kind === "watch") {
     session.seek(session.player.start);
     session.togglePlay();
-  } else if (kind === "predict") session.seek(session.player.start);
+  } else if (kind === "change") awaitingChange.add(session);
   session.save();
 }
 
-/** Where the current step points, while its moment is on screen. @param {Session} session */
-export function pointer(session) {
-  if (!lessonOf(session) || session.other) return null;
-  const {
-    index,
-    step: { moment },
-  } = position(session);
-  if (moment?.view !== session.view.name || moment.time_us !== session.player.time) return null;
-  return { anchor: moment.point || moment.focus, text: `Step ${index + 1}` };
+/** The lesson's change, if the comparison shows exactly that and has ended. @param {Session} session */
+function shownChange(session) {
+  const { player, other, changed } = session;
+  const change = lessonOf(session)?.change;
+  if (!change || !player.end || !other?.end || changed?.variant !== change.variant) return null;
+  if (changed?.set?.length || changed?.steps?.length) return null;
+  const moment = other.moments.at(0);
+  if (change.view && !moment) return null; // with this seed, the lesson's sentence is not true
+  return { result: change.result, moment, time: (moment?.time_us ?? 0) - other.zero + player.zero };
 }
 
-/** @param {[string, string][]} entries */
-const definitions = (entries) =>
-  entries.length > 0 &&
+/** @param {Session} session @param {{view?: string, focus?: string}} picture @param {number} time */
+function present(session, { view, focus }, time) {
+  if (view) session.show(view, focus);
+  session.seek(time);
+  session.advance(0);
+}
+
+/**
+ * Moves the run to where the current step wants it, and returns what the lesson adds to the screen.
+ * @param {Session} session
+ */
+export function stageLesson(session) {
+  const lesson = lessonOf(session);
+  if (!lesson) return null;
+  const { player, other } = session;
+  const { index, step } = position(session);
+  const isOpening = !index && !other;
+  const opening = lesson.opening ?? { at: 0 };
+  const openingTime = player.zero + opening.at;
+  const hasStarted = player.isComplete || (player.zero > 0 && player.length > openingTime);
+  const isElsewhere =
+    player.time !== Math.min(openingTime, player.length) || (opening.view && opening.view !== session.view.name);
+  if (isOpening && hasStarted && isElsewhere) present(session, opening, openingTime);
+  const change = shownChange(session);
+  if (change?.moment && awaitingChange.delete(session)) present(session, change.moment, change.time);
+
+  const [shown, time] = isOpening
+    ? [opening, openingTime]
+    : other
+      ? [change?.moment, change?.time]
+      : [step.moment, step.moment?.time_us];
+  const isOnScreen = shown?.view === session.view.name && time === player.time;
+  return {
+    isOpening,
+    isLoading: isOpening && !hasStarted,
+    /** Only the controls that the lesson needs are shown. */
+    isGuided: step.kind !== "finish" && !unguided.has(session),
+    /** The guide has the comparison's figures. */
+    hasFigures: step.kind === "change",
+    /** @type {string | undefined} */ headline: isOpening ? hasStarted && opening.text : change?.result,
+    marker: isOnScreen && shown.point ? { anchor: shown.point, text: `Step ${index + 1}` } : null,
+    /** @type {string[]} */ settings: player.head.settings ?? [],
+  };
+}
+
+/** @param {Session} session */
+export function showAllControls(session) {
+  unguided.add(session);
+  session.update();
+}
+
+/** @param {Record<string, string>} terms */
+const definitions = (terms = {}) =>
+  Object.keys(terms).length > 0 &&
   h(
     "dl.terms",
     {},
-    entries.map(([name, text]) => h("div", {}, h("dt", {}, name), h("dd", {}, text))),
+    Object.entries(terms).map(([name, text]) => h("div", {}, h("dt", {}, name), h("dd", {}, text))),
   );
 
-/** The question replaces the run, which would give the answer away. @param {Session} session */
-export function question(session) {
-  const lesson = lessonOf(session);
-  if (!lesson || position(session).index) return null;
+/** @param {Session} session @param {Json} lesson */
+function question(session, lesson) {
   const name = nameOf(session);
   const chosen = choiceIn(name);
   /** @type {string[]} */ const choices = lesson.choices ?? [];
+  /** @type {string[]} */ const sentences = (lesson.predict || lesson.teaches).split(/(?<=\.) (?=[A-Z])/);
   /** @param {string} choice */
   const choose = (choice) => {
     session.guideStep = 0;
     session.report("Saving…", recordChoice(name, choice));
   };
-  return h(
-    "section.question",
-    {},
-    definitions(Object.entries(lesson.terms ?? {})),
-    h("h1", {}, lesson.predict || lesson.teaches),
-    choices.map((choice) =>
-      button(choice, () => choose(choice), "choice", {
-        "aria-pressed": String(choice === chosen),
-        "aria-disabled": String(chosen !== undefined),
-      }),
+  return [
+    sentences.length > 1 && h("p.asked", {}, sentences.slice(0, -1).join(" ")),
+    h("p.asked.bold", { id: "question" }, sentences.at(-1)),
+    h(
+      "div",
+      { role: "group", "aria-labelledby": "question" },
+      choices.map((choice) =>
+        button(choice, () => choose(choice), "choice", {
+          "aria-pressed": String(choice === chosen),
+          "aria-disabled": String(chosen !== undefined),
+        }),
+      ),
     ),
-  );
+    definitions(lesson.terms),
+  ];
 }
 
 /** @param {Session} session @param {Json} lesson */
@@ -125,7 +186,7 @@ function finishText(session, lesson) {
       h(
         "p.row",
         {},
-        others.map((variant) => button(variant, () => session.whatIf({ variant }), "link")),
+        others.map((variant) => button(variant.replaceAll("-", " "), () => session.whatIf({ variant }), "link")),
       ),
     ],
     lesson.read && h("p.soft", {}, `Further reading: ${[lesson.read].flat().join("; ")}`),
@@ -134,23 +195,11 @@ function finishText(session, lesson) {
 
 /** @param {Session} session @param {Json} lesson @param {Step} step @returns {Child} */
 function stepText(session, lesson, { kind, moment }) {
-  const { player, other, changed } = session;
-  const variant = variantOf(session) ?? "";
   switch (kind) {
     case "predict":
-      return h(
-        "p.large",
-        {},
-        position(session).mustPredict
-          ? "Predict what will happen. Only your first answer counts."
-          : "Now watch the run. It pauses at the moments that matter.",
-      );
-    case "moment": {
-      const used = Object.entries(lesson.terms ?? {}).filter(([name]) =>
-        moment?.text.toLowerCase().includes(name.toLowerCase()),
-      );
-      return [h("p.large", {}, moment?.text), definitions(used.slice(-1))];
-    }
+      return question(session, lesson);
+    case "moment":
+      return [h("p.large", {}, moment?.text), definitions(moment?.terms)];
     case "watch":
       return [
         h("p", {}, "Watch the run."),
@@ -162,15 +211,13 @@ function stepText(session, lesson, { kind, moment }) {
       ];
     case "answer":
       return answerText(session, lesson);
-    case "change": {
-      const isExact = other?.end && changed?.variant === variant && !changed.set?.length && !changed.steps?.length;
+    case "change":
       return [
         h("h2", {}, "Change one thing"),
-        h("p", {}, lesson.change?.text),
-        h("pre", {}, player.head.changes[variant]),
-        isExact && h("p.large", {}, lesson.change?.result),
+        h("p.large", {}, lesson.change?.text),
+        h("pre", {}, session.player.head.changes[variantOf(session) ?? ""]),
+        figuresTable(session),
       ];
-    }
     default:
       return finishText(session, lesson);
   }
@@ -188,19 +235,51 @@ function nextLesson(session, style = "primary") {
   );
 }
 
+/**
+ * Opening a lesson replaces the page, and a step can disable or replace the focused button.
+ * @param {Session} session @param {string} screen
+ */
+function keepFocus(session, screen) {
+  if (focused.get(session) === screen) return;
+  const isFirst = !focused.has(session);
+  focused.set(session, screen);
+  queueMicrotask(() => {
+    const active = document.activeElement;
+    if (!isFirst && active !== document.body && !active?.matches(":disabled")) return;
+    const next = isFirst ? null : document.querySelector("#guide .primary:not(:disabled)");
+    (next instanceof HTMLElement ? next : byId("lesson-title"))?.focus();
+  });
+}
+
 /** @param {Session} session @returns {Child} */
 export function guide(session) {
   const { player } = session;
   const { head } = player;
-  const title = [h("p.soft", {}, head.lesson?.chapter), h("h2", {}, head.lesson?.title || head.name)];
-  if (session.source.predict && head.exercise) return [title, exercisePanel(session, nextLesson(session, "outline"))];
   const lesson = lessonOf(session);
-  if (!lesson) return null;
+  const isExercise = session.source.predict && head.exercise;
+  if (!lesson && !isExercise) return null;
+  const place = [entryOf(nameOf(session))?.position, head.lesson.chapter].filter(Boolean).join(" · ");
+  const title = [
+    h("p.soft", {}, place),
+    h(`h2.${lesson ? "lesson-title" : ""}`, { id: "lesson-title", tabindex: -1 }, head.lesson.title || head.name),
+  ];
+  if (isExercise) {
+    keepFocus(session, "exercise");
+    return [title, exercisePanel(session, nextLesson(session, "outline"))];
+  }
   const { steps, index, step, mustPredict } = position(session);
   const variant = variantOf(session);
   const mustChange = step.kind === "change" && !session.other;
+  const isReady = Boolean(player.end || steps[index + 1]?.moment);
   const share = clamp((player.length - player.zero) / SECOND / head.duration_s, 0, 0.99) || 0;
-  const label = !player.end ? `Simulating… ${Math.floor(share * 100)}%` : mustChange ? "Run the change →" : "Next →";
+  const action = mustChange ? "Run the change →" : "Next →";
+  const label = mustPredict ? "Choose one, then watch →" : isReady ? action : `Simulating… ${Math.floor(share * 100)}%`;
+  const advance = () => {
+    if (!mustChange) return goTo(session, index + 1);
+    awaitingChange.add(session);
+    session.whatIf({ variant });
+  };
+  keepFocus(session, `${index} ${isReady}`);
   return [
     title,
     h("p.bold.counter", {}, `Step ${index + 1} of ${steps.length}`),
@@ -209,17 +288,18 @@ export function guide(session) {
       { "aria-hidden": "true" },
       steps.map((_, i) => h(i <= index ? "i.done" : "i")),
     ),
-    h("div.text", { "aria-live": "polite" }, h("div", { id: `guide-step-${index}` }, stepText(session, lesson, step))),
+    h(
+      "div.text",
+      { "aria-live": "polite", tabindex: 0 },
+      h("div", { id: `guide-step-${index}` }, stepText(session, lesson, step)),
+    ),
     h(
       "div.row",
       {},
-      button("Back", () => goTo(session, index - 1), "outline", { disabled: !index || !player.end }),
+      index > 0 && button("Back", () => goTo(session, index - 1), "outline"),
       step.kind === "finish"
         ? nextLesson(session)
-        : button(label, () => (mustChange ? session.whatIf({ variant }) : goTo(session, index + 1)), "primary.grow", {
-            id: "next",
-            disabled: mustPredict || !player.end,
-          }),
+        : button(label, advance, "primary.grow", { id: "next", disabled: mustPredict || !isReady }),
     ),
   ];
 }

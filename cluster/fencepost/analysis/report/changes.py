@@ -1,0 +1,51 @@
+"""What a change to a scenario did to its results, most important first and without noise.
+
+The web UI ranks the same figures in `app/figures.js`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from fencepost.analysis.report.result import RunResult
+
+
+class _Figure(NamedTuple):
+    """A difference is noise unless it reaches both `least` and `share` of the larger value."""
+
+    name: str
+    value: Callable[[RunResult], float | None]
+    least: float = 1
+    share: float = 0.2
+
+
+_FIGURES = (
+    _Figure("Acknowledged records lost", lambda run: run.lost if run.is_read_back else None),
+    _Figure("Records skipped", lambda run: sum(group.skipped for group in run.groups)),
+    _Figure("Duplicate records", lambda run: run.duplicates if run.is_read_back else None),
+    _Figure("Records processed twice", lambda run: sum(group.repeated for group in run.groups)),
+    _Figure("Records behind an open transaction", lambda run: sum(topic.blocked for topic in run.records)),
+    _Figure("Sends that were not acknowledged", lambda run: run.failed + run.unknown),
+    _Figure("Seconds without writes", lambda run: max((topic.unwritable_s for topic in run.topics), default=0)),
+    _Figure("Records acknowledged", lambda run: run.acked, 3, 0.05),
+    _Figure("Records consumed", lambda run: run.consumed, 3, 0.05),
+)
+
+
+def changed_figures(before: RunResult, after: RunResult) -> list[str]:
+    """Return lines such as `Records skipped: 0 → 10`."""
+    lines = []
+    for figure in _FIGURES:
+        old, new = figure.value(before), figure.value(after)
+        if old is None or new is None:
+            is_significant = old != new
+        else:
+            is_significant = abs(new - old) >= max(figure.least, figure.share * max(old, new))
+        if is_significant:
+            lines.append(f"{figure.name}: {_text(old)} → {_text(new)}")
+    return lines
+
+
+def _text(value: float | None) -> str:
+    return "unknown" if value is None else f"{value:,.0f}"

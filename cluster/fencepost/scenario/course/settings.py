@@ -1,0 +1,61 @@
+"""Lists the settings of a lesson that differ from Kafka's defaults, so that a learner can reproduce it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fencepost.base.units import US_PER_SECOND
+from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.cluster_schema import ClusterSection, Storage
+from fencepost.scenario.language.schema import Scenario
+
+_INTERNAL_TOPICS = ("offsets.topic.", "transaction.state.log.", "share.coordinator.state.topic.")
+
+
+def changed_settings(scenario: Scenario) -> list[str]:
+    """Return lines such as `w1, w2: group.protocol=consumer`. Clients and topics with equal settings share a line."""
+    cluster = scenario.cluster
+    settings = [
+        ("brokers", list(_of_cluster(cluster))),
+        *((name, _assignments(topic.config)) for name, topic in cluster.topics.items()),
+        *((name, list(_of_client(one, cluster))) for name, one in scenario.clients.items() if isinstance(one, Client)),
+    ]
+    owners: dict[str, list[str]] = {}
+    for owner, changed in settings:
+        if changed:
+            owners.setdefault(", ".join(changed), []).append(owner)
+    return [f"{', '.join(names)}: {text}" for text, names in owners.items()]
+
+
+def _assignments(config: dict[str, str]) -> list[str]:
+    return [f"{name}={value}" for name, value in config.items()]
+
+
+def _of_cluster(cluster: ClusterSection) -> Iterator[str]:
+    is_single = cluster.brokers == 1
+    for name, value in cluster.config.items():
+        # Smaller internal topics only make a run cheaper, and a single broker cannot replicate them.
+        if not (name.startswith(_INTERNAL_TOPICS) and (is_single or name.endswith(".num.partitions"))):
+            yield f"{name}={value}"
+    yield from (f"{name}={level}" for name, level in cluster.features.items())
+    yield from (f"legacy behavior ({name}: {value})" for name, value in cluster.legacy.items())
+    if cluster.profile == "fast":
+        yield "timeouts shortened to about a tenth"
+    if cluster.security != "none":
+        yield "SASL logins and ACLs"
+    if cluster.storage.writeback != Storage().writeback:
+        yield f"the page cache is written back within {cluster.storage.writeback / US_PER_SECOND:g} s"
+
+
+def _of_client(client: Client, cluster: ClusterSection) -> Iterator[str]:
+    if client.library != "java":
+        yield f"uses {client.library}"
+    if client.produce is not None and client.acks != "all":
+        yield f"acks={client.acks}"
+    yield from _assignments(client.config)
+    if client.group is not None and not client.commits_automatically and "enable.auto.commit" not in client.config:
+        yield "enable.auto.commit=false"
+    topic = cluster.topics.get(client.produce or "")
+    chooses_in_turn = client.keys is None and client.partition is None and client.partitioner == "round-robin"
+    if topic is not None and topic.partitions > 1 and chooses_in_turn:
+        yield "writes to the partitions in turn"
