@@ -12,7 +12,8 @@ lesson:
       writing, and keep its connection.
     yours: [cluster/config]
     runs: 3
-    view: cluster
+    view: partition
+    focus: orders-0
     hints:
       - Brokers check a password only when a client logs in. How long does a login stay valid?
       - connections.max.reauth.ms limits that time. 0 means no limit.

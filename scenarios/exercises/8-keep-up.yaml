@@ -16,7 +16,7 @@ lesson:
     focus: shop
     hints:
       - Only one member of a group reads a partition. How many members have work?
-      - Records with the same key go to the same partition. List several keys, such as [tea, jam, rice].
+      - Records with the same key go to the same partition, and different keys may too. List many keys, in the form [a, b, c].
     solution: {cluster: {topics: {orders: {partitions: 3}}}, clients: {p1: {keys: [alice, carol, dave]}}}
     wrong:
       only-partitions: {cluster: {topics: {orders: {partitions: 3}}}}

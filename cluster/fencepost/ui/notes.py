@@ -39,7 +39,9 @@ def prepare_notes(site: Path, notes: Path | None, sources: Sequence[Path]) -> Pa
             raise LabError(
                 f"{source} is inside {site}, where students could read its answers.", "Export to another folder.", USAGE
             )
-    path = notes or site / NOTES_FILE
+    if notes is None:
+        return site / NOTES_FILE
+    path = notes
     if path.is_dir() or not path.suffix:
         path /= NOTES_FILE
     if path.suffix.lower() not in (".html", ".htm") or path.resolve() == (site / "index.html").resolve():
