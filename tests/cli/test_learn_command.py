@@ -198,6 +198,8 @@ def test_exercise_is_shown_and_graded(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text(EXERCISE.replace("acks: 1", "acks: all"))
     task = learn(tmp_path, "task.yaml")
     assert task.returncode == 0 and "You can change: clients/p1/acks" in task.stdout
+    hinted = learn(tmp_path, "e3", "--hint", "1").stdout
+    assert "Hint 1: " in hinted and "Hint 2" not in hinted and "--hint 2" in hinted
     unsolved = learn(tmp_path, "task.yaml", "--answer", "task.yaml")
     assert unsolved.returncode == 1 and "✖ Not yet: this run did not meet the goal." in unsolved.stdout
     assert "  ✖ durable\nReport: runs/own-lesson/" in unsolved.stdout

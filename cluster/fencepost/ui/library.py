@@ -14,7 +14,7 @@ from fencepost.lab.supervisor.client import ask, is_running
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, read_document
 from fencepost.scenario.course.chapters import chapters, positions
-from fencepost.scenario.course.progress import former_choices, learned, note_learned
+from fencepost.scenario.course.progress import former_choices, learned, save_choice, saved_answers
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.library import known_scenarios
@@ -48,6 +48,7 @@ def library(cluster: str = "") -> dict[str, Any]:
             for one in chapters()
         ],
         "progress": learned(),
+        "answers": saved_answers(),
         "runs": _runs(),
         "clusters": [cluster["name"] for cluster in running],
         "running": running,
@@ -84,7 +85,7 @@ def save_prediction(name: str, choice: str) -> None:
     for entry in _bundled():
         if entry["name"] == name and entry["kind"] == "lesson":
             try:
-                note_learned(name, is_right=choice == entry["answer"])
+                save_choice(name, choice, is_right=choice == entry["answer"])
             except OSError as error:
                 raise LabError(f"Your progress was not saved: {error}.", "Check FENCEPOST_HOME.") from error
 

@@ -13,11 +13,14 @@ name: own-lesson
 duration: 5s
 lesson:
   teaches: A partition with one replica is offline while its broker is down.
+  opening: {at: 500ms, view: topic, focus: orders}
+  change: {variant: replicated, text: Add one., result: It leads., at: 4s, view: cluster, check: all-partitions-led}
   moments:
     - {after: crash + 2s, view: partition, focus: orders-0, point: b1, text: Down., check: leader(orders-0) == none}
 cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {records: 5}}}
 steps: [{id: crash, at: 1s, kill: leader(orders-0)}]
 expect: [{id: offline, sometimes: metric(OfflinePartitionsCount) > 0}]
+variants: {replicated: {patch: {cluster: {topics: {orders: {replication-factor: 2}}}}, verdicts: {offline: any}}}
 """
 EXERCISE = """
 lab: v2
@@ -52,6 +55,9 @@ def test_correct_file_has_no_findings(text):
         ("focus: orders-0", "focus: order-0", "lesson/moments/0/focus: the partition view has no partition 'order-0'"),
         ("view: partition", "view: group", "lesson/moments/0/focus: the group view has no group"),
         ("point: b1", "point: leeder", "warning: lesson/moments/0/point: nothing is called 'leeder'; did you mean"),
+        ("focus: orders}", "focus: order}", "lesson/opening/focus: the topic view has no topic 'order'"),
+        ("at: 4s", "at: 40s", "lesson/change: the run ends first"),
+        ("factor: 2", "factor: 1", "lesson/change: students do not see this moment"),
         ("> 0", "> 5", "lesson: the run does not end as expected: offline"),
     ],
 )

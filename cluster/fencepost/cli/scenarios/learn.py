@@ -52,6 +52,7 @@ def learn(
     answer: Annotated[
         str | None, typer.Option(help="Your prediction by number or letter, or your file for an exercise.")
     ] = None,
+    hint: Annotated[int, typer.Option(min=0, metavar="N", help="Show the first N hints of an exercise.")] = 0,
     variant: Annotated[list[str] | None, typer.Option(help="Run this variant afterwards. Repeatable.")] = None,
     seed: Annotated[int | None, typer.Option(help="Random seed. Defaults to the lesson's seed.")] = None,
     report: Annotated[
@@ -92,7 +93,7 @@ def learn(
         while chosen is not None:
             session = _Session(chosen, answer, variant, seed)
             try:
-                session.teach(report, no_report=no_report)
+                session.teach(report, no_report=no_report, hints=hint)
             finally:
                 code = worst_exit_code([code, session.code])
             chosen = _choice(lessons, "Next lesson?", _next(chosen)) if session.is_asking else None
@@ -198,7 +199,7 @@ class _Session:
         for name in variants or ():
             self._check_variant(name)
 
-    def teach(self, report: Path | None, *, no_report: bool) -> None:
+    def teach(self, report: Path | None, *, no_report: bool, hints: int) -> None:
         """Run the lesson. `code` holds the exit code of its runs so far."""
         from fencepost.scenario import ScenarioError, make_plan
         from fencepost.scenario.course.settings import changed_settings
@@ -208,10 +209,10 @@ class _Session:
             from fencepost.cli.scenarios.exercise import grade, task
 
             if self._answer is None:
-                self._show(task(self._file, self._lesson.exercise))
+                self._show(task(self._file, self._lesson.exercise, hints))
             else:
                 kept = None if no_report else report or Path("runs")
-                self.code = grade(self._file, self._document, self._lesson, Path(self._answer), kept)
+                self.code = grade(self._file, self._document, self._lesson, Path(self._answer), kept, hints=hints)
             return
         try:
             plan = make_plan(self._document)
@@ -269,12 +270,11 @@ class _Session:
 
     def _save_progress(self, predicted: str) -> None:
         """Save the prediction, unless the lesson was answered before."""
-        from fencepost.scenario.course.progress import note_learned
+        from fencepost.scenario.course.progress import save_choice
 
-        if not self._file.number:
-            return
         try:
-            note_learned(self._file.name, is_right=predicted == self._lesson.answer)
+            is_right = predicted == self._lesson.answer
+            save_choice(self._file.name, predicted, is_right=is_right, is_bundled=bool(self._file.number))
         except OSError as error:
             typer.echo(f"Could not save your progress: {error.strerror}: {error.filename}.", err=True)
 

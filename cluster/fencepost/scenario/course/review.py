@@ -22,7 +22,9 @@ from fencepost.scenario.language.steps import ACTIONS
 from fencepost.scenario.run.launch import run_in_simulation
 
 _EDITABLE = ("cluster", "clients", "steps", "duration")
-_LANDMARKS = ("leader", "high-watermark", "last-stable-offset", "log-start", "page-cache")
+_LANDMARKS = ("leader", "high-watermark", "last-stable-offset", "log-start", "page-cache", "split")
+_FOCUS_KINDS = {"overview": "topic", "records": "topic", "topic": "topic", "group": "group", "metrics": "metric"}
+"""What each view focuses on, unless it is a partition."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,9 +50,11 @@ def review(plan: Plan) -> Iterator[Finding]:
 
 def _review_lesson(plan: Plan, lesson: Lesson) -> Iterator[Finding]:
     moments = {f"lesson/moments/{number}": moment for number, moment in enumerate(lesson.moments)}
-    yield from _review_run(plan, "lesson", [moments])
-    if lesson.change is not None and lesson.change.variant in plan.scenario.variants:
-        yield from _review_run(make_plan(plan.document, lesson.change.variant), "lesson/change", [])
+    opening = {} if lesson.opening is None else {"lesson/opening": lesson.opening.moment}
+    yield from _review_run(plan, "lesson", [opening, moments])
+    if (change := lesson.change) is not None and change.variant in plan.scenario.variants:
+        result = {} if change.moment is None else {"lesson/change": change.moment}
+        yield from _review_run(make_plan(plan.document, change.variant), "lesson/change", [result])
 
 
 def _review_run(plan: Plan, path: str, sequences: Sequence[Mapping[str, GuidedMoment]]) -> Iterator[Finding]:
@@ -61,7 +65,7 @@ def _review_run(plan: Plan, path: str, sequences: Sequence[Mapping[str, GuidedMo
         yield Finding(f"{path}: the run does not end as expected: {unmet or run.result.verdict}")
     state = _final_state(plan, run.trace)
     for moments in sequences:
-        located = locate_moments(plan, run.trace)
+        located = locate_moments(plan, run.trace, list(moments.values()))
         for number, (place, moment) in enumerate(moments.items()):
             if number == len(located):
                 later = " or those after it" if number + 1 < len(moments) else ""
@@ -91,7 +95,7 @@ def _subjects(state: ClusterState) -> dict[str, list[str]]:
 
 
 def _focus_problems(path: str, view: str, focus: str, state: ClusterState) -> Iterator[Finding]:
-    kind = {"topic": "topic", "records": "topic", "group": "group", "metrics": "metric"}.get(view, "partition")
+    kind = _FOCUS_KINDS.get(view, "partition")
     names = _subjects(state)[kind]
     is_deleted = kind == "partition" and focus.rpartition("-")[0] in state.deleted_at
     if focus and view != "quorum" and focus not in names and not is_deleted:
