@@ -16,7 +16,7 @@ cluster:
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [input, output]}
+    verify: {input: input, output: output, needs: [output]}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: reject, after: started, fail: brokers, clients: [service], apis: [Produce], error: NOT_ENOUGH_REPLICAS}

@@ -1,5 +1,5 @@
-# Finds services that commit first and work afterwards, wherever they write. Holding the response stops them in
-# between.
+# Finds services that commit first and work afterwards, wherever they write. The probe freezes one that commits in the
+# background, which counts as a hit. Holding the response stops one that waits for it.
 lab: v2
 name: sigkill-after-commit
 description: SIGKILL right after a commit is stored
@@ -17,9 +17,10 @@ cluster:
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [input, commits]}
+    verify: {input: input, output: output, keep-backlog: true, needs: [input, commits]}
 steps:
   - {id: started, when: working(service), timeout: 10m}
-  - {id: freeze, after: started, hold: brokers -> service, apis: [OffsetCommit, EndTxn]}
+  - {id: probe, after: started, when: probed(service), timeout: 5m}
+  - {id: freeze, after: probe, hold: brokers -> service, apis: [OffsetCommit, EndTxn], optional: true}
   - {id: stored, after: freeze, when: hits(service) > 0, timeout: 90s}
-  - {id: signal, after: stored + 1s, kill: service, for: 100ms}
+  - {id: signal, after: stored, kill: service, for: 100ms}

@@ -17,7 +17,7 @@ cluster:
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output, needs: [input]}
+    verify: {input: input, output: output, keep-backlog: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: signal, after: started + 1500ms, kill: service, for: 100ms}

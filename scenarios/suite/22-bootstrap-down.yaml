@@ -16,7 +16,7 @@ cluster:
 clients:
   service:
     run: [python, service.py]
-    verify: {input: input, output: output}
+    verify: {input: input, output: output, needs: [bootstrap-list]}
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: redeploy, after: started, stop: service}

@@ -4,63 +4,37 @@ import random
 import zlib
 
 import pytest
+from service_histories import COMMIT, FETCH, RESTART, acknowledged, activity_of, appended, submitted, tracker_of
 
-from fencepost.base.trace.clients import (
-    ClientConnected,
-    OffsetListed,
-    ProduceAppended,
-    ProduceCompleted,
-    RecordsFetched,
-    RequestFailed,
-)
-from fencepost.base.trace.events import BrokerStateChanged, PartitionRoleChanged, StepFired, Traced
-from fencepost.base.trace.groups import OffsetCommitted, TxnOffsetCommitted, TxnOffsetResolved
+from fencepost.base.trace.clients import ClientConnected, OffsetListed, ProduceCompleted, RecordsFetched, RequestFailed
+from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, PartitionRoleChanged, StepFired
+from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted, TxnOffsetResolved
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.language.program import Verify
-from fencepost.scenario.service.activity import Activity
-from fencepost.scenario.service.causes import explain_stall
-from fencepost.scenario.service.findings import Comparison, producer_findings
-from fencepost.scenario.service.ledger import Entry, Ledger, learn_yields
-from fencepost.scenario.service.records import Record
+from fencepost.scenario.service import causes
+from fencepost.scenario.service.causes import explain_loss, explain_stall
+from fencepost.scenario.service.findings import Comparison
+from fencepost.scenario.service.producer_findings import producer_findings
+from fencepost.scenario.service.records import ServiceRecord
+from fencepost.scenario.service.tracker import learn_yields
+from fencepost.scenario.service.verdict import lost_or_late
 
-FETCH = RecordsFetched("app", "in", 0, 0, 2, 3, 0, 3, 3)
-COMMIT = OffsetCommitted("g", 1, "in", 0, 3, 0, "app")
-ABORT = [ProduceAppended("app", "out", 0, 0, 1, 0, -1, producer_id=7), TransactionEnded("out", 0, 1, 7, 0, False, 2)]
+ABORT = [appended(0, producer_id=7, transactional_id="t"), TransactionEnded("out", 0, 1, 7, 0, False, 2)]
 EXIT = ProgramExited("service-1", -9, True)
 REJECTED = ProduceCompleted("app", "out", 0, -1, 1, -1, -1, error="NOT_ENOUGH_REPLICAS", first_record=zlib.crc32(b"x"))
-ACKED_BY_LEADER = ProduceCompleted("app", "out", 0, 2, 1, 0, 1)
-
-
-def appended(offset):
-    return ProduceAppended("app", "out", 0, offset, 1, 0, -1)
+ACKED_BY_LEADER = [appended(0), appended(1), *acknowledged(2, acks=1)]
+RESET = [OffsetFetched("g", "in", 0, -1, 0, "app"), OffsetListed("app", "in", 0, -1, 3)]
 
 
 def new_leader(log_end):
     return PartitionRoleChanged("out", 0, "leader", 1, log_end, log_end)
 
 
-def activity_of(events):
-    activity = Activity("service", lambda client: client == "app")
-    for time_us, event in enumerate(events, start=1):
-        activity.on_event(Traced(time_us, "service" if isinstance(event, ProgramExited) else "b2", event))
-    return activity
-
-
-def ledger_of(outputs, yields=(1,)):
-    """Three inputs with one key. `outputs` lists the input behind each output record."""
-    entries = [Entry(number, Record(b"k", b""), 0, partition=0, offsets=[number]) for number in range(3)]
-    ledger = Ledger(100, yields, entries, required=3)
-    for offset, number in enumerate(outputs):
-        ledger.add_output(Record(None, b"%d" % number, (), "out", 0, offset), [number], 99)
-    return ledger
-
-
-def check(ledger, events, **keys):
-    comparison = Comparison(
-        Verify.model_validate({"input": "in", "output": "out", **keys}), ledger, activity_of(events)
-    )
-    lost = [entry for entry in comparison.missing() if comparison.is_passed(entry)]
+def check(tracker, events, **keys):
+    activity = activity_of(events)
+    comparison = Comparison(Verify.model_validate({"input": "in", "output": "out", **keys}), tracker, activity)
+    lost = lost_or_late(tracker, activity, comparison.checked(), healed_us=0, ended_us=100).lost
     return [(each.kind, each.count, each.severity, each.cause.code) for each in comparison.findings(lost)]
 
 
@@ -68,19 +42,22 @@ def check(ledger, events, **keys):
     ("events", "code"),
     [
         ([FETCH, COMMIT], "unknown"),
-        ([FETCH, ACKED_BY_LEADER, COMMIT, new_leader(2)], "acks"),
-        ([FETCH, ACKED_BY_LEADER, COMMIT, new_leader(3)], "unknown"),
+        ([FETCH, *ACKED_BY_LEADER, COMMIT, new_leader(2)], "acks"),
+        ([FETCH, *ACKED_BY_LEADER, COMMIT, new_leader(3)], "unknown"),
         ([FETCH, REJECTED, COMMIT], "delivery-error"),
         ([FETCH, *ABORT, COMMIT], "abort-without-rewind"),
         ([FETCH, *ABORT, FETCH, COMMIT], "unknown"),
         ([REJECTED, FETCH, COMMIT], "unknown"),
         ([FETCH, REJECTED, COMMIT, EXIT], "commit-before-write"),
         ([FETCH, StepFired("s", "stop", ("service",)), COMMIT, EXIT], "commit-on-shutdown"),
-        ([OffsetListed("app", "in", 0, -1, 3), COMMIT], "offset-reset"),
+        ([*RESET, COMMIT], "offset-reset"),
+        ([FETCH, *acknowledged(0), NodeFaulted("b2", "killed"), COMMIT], "delivery-error"),
+        ([FETCH, *acknowledged(0), NodeFaulted("b3", "killed"), COMMIT], "unknown"),
+        ([*acknowledged(0), NodeFaulted("b2", "killed"), *acknowledged(1), FETCH, COMMIT], "unknown"),
     ],
 )
 def test_the_cause_of_a_loss_follows_the_evidence(events, code):
-    assert check(ledger_of([0, 1]), events) == [("lost", 1, "fail", code)]
+    assert check(tracker_of([0, 1]), events) == [("lost", 1, "fail", code)]
 
 
 @pytest.mark.parametrize(
@@ -93,20 +70,20 @@ def test_the_cause_of_a_loss_follows_the_evidence(events, code):
     ],
 )
 def test_uncommitted_input_without_output_is_not_lost(events):
-    assert check(ledger_of([0, 1]), [FETCH, *events]) == []
+    assert check(tracker_of([0, 1]), [FETCH, *events]) == []
 
 
 def test_without_commits_a_skipped_record_is_lost():
-    assert check(ledger_of([0, 2]), [FETCH]) == [("lost", 1, "fail", "unknown")]
+    assert check(tracker_of([0, 2]), [FETCH]) == [("lost", 1, "fail", "unknown")]
 
 
 def test_at_most_once_allows_loss_and_filtered_input_is_not_lost():
-    assert check(ledger_of([0, 2]), [FETCH, COMMIT], guarantee="at-most-once") == [("lost", 1, "allowed", "unknown")]
-    assert check(ledger_of([0, 2], yields=(1, 0)), [FETCH, COMMIT]) == []
+    assert check(tracker_of([0, 2]), [FETCH, COMMIT], guarantee="at-most-once") == [("lost", 1, "allowed", "unknown")]
+    assert check(tracker_of([0, 2], yields=(1, 0)), [FETCH, COMMIT]) == []
 
 
 def test_a_copy_does_not_replace_the_second_output_of_an_input():
-    assert check(ledger_of([0, 0, 1, 2], yields=(2, 1, 1)), [FETCH, COMMIT]) == [("lost", 1, "fail", "unknown")]
+    assert check(tracker_of([0, 0, 1, 2], yields=(2, 1, 1)), [FETCH, COMMIT]) == [("lost", 1, "fail", "unknown")]
 
 
 @pytest.mark.parametrize(
@@ -120,35 +97,35 @@ def test_a_copy_does_not_replace_the_second_output_of_an_input():
 )
 def test_duplicate_severity_depends_on_cause_and_guarantee(between, guarantee, severity, code):
     events = [FETCH, appended(0), *between, appended(1), COMMIT]
-    assert check(ledger_of([0, 0, 1, 2]), events, guarantee=guarantee) == [("duplicated", 1, severity, code)]
+    assert check(tracker_of([0, 0, 1, 2]), events, guarantee=guarantee) == [("duplicated", 1, severity, code)]
 
 
 def test_a_duplicate_in_the_input_counts_only_when_it_was_requested():
-    ledger = ledger_of([0, 1, 2, 2])
-    ledger.entries[2].offsets.append(3)
-    assert check(ledger, [FETCH], guarantee="exactly-once") == []
-    ledger.entries[2].injection = "duplicate"
-    assert check(ledger, [FETCH]) == [("duplicated", 1, "warn", "duplicate-input")]
+    tracker = tracker_of([0, 1, 2, 2])
+    tracker.inputs[2].offsets.append(3)
+    assert check(tracker, [FETCH], guarantee="exactly-once") == []
+    tracker.inputs[2].injection = "duplicate"
+    assert check(tracker, [FETCH]) == [("duplicated", 1, "warn", "duplicate-input")]
 
 
 def test_reordering_is_found_on_request_and_a_replay_is_not_reordering():
-    assert check(ledger_of([1, 2, 0]), [FETCH]) == []
-    assert check(ledger_of([1, 2, 0]), [FETCH], ordered=True) == [("reordered", 1, "fail", "unknown")]
-    assert [found[0] for found in check(ledger_of([0, 1, 0, 1, 2]), [FETCH, FETCH], ordered=True)] == ["duplicated"]
+    assert check(tracker_of([1, 2, 0]), [FETCH]) == []
+    assert check(tracker_of([1, 2, 0]), [FETCH], ordered=True) == [("reordered", 1, "fail", "unknown")]
+    assert [found[0] for found in check(tracker_of([0, 1, 0, 1, 2]), [FETCH, FETCH], ordered=True)] == ["duplicated"]
 
 
 def test_output_without_committed_input_is_a_phantom():
-    ledger = ledger_of([0, 1, 2])
-    ledger.entries[1].injection, ledger.entries[1].offsets = "aborted", []
-    ledger.add_output(Record(None, b"invented", (), "out", 0, 3), [], 99)
+    tracker = tracker_of([0, 1, 2])
+    tracker.inputs[1].injection, tracker.inputs[1].offsets = "aborted", []
+    tracker.add_output(ServiceRecord(None, b"invented", (), "out", 0, 3), [], 99)
     expected = [("phantom", 1, "fail", "read-uncommitted"), ("phantom", 1, "fail", "unknown")]
-    assert check(ledger, [FETCH], id="value") == expected
+    assert check(tracker, [FETCH], id="value") == expected
 
 
 @pytest.mark.parametrize(
     ("values", "events", "kinds"),
     [
-        ([b"a"], [ACKED_BY_LEADER, new_leader(2)], ["lost"]),
+        ([b"a"], [*ACKED_BY_LEADER, new_leader(2)], ["lost"]),
         ([b"a", b"a"], [appended(0), appended(1)], ["duplicated"]),
         ([b"a", b"a"], [appended(0), ProduceCompleted("app", "out", 0, 0, 1, 0, -1), appended(1)], []),
         ([b"a"], [REJECTED], ["dropped"]),
@@ -156,9 +133,50 @@ def test_output_without_committed_input_is_a_phantom():
     ],
 )
 def test_producer_only_service_is_checked_against_trace(values, events, kinds):
-    outputs = [Record(None, value, (), "out", 0, offset) for offset, value in enumerate(values)]
-    found = producer_findings(Verify(output=["out"]), outputs, activity_of(events), lambda record: record.value, 99)
+    outputs = [ServiceRecord(None, value, (), "out", 0, offset) for offset, value in enumerate(values)]
+    found = producer_findings(Verify(output=["out"]), outputs, activity_of(events), lambda _: "", 99)
     assert [finding.kind for finding in found] == kinds
+
+
+@pytest.mark.parametrize(
+    ("ids", "events", "codes"),
+    [
+        ("122", [*acknowledged(0), *acknowledged(1), *RESTART, *acknowledged(2)], ["reprocessed"]),
+        ("121", [*acknowledged(0), *acknowledged(1), *RESTART, *acknowledged(2)], []),
+        ("121", [*acknowledged(0), *acknowledged(1), *acknowledged(2)], ["unknown"]),
+        ("1", [REJECTED, *RESTART, *acknowledged(0)], ["not-resent"]),
+        ("1", [REJECTED, *acknowledged(0), *RESTART], ["delivery-error"]),
+    ],
+)
+def test_restarted_producer_is_checked_unless_it_numbers_from_the_start(ids, events, codes):
+    outputs = [ServiceRecord(None, one.encode(), (), "out", 0, offset) for offset, one in enumerate(ids)]
+    verify = Verify(output=["out"], id="value")
+    found = producer_findings(verify, outputs, activity_of(events), lambda record: record.value.decode(), 99)
+    assert [finding.cause.code for finding in found] == codes
+
+
+def test_submitted_input_needs_output_only_if_it_was_acknowledged():
+    assert check(submitted(tracker_of([2]), [1, 2]), RESTART) == [("lost", 1, "fail", "not-resent")]
+    assert check(submitted(tracker_of([0, 2]), [2]), []) == []
+    assert check(submitted(tracker_of([0, 0, 2]), [2]), []) == [("duplicated", 1, "allowed", "unknown")]
+
+
+@pytest.mark.parametrize(
+    ("software", "fix"),
+    [("apache-kafka-java", "set acks=all."), ("sarama 1.4", "set Producer.RequiredAcks = WaitForAll.")],
+)
+def test_fix_is_spelled_as_in_the_client_library(software, fix):
+    tracker, connected = tracker_of([0, 1]), ClientConnected("app", 0, software=software)
+    activity = activity_of([connected, FETCH, *ACKED_BY_LEADER, COMMIT, new_leader(2)])
+    assert explain_loss(activity, tracker, tracker.inputs[2]).fix == fix
+
+
+@pytest.mark.parametrize(("timer_us", "is_named"), [(1, True), (2, False)])
+def test_auto_commit_is_named_only_if_commits_are_as_rare_as_a_timer(monkeypatch, timer_us, is_named):
+    monkeypatch.setattr(causes, "_TIMER_INTERVAL_US", timer_us)
+    tracker = tracker_of([0, 1])
+    cause = explain_loss(activity_of([FETCH, COMMIT, EXIT]), tracker, tracker.inputs[2])
+    assert ("enable.auto.commit" in cause.fix) == is_named
 
 
 def test_filters_are_learned_and_a_loss_is_not():
@@ -175,24 +193,24 @@ def test_filters_are_learned_and_a_loss_is_not():
 
 def test_input_that_was_never_read_is_not_learned_as_filtered():
     activity = activity_of([RecordsFetched("app", "in", 0, 0, 1, 2, 0, 3, 3)])
-    assert Comparison(Verify(input="in", output=["out"]), ledger_of([0]), activity).output_counts() == [1, 0, 1]
+    assert Comparison(Verify(input="in", output=["out"]), tracker_of([0]), activity).output_counts() == [1, 0, 1]
 
 
 def test_only_input_from_before_the_first_fetch_may_be_skipped():
-    ledger, events = ledger_of([2]), [RecordsFetched("app", "in", 0, 2, 2, 1, 0, 3, 3), COMMIT]
-    assert check(ledger, events) == []
-    assert check(ledger, events, backlog=True) == [("lost", 2, "fail", "unknown")]
-    ledger.entries[1].sent_us = 2
-    assert check(ledger, events) == [("lost", 1, "fail", "unknown")]
+    tracker, events = tracker_of([2]), [RecordsFetched("app", "in", 0, 2, 2, 1, 0, 3, 3), COMMIT]
+    assert check(tracker, events) == []
+    assert check(tracker, events, backlog=True) == [("lost", 2, "fail", "unknown")]
+    tracker.inputs[1].sent_us = 2
+    assert check(tracker, events) == [("lost", 1, "fail", "unknown")]
 
 
 def test_order_check_needs_two_records_of_a_key_in_one_partition():
-    ledger = ledger_of([0])
-    comparison = Comparison(Verify(input="in", output=["out"]), ledger, activity_of([]))
+    tracker = tracker_of([0])
+    comparison = Comparison(Verify(input="in", output=["out"]), tracker, activity_of([]))
     assert "share a key" in comparison.order_doubt()
-    ledger.add_output(Record(None, b"1", (), "out", 0, 1), [1], 99)
+    tracker.add_output(ServiceRecord(None, b"1", (), "out", 0, 1), [1], 99)
     assert comparison.order_doubt() == ""
-    ledger.add_output(Record(None, b"2", (), "out", 1, 0), [2], 99)
+    tracker.add_output(ServiceRecord(None, b"2", (), "out", 1, 0), [2], 99)
     assert "spread" in comparison.order_doubt()
 
 

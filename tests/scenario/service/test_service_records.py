@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.scenario.language.program import Verify
-from fencepost.scenario.service.records import Record, RecordFormat, choose_first_id
+from fencepost.scenario.service.records import RecordFormat, ServiceRecord, choose_first_id
 
 FIRST = choose_first_id(0)
 
@@ -31,7 +31,7 @@ def test_a_copied_record_is_recognized(location):
     ],
 )
 def test_only_whole_ids_of_this_run_match(value, numbers):
-    assert format_of().numbers(Record(None, value.encode()), 10) == numbers
+    assert format_of().numbers(ServiceRecord(None, value.encode()), 10) == numbers
 
 
 @pytest.mark.parametrize(
@@ -52,7 +52,7 @@ def test_a_numeric_id_is_found_in_protobuf(tmp_path):
     schema.write_text('syntax = "proto3"; message Order { int64 order_id = 1; }')
     encoding = {"format": "protobuf", "schema": str(schema)}
     records = format_of(id="field:order_id", **{"input-encoding": encoding, "output-encoding": encoding})
-    assert records.numbers(Record(None, records.make(3).value, topic="out"), 10) == (3,)
+    assert records.numbers(ServiceRecord(None, records.make(3).value, topic="out"), 10) == (3,)
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.service.result import Cause, Finding, Profile, ServiceResult
+from fencepost.scenario.service.result import Cause, Profile, ServiceFinding, ServiceResult
 from fencepost.scenario.service.startup import foreign_address
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.suite.options import make_service, read_samples
@@ -162,7 +162,7 @@ def test_output_fits_80_columns(suite, capsys, monkeypatch):
     text = "word " * 40
     screen = _Screen(list(suite), as_json=False)
     screen.show(
-        Outcome("baseline", "", ServiceResult((Finding("lost", "fail", 1, text, Cause("", text, text), text),)))
+        Outcome("baseline", "", ServiceResult((ServiceFinding("lost", "fail", 1, text, Cause("", text, text), text),)))
     )
     screen.note(text)
     screen.running(list(suite))
@@ -196,7 +196,7 @@ TEXT = "<img src=x>\x1b[2J"
 
 
 def finding(severity):
-    return (Finding("crash", severity, 1, TEXT, Cause("unknown", TEXT, TEXT), TEXT),)
+    return (ServiceFinding("crash", severity, 1, TEXT, Cause("unknown", TEXT, TEXT), TEXT),)
 
 
 @pytest.mark.parametrize(

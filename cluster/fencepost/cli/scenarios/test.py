@@ -103,7 +103,18 @@ def test(
         client, selected, topics=topics, outage=outage, port=port, name=name, label=settings.label
     )
     repeated = [*(["--config", str(config)] if config else []), *repeatable_flags(flags)]
-    raise typer.Exit(_run(service, selected, repeated, jobs=jobs, directory=values.get("report"), as_json=as_json))
+    unselected = [each.name for each in available if each not in selected]
+    raise typer.Exit(
+        _run(
+            service,
+            selected,
+            repeated,
+            unselected=unselected,
+            jobs=jobs,
+            directory=values.get("report"),
+            as_json=as_json,
+        )
+    )
 
 
 def _run(
@@ -111,6 +122,7 @@ def _run(
     selected: Sequence[Schedule],
     options: Sequence[str],
     *,
+    unselected: Sequence[str],
     jobs: int | None,
     directory: Path | None,
     as_json: bool,
@@ -140,7 +152,13 @@ def _run(
     finally:  # an earlier test's green report must not survive an error or an interrupt
         screen.clear()
         report = SuiteReport(
-            service.name, verify, options, service.client.get("run", ()), list(outcomes.values()), screen.elapsed_s
+            service.name,
+            verify,
+            options,
+            service.client.get("run", ()),
+            list(outcomes.values()),
+            screen.elapsed_s,
+            unselected,
         )
         report.save(directory)
     if as_json:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
+from contextlib import AbstractContextManager
 from typing import Any, Protocol, runtime_checkable
 
 from fencepost.base.fault_hits import HitCounter
@@ -142,6 +143,14 @@ class CountsHits(Protocol):
 
     async def refresh_hits(self) -> None:
         """Bring `hits` up to date."""
+
+
+@runtime_checkable
+class PreviewsEvents(Protocol):
+    """A backend that can report events without the delay that putting them in order takes."""
+
+    def previewing(self, on_event: Callable[[Traced], None]) -> AbstractContextManager[None]:
+        """Call back with the nodes' events as soon as they are written, in any order."""
 
 
 @runtime_checkable

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import asyncio
 from bisect import bisect_right
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from operator import attrgetter
 from pathlib import Path
@@ -21,6 +22,7 @@ from fencepost.base.trace_lines import decode_lines
 from fencepost.runtime.live.trace_file import TraceFileReader, monotonic_us
 
 _POLL_S = 0.02
+_PREVIEW_POLL_S = 0.001
 _BUSY_POLL_S = 0.1
 _BUSY_EVENTS_PER_S = 1000
 _LAG_US = 60_000
@@ -54,6 +56,7 @@ class TraceMerge:
         self.batches_under_load = False
         """Read a busy trace less often, which takes much less CPU time. Not for triggers that must fire promptly."""
         self._subscribers: list[Callable[[Traced], None]] = []
+        self._previewers: list[Callable[[Traced], None]] = []
         self._task: asyncio.Task[None] | None = None
 
     def now_us(self) -> int:
@@ -67,6 +70,15 @@ class TraceMerge:
     def unsubscribe(self, on_event: Callable[[Traced], None]) -> None:
         """Remove a callback."""
         self._subscribers.remove(on_event)
+
+    @contextmanager
+    def previewing(self, on_event: Callable[[Traced], None]) -> Iterator[None]:
+        """Read the files much more often, and call back with their events at once, before they are in order."""
+        self._previewers.append(on_event)
+        try:
+            yield
+        finally:
+            self._previewers.remove(on_event)
 
     def emit(self, node: str, event: TraceEvent) -> None:
         """Add an event of the lab or a client, at the current time."""
@@ -134,11 +146,14 @@ class TraceMerge:
             if not self._files and not self._pending:
                 await self._has_work.wait()
             self._has_work.clear()
-            await asyncio.sleep(pause_s)
+            await asyncio.sleep(_PREVIEW_POLL_S if self._previewers else pause_s)
             # taken before reading, so the causes of all older events are in the files
             until_us = self.now_us() - _LAG_US
             before = len(self._pending)
             self._read()
+            for previewer in self._previewers:
+                for traced in self._pending[before:]:
+                    previewer(traced)
             is_busy = self.batches_under_load and len(self._pending) - before > _BUSY_EVENTS_PER_S * pause_s
             pause_s = _BUSY_POLL_S if is_busy else _POLL_S
             self._deliver(until_us)

@@ -22,12 +22,22 @@ from fencepost.scenario.language.field_types import (
 
 Guarantee = Literal["at-least-once", "at-most-once", "exactly-once"]
 Format = Literal["string", "json", "avro", "protobuf"]
+KeyFormat = Literal["string", "long", "int"]
 Capability = Literal[
-    "input", "output", "group", "commits", "transactions", "transactional-commits", "scale-out", "registry"
+    "input",
+    "output",
+    "group",
+    "commits",
+    "no-commits",
+    "transactions",
+    "transactional-commits",
+    "scale-out",
+    "bootstrap-list",
+    "registry",
 ]
 Injection = Literal["aborted", "duplicate", "malformed"]
 
-PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes")
+PROGRAM_VALUES = ("working", "hits", "commits", "joined", "left", "crashes", "probed")
 """Numeric condition functions that take a program's name, such as `working(billing)`."""
 
 PROGRAM_KEYS = ("run", "processes", "compose")
@@ -37,7 +47,20 @@ REGISTRY = "registry"
 ANY_PORT = "auto"
 """In place of a dependency's address: a free local port, on which the set-up command starts it."""
 
-_PLACEHOLDERS = ("bootstrap", "broker", REGISTRY, "dir", "unique", "instance", "port", "id", "uuid", "n", "value")
+_PLACEHOLDERS = (
+    "bootstrap",
+    "broker",
+    REGISTRY,
+    "dir",
+    "unique",
+    "instance",
+    "port",
+    "id",
+    "uuid",
+    "ref",
+    "n",
+    "value",
+)
 
 
 def _command(given: object) -> object:
@@ -57,10 +80,38 @@ class Encoding(Strict):
     message: str | None = None
 
 
+class InputTopic(Strict):
+    """The records of one input topic. A key that is left out has the value that `verify` gives it."""
+
+    templates: TextList = Field(default_factory=list)
+    key: ConfigText | None = None
+    key_format: KeyFormat | None = None
+    headers: dict[str, ConfigText] | None = None
+    encoding: Encoding | None = None
+
+
+class Learned(Strict):
+    """What `fencepost test` measured in the baseline, and passes on to the other schedules."""
+
+    cycle: int | None = Field(default=None, ge=1)
+    record_time: DurationUs = 0
+    output_delay: DurationUs = 0
+    commit_interval: DurationUs = 0
+    first_id: int | None = Field(default=None, ge=100_000_000, le=999_000_000)
+    inputs: int | None = Field(default=None, ge=1)
+    omitted: int = Field(default=0, ge=0)
+    """How many early inputs to leave out, to see whether the final values depend on them."""
+
+    final_values: dict[str, str] | None = None
+
+
 class Verify(Strict):
     """Feed a program with input and check its output against a delivery guarantee."""
 
     input: str | None = None
+    inputs: dict[str, InputTopic] = Field(default_factory=dict)
+    """Further input topics, or settings for single ones."""
+
     output: TextList = Field(default_factory=list)
     results: Command | None = None
     guarantee: Guarantee = "at-least-once"
@@ -70,12 +121,15 @@ class Verify(Strict):
     output_id: str | None = None
     templates: TextList = Field(default_factory=list)
     key: ConfigText | None = None
+    key_format: KeyFormat = "string"
     headers: dict[str, ConfigText] = Field(default_factory=dict)
     input_encoding: Encoding = Field(default_factory=Encoding)
     output_encoding: Encoding = Field(default_factory=Encoding)
     registry: Flag = False
     rate: PerSecond = 10.0
+    compare: Literal["auto", "ids", "values"] = "auto"
     backlog: Flag = False
+    keep_backlog: Flag = False
     inject: Injection | None = None
     yields: list[Annotated[int, Field(ge=0)]] | Literal["learn"] = Field(default_factory=lambda: [1])
     """How many outputs the first, second, ... input yields. The list repeats."""
@@ -83,6 +137,17 @@ class Verify(Strict):
     needs: list[Capability] = Field(default_factory=list)
     start_timeout: DurationUs = 45_000_000
     stall_timeout: DurationUs | None = None
+    learned: Learned = Field(default_factory=Learned)
+
+    @property
+    def input_topics(self) -> list[str]:
+        """The topics that are fed, the main one first."""
+        return [] if self.input is None else list(dict.fromkeys([self.input, *self.inputs]))
+
+    @property
+    def has_input(self) -> bool:
+        """Whether Fencepost gives the program its input."""
+        return self.input is not None
 
     @field_validator("id", "output_id")
     @classmethod
@@ -97,7 +162,11 @@ class Verify(Strict):
             raise ValueError("give either output, a topic, or results, a command that prints the processed IDs")
         if self.input is None and (self.results is not None or self.ordered or self.templates):
             raise ValueError("results, ordered and templates need an input topic")
-        if self.input in self.output:
+        if self.inputs and self.input is None:
+            raise ValueError("inputs needs input, the main input topic")
+        if self.compare == "values" and not self.has_input:
+            raise ValueError("final values can be compared only for a service that is given input")
+        if not set(self.input_topics).isdisjoint(self.output):
             raise ValueError("input and output must be different topics")
         if self.ordered and self.id == "key":
             raise ValueError("order is checked among records that share a key, so the ID cannot be the key")

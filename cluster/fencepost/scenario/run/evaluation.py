@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from fencepost.analysis.checks import INVARIANTS, WHITE_BOX, Evidence, Invariant, InvariantSet, ReplicaLog, Setting
 from fencepost.analysis.checks.history import Operation
+from fencepost.analysis.checks.ledger import Ledger
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.client_values import total
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
@@ -144,6 +145,11 @@ class Evaluation:
     def history(self) -> Sequence[Operation]:
         """The operations of the workloads, once `result` was called."""
         return self._invariants.history.history
+
+    @property
+    def ledger(self) -> Ledger:
+        """The record ledger, which is up to date whenever the observer is."""
+        return self._invariants.ledger
 
     @property
     def has_watches(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Iterator
 from typing import TYPE_CHECKING
 
+from fencepost.analysis.checks.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.lab import Target
 from fencepost.lab.faults.injector import FaultInjector
@@ -37,10 +38,10 @@ class NoPrograms:
         return iter(())
 
 
-def programs_of(plan: Plan, target: Target, faults: FaultInjector, seed: int) -> Programs | NoPrograms:
+def programs_of(plan: Plan, target: Target, faults: FaultInjector, ledger: Ledger, seed: int) -> Programs | NoPrograms:
     """Return the plan's programs. Raises ScenarioError if they may not be executed."""
     if not plan.programs:
         return NoPrograms()
     from fencepost.scenario.service.programs import Programs  # noqa: PLC0415 - see above
 
-    return Programs(plan, target, faults, seed)
+    return Programs(plan, target, faults, ledger, seed)

@@ -83,7 +83,7 @@ class _Runner:
         self._read_back = ReadBack(target, self._observer)
         for name, control in self._workloads.controls.items():
             self._faults.add_client(name, control)
-        self._programs = programs_of(plan, target, self._faults, seed)
+        self._programs = programs_of(plan, target, self._faults, self._evaluation.ledger, seed)
         self._observer.scope.program_value = self._programs.value
         self._locked_out: Collection[str] = ()
 

@@ -1,4 +1,4 @@
-"""An index of the trace for one program: its requests to the brokers, and the faults that affected it."""
+"""One program's share of the record ledger, and of the trace events that the ledger does not keep."""
 
 from __future__ import annotations
 
@@ -7,15 +7,15 @@ from collections import Counter, defaultdict
 from collections.abc import Callable
 from typing import TypeVar, cast
 
-from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import (
-    NodeFaulted,
-    PartitionRoleChanged,
-    StepEnded,
-    StepFired,
-    Traced,
-    TraceEvent,
-)
+from fencepost.analysis.checks.accounts.logs import LogAccounts
+from fencepost.analysis.checks.evidence import Evidence
+from fencepost.analysis.checks.ledger import Batch, Ledger
+from fencepost.analysis.checks.ledger.cursor import Commit, Cursor, Run
+from fencepost.analysis.checks.ledger.writes import Rejection
+from fencepost.analysis.checks.loss_causes import LossCauses
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import ProduceAppended
+from fencepost.base.trace.events import NodeFaulted, PhaseBegan, StepEnded, StepFired, Traced, TraceEvent
 from fencepost.base.trace.faults import ClientFaulted, FaultHits
 from fencepost.base.trace.groups import (
     ConsumerAssigned,
@@ -27,26 +27,27 @@ from fencepost.base.trace.groups import (
     TxnOffsetResolved,
 )
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.base.trace.transactions import TransactionEnded
 
 _E = TypeVar("_E", bound=TraceEvent)
 
 
 class Activity:
-    """`owns` says whether a client ID is the program's. `recent` holds counts since `changed_us`, the latest step."""
+    """Call `on_event` after the ledger has seen the event.
 
-    def __init__(self, name: str, owns: Callable[[str], bool]) -> None:
+    `owns` says whether a client ID is the program's. `recent` holds counts since `changed_us`, the latest step.
+    """
+
+    def __init__(self, name: str, owns: Callable[[str], bool], ledger: Ledger) -> None:
         self.name = name
+        self.owns = owns
+        self.ledger = ledger
         self.changed_us = 0
         self.recent: Counter[str] = Counter()
         self.client_ids: set[str] = set()
         self.groups: set[str] = set()
-        self.commits: dict[tuple[str, int], list[tuple[int, int]]] = {}
-        """For each partition, the times at which its committed offset reached a new maximum, and that offset."""
-        self.open_transactions_us: dict[tuple[str, int, int], int] = {}
-        self._owns = owns
-        self._appends: dict[tuple[str, int], list[tuple[int, ProduceAppended]]] = defaultdict(list)
-        self._acknowledged: set[tuple[str, int, int, int]] = set()
+        self.batches: list[Batch] = []
+        self.commits: dict[TopicPartition, list[Commit]] = {}
+        """The commits of its groups that reached a new maximum."""
         self._members: dict[str, set[str]] = defaultdict(set)
         self._events: dict[str, list[tuple[int, str, TraceEvent]]] = defaultdict(list)
 
@@ -60,18 +61,18 @@ class Activity:
         elif isinstance(event, ProgramStarted | ProgramExited) and traced.node != self.name:
             return
         elif client is not None:
-            if not self._owns(client):
+            if not self.owns(client):
                 return
             self.client_ids.add(client)
         self._events[event.kind].append((time_us, traced.node, event))
         match event:
             case GroupAssigned() | ConsumerAssigned() | TxnOffsetCommitted():
                 self.groups.add(event.group)
-            case OffsetCommitted() | OffsetFetched():  # a fetch reveals a commit whose response was lost
+            case OffsetCommitted() | OffsetFetched():
                 self.groups.add(event.group)
-                self._commit(event.topic, event.partition, event.offset, time_us)
-            case TxnOffsetResolved(is_commit=True) if event.group in self.groups:
-                self._commit(event.topic, event.partition, event.offset, time_us)
+                self._index_commit(self.ledger.reads.cursor(event.group, event.topic, event.partition))
+            case TxnOffsetResolved() if event.group in self.groups:
+                self._index_commit(self.ledger.reads.cursor(event.group, event.topic, event.partition))
             case GroupStateChanged():
                 before, self._members[event.group] = self._members[event.group], set(event.members)
                 if event.group in self.groups:
@@ -79,18 +80,17 @@ class Activity:
                     self.recent["left"] += len(before - set(event.members))
             case FaultHits(final=False):
                 self.recent["hits"] += 1
-            case ProduceCompleted(is_acknowledged=True):
-                self._acknowledged.add((event.topic, event.partition, event.base_offset, event.leader_epoch))
             case ProduceAppended():
-                appends = self._appends[event.topic, event.partition]
-                while appends and appends[-1][1].base_offset >= event.base_offset:
-                    appends.pop()  # truncated
-                appends.append((time_us, event))
+                self.batches += [batch for batch in self.ledger.writes.batches[-1:] if batch.event is event]
                 self.recent["writes"] += 1
-                if event.transactional_id:
-                    self.open_transactions_us.setdefault((event.topic, event.partition, event.producer_id), time_us)
-            case TransactionEnded():
-                self.open_transactions_us.pop((event.topic, event.partition, event.producer_id), None)
+
+    def _index_commit(self, cursor: Cursor) -> None:
+        highest = self.commits[cursor.key][-1].offset if cursor.key in self.commits else 0
+        if cursor.commit is not None and cursor.commit.offset > highest:
+            self.commits.setdefault(cursor.key, []).append(cursor.commit)
+            self.recent["commits"] += 1
+
+    # --- trace events ------------------------------------------------------------------------------
 
     def timed(self, kind: type[_E]) -> list[tuple[int, str, _E]]:
         """Return the events of one kind with their times and nodes."""
@@ -108,52 +108,84 @@ class Activity:
         """Return the exits that the run did not request."""
         return [(time_us, event) for time_us, _, event in self.timed(ProgramExited) if not event.requested]
 
+    def was_killed(self) -> bool:
+        """Whether a fault sent SIGKILL to one of its instances."""
+        names = {self.name, *(started.instance for started in self.events(ProgramStarted))}
+        return any(event.state == "killed" and event.client in names for event in self.events(ClientFaulted))
+
+    # --- reads -------------------------------------------------------------------------------------
+
+    def cursors(self, partition: TopicPartition) -> list[Cursor]:
+        """Return the cursors of its groups in a partition, and of its clients that read without a group."""
+        reads = self.ledger.reads
+        grouped = (cursor for group, cursor in reads.cursors[partition].items() if group in self.groups)
+        return [*grouped, *(cursor for client, cursor in reads.ungrouped[partition].items() if self.owns(client))]
+
+    def deliveries(self, partition: TopicPartition, offset: int) -> list[Run]:
+        """Return the runs of fetches that included a record, oldest first."""
+        runs = (run for cursor in self.cursors(partition) for run in cursor.deliveries if offset in run.offsets)
+        return sorted(runs, key=lambda run: run.time_us)
+
+    def commit_past(self, partition: TopicPartition, offset: int) -> Commit | None:
+        """Return the first commit that covers a record."""
+        commits = self.commits.get(partition, [])
+        index = bisect_right(commits, offset, key=lambda commit: commit.offset)
+        return commits[index] if index < len(commits) else None
+
+    # --- writes ------------------------------------------------------------------------------------
+
     def is_transactional(self) -> bool:
         """Whether it has written in a transaction."""
-        return any(batch.transactional_id for _, _, batch in self.timed(ProduceAppended))
+        return any(batch.event.transactional_id for batch in self.batches)
 
-    def commit_past(self, topic: str, partition: int, offset: int) -> tuple[int, int] | None:
-        """Return the time and the offset of the first commit that covers a record."""
-        return next((commit for commit in self.commits.get((topic, partition), ()) if commit[1] > offset), None)
-
-    def fetch_times_us(self, topic: str, partition: int, offset: int) -> list[int]:
-        """Return when a record was sent to the program."""
-        return [
-            time_us
-            for time_us, _, fetch in self.timed(RecordsFetched)
-            if (fetch.topic, fetch.partition) == (topic, partition)
-            and fetch.first_offset <= offset <= fetch.last_offset
-        ]
-
-    def write_of(self, topic: str, partition: int, offset: int) -> tuple[int, ProduceAppended] | None:
-        """Return the latest append at an offset, with its time."""
-        appends = self._appends[topic, partition]
-        index = bisect_right(appends, offset, key=lambda append: append[1].base_offset) - 1
-        return (
-            appends[index] if index >= 0 and offset < appends[index][1].base_offset + appends[index][1].count else None
+    def has_open_transaction(self, begun_before_us: int, at_us: int) -> bool:
+        """Whether a transaction with a write before one time had not ended at another."""
+        writes = self.ledger.writes
+        early = (one for one in self.batches if one.event.transactional_id and one.appended_us < begun_before_us)
+        return any(
+            writes.decision(batch) is None if marker is None else marker.time_us > at_us
+            for batch, marker in ((batch, writes.marker(batch)) for batch in early)
         )
 
-    def was_acknowledged(self, batch: ProduceAppended) -> bool:
-        """Whether a successful response was sent for a batch."""
-        return (batch.topic, batch.partition, batch.base_offset, batch.leader_epoch) in self._acknowledged
+    def unconsumed_topic(self, written_until_us: int, at_us: int) -> str:
+        """Return a topic in which the program had left records for itself, such as a retry topic, or an empty string.
 
-    def truncated_writes(self) -> list[tuple[str, ProduceCompleted]]:
-        """Return the batches that the program believed stored and a later leader lacked, with the old leader."""
-        elections = [event for event in self.events(PartitionRoleChanged) if event.role == "leader"]
+        Only records count that were written up to a time, or that it may have forwarded those to.
+        """
+        partitions = {batch.log.key for batch in self.batches}
+        consumed = {key for key in partitions if any(cursor.owner or cursor.commits for cursor in self.cursors(key))}
+        batches = [one for one in self.batches if one.log.key in consumed]
+        batches = [one for one in batches if self.ledger.writes.is_visible(one) is not False]
+        for _ in {key.topic for key in consumed}:
+            latest = {batch.log.key: batch for batch in batches if batch.appended_us <= written_until_us}
+            for key, batch in latest.items():
+                commit = self.commit_past(key, batch.offsets[-1])
+                if commit is None or commit.time_us > at_us:
+                    return key.topic
+                written_until_us = max(written_until_us, commit.time_us)
+        return ""
+
+    def batch_at(self, partition: TopicPartition, offset: int) -> Batch | None:
+        """Return the batch that holds an offset now, whichever client wrote it."""
+        return next((batch for batch in reversed(self.ledger.writes.at(partition, offset)) if batch.survives), None)
+
+    def rejections(self) -> list[Rejection]:
+        """Return its batches that a broker did not append."""
+        return [one for one in self.ledger.writes.rejections if self.owns(one.event.client)]
+
+    def loss_causes(self) -> LossCauses:
+        """Return the explanations of losses in the brokers, dated from the start of the faults."""
+        timeline = self.ledger.timeline
+        start_us = next((time_us for time_us, _, each in self.timed(PhaseBegan) if each.phase == "faults"), 0)
+        return LossCauses(timeline, timeline.model.setting, start_us)
+
+    def lost_batches(self) -> list[Batch]:
+        """Return the batches that an election dropped, although the program had no reason to send them again."""
+        accounts = LogAccounts(Evidence(self.ledger.timeline.model.now_us, ledger=self.ledger), {}, self.loss_causes())
         return [
-            (node, batch)
-            for _, node, batch in self.timed(ProduceCompleted)
-            if (batch.is_acknowledged or batch.acks == 0)
-            and not batch.duplicate
-            and any(
-                (new.topic, new.partition) == (batch.topic, batch.partition)
-                and new.leader_epoch > batch.leader_epoch
-                and new.log_end_offset <= batch.base_offset
-                for new in elections
-            )
+            batch
+            for batch in self.batches
+            if not batch.survives
+            for outcome, _ in accounts.outcomes(batch)
+            if outcome == "lost" or (outcome == "dropped" and batch.event.acks == 0)
         ]
-
-    def _commit(self, topic: str, partition: int, offset: int, time_us: int) -> None:
-        if offset > self.commits.get((topic, partition), [(0, 0)])[-1][1]:
-            self.commits.setdefault((topic, partition), []).append((time_us, offset))
-            self.recent["commits"] += 1

@@ -2,30 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection
+from itertools import pairwise
 
+from fencepost.analysis.checks.contract import ACKS_0, ACKS_1
+from fencepost.analysis.checks.ledger import Batch
+from fencepost.analysis.checks.ledger.cursor import LATEST
+from fencepost.base.ids import TopicPartition
 from fencepost.base.plain_text import shown
-from fencepost.base.trace.clients import (
-    ClientConnected,
-    OffsetListed,
-    ProduceAppended,
-    ProduceCompleted,
-    RecordsFetched,
-    RequestFailed,
-)
-from fencepost.base.trace.events import BrokerStateChanged, StepFired
+from fencepost.base.trace.clients import ClientConnected, ProduceCompleted, RecordsFetched, RequestFailed
+from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, StepFired
 from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+from fencepost.base.trace.transactions import TransactionStateChanged
+from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service.activity import Activity
-from fencepost.scenario.service.ledger import Entry, Ledger
+from fencepost.scenario.service.advice import setting
 from fencepost.scenario.service.result import Cause
+from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 
 UNKNOWN = Cause("unknown", "unknown. Nothing that the brokers saw explains it; see the service's log.")
+RESENT_AFTER_RESTART = Cause(
+    "reprocessed",
+    "the service's process ended after these records were stored, and the next one sent them again.",
+    "give each record an ID, and deduplicate by it downstream.",
+)
 
-_LATEST = -1
 _NEVER_US = 1 << 62
 _BEFORE_CRASH_US = 10_000_000
+_TIMER_INTERVAL_US = 500_000
+"""Input arrives several times a second, so a service that commits after each batch does so more often than this."""
+
 _OFFSET_APIS = ("AddOffsetsToTxn", "TxnOffsetCommit")
 _COORDINATOR_ERRORS = (
     "NOT_COORDINATOR",
@@ -34,88 +41,113 @@ _COORDINATOR_ERRORS = (
     "CONCURRENT_TRANSACTIONS",
 )
 _ROUTINE_ERRORS = ("MEMBER_ID_REQUIRED", "UNSUPPORTED_VERSION", "CONCURRENT_TRANSACTIONS")
+_CHECK_SENDS = "check the result of every send, and retry or exit without committing. Review the delivery timeout."
 
 
-def explain_truncation(writes: Sequence[tuple[str, ProduceCompleted]]) -> Cause:
-    """Explain writes that a new leader lacked."""
-    node, first = writes[0]
-    log = (first.topic, first.partition, first.leader_epoch)
-    last = max(w.base_offset + w.count - 1 for _, w in writes if (w.topic, w.partition, w.leader_epoch) == log)
-    offsets = f"offset {last}" if last == first.base_offset else f"offsets {first.base_offset}-{last}"
-    what = f"{node} {'acknowledged' if first.acks else 'received'} {first.topic}-{first.partition} {offsets}"
-    if first.acks not in (0, 1):
-        fix = "check the replication factor, min.insync.replicas and unclean.leader.election.enable."
-        return Cause("cluster", f"{what} with acks=all, but the next leader did not have that data.", fix)
-    client = f'client "{shown(first.client)}" produces with acks={first.acks}.'
-    return Cause("acks", f"{client} {what} and failed before a follower had a copy.", "set acks=all.")
+def explain_lost_batch(activity: Activity, batch: Batch) -> Cause:
+    """Explain a write that an election dropped."""
+    event = batch.event
+    found = activity.loss_causes().dropped(batch.log, batch.leader, event.base_offset, event.acks)
+    if found is not None and found.code in (ACKS_0.code, ACKS_1.code):
+        text = f'client "{shown(event.client)}" produces with {found.reason}. {found.event}.'
+        return Cause("acks", text, f"set {setting(activity, 'acks')}.")
+    text = f"{found.reason}. {found.event}." if found else f"a new leader of {batch.log.key} lacked acknowledged data."
+    return Cause("cluster", text, "check the replication factor, min.insync.replicas and unclean leader election.")
 
 
-def explain_rejection(batch: ProduceCompleted) -> Cause:
+def explain_rejection(activity: Activity, batch: ProduceCompleted) -> Cause:
     """Explain a rejected write that was not repeated."""
     client = f'client "{shown(batch.client)}"'
     if batch.acks == 0:
-        return Cause("acks", f"{client} produces with acks=0, so it never saw {batch.error}.", "set acks=all.")
-    return Cause(
-        "delivery-error",
-        f"writes of {client} were rejected with {batch.error}, and it moved on without writing those records.",
-        "check the result of every send, and retry or exit without committing. Review retries and delivery.timeout.ms.",
-    )
+        text = f"{client} produces with acks=0, so it never saw {batch.error}."
+        return Cause("acks", text, f"set {setting(activity, 'acks')}.")
+    text = f"writes of {client} were rejected with {batch.error}, and it moved on without writing those records."
+    return Cause("delivery-error", text, _CHECK_SENDS)
 
 
-def explain_retry(batch: ProduceAppended) -> Cause:
+def explain_unsent(error: str = "") -> Cause:
+    """Explain records that were pending in a process that ended, and that its successor did not send."""
+    pending = f"writes that had been rejected with {error} were pending" if error else "it had accepted these inputs"
+    text = f"{pending} when the service's process ended, and the next process did not send them."
+    return Cause("not-resent", text, "store each record durably, and mark it as sent only after Kafka confirms it.")
+
+
+def explain_retry(activity: Activity, batch: Batch) -> Cause:
     """Explain a record that was sent again after it had been stored."""
-    text = f'client "{shown(batch.client)}" resent records that were stored but not acknowledged'
-    if batch.producer_id < 0:
-        return Cause("retry", f"{text}, and it is not idempotent.", "set enable.idempotence=true.")
+    text = f'client "{shown(batch.event.client)}" resent records that were stored but not acknowledged'
+    if batch.event.producer_id < 0:
+        return Cause("retry", f"{text}, and it is not idempotent.", f"set {setting(activity, 'idempotence')}.")
     fix = "leave retries to the producer: idempotence does not cover a second send() call."
     return Cause("resend", f"{text}, with a new producer ID or sequence number.", fix)
 
 
-def skipped_by_reset(activity: Activity, topic: str, entry: Entry) -> int | None:
-    """Return when the program jumped over an input to the end of its partition, if it did."""
-    if not activity.fetch_times_us(topic, entry.partition, entry.offsets[0]):
-        for time_us, _, listed in activity.timed(OffsetListed):
-            is_latest = (listed.topic, listed.partition, listed.timestamp) == (topic, entry.partition, _LATEST)
-            if is_latest and listed.offset > entry.offsets[0]:
-                return time_us
-    return None
-
-
-def explain_loss(activity: Activity, ledger: Ledger, topic: str, entry: Entry) -> Cause:
+def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput) -> Cause:
     """Explain an input that was passed over without output."""
-    if skipped_by_reset(activity, topic, entry) is not None:
-        text = f"the service looked up the latest offset of {topic} and started there. It never fetched these records."
-        return Cause("offset-reset", text, "set auto.offset.reset=earliest.")
-    fetches_us = activity.fetch_times_us(topic, entry.partition, entry.offsets[0])
-    if not fetches_us:
-        return UNKNOWN
-    # The output was due between the fetch and the next output of the same partition.
-    later = (each for each in ledger.entries[entry.number + 1 :] if each.partition == entry.partition)
-    start_us, end_us = fetches_us[0], next((each.output_us for each in later if each.output_us), _NEVER_US)
+    # The output was due between the delivery of the input and the next output of the same partition.
+    start_us, end_us = entry.sent_us, tracker.overtaken_us(entry) or _NEVER_US
+    if entry.offsets:
+        if not (deliveries_us := _deliveries_us(activity, entry)):
+            return _explain_skip(activity, entry)
+        start_us = deliveries_us[0]
+    if lost := [batch for batch in activity.lost_batches() if start_us <= batch.appended_us <= end_us]:
+        return explain_lost_batch(activity, lost[0])
     writes = [batch for time_us, _, batch in activity.timed(ProduceCompleted) if start_us <= time_us <= end_us]
-    truncated = activity.truncated_writes()
-    if any(batch in writes for _, batch in truncated):
-        return explain_truncation(truncated)
-    rejected = next((batch for batch in writes if batch.error != "NONE"), None)
     if writes and writes[0].acks == 0:
         text = f'client "{shown(writes[0].client)}" produces with acks=0, so it cannot notice a write that fails.'
-        return Cause("acks", text, "set acks=all.")
-    commit = activity.commit_past(topic, entry.partition, entry.offsets[0])
-    producers = {batch.producer_id for batch in activity.events(ProduceAppended)}
-    aborts_us = [
-        t for t, _, end in activity.timed(TransactionEnded) if not end.is_commit and end.producer_id in producers
-    ]
-    if commit and any(fetches_us[-1] <= time_us <= commit[0] for time_us in aborts_us):
+        return Cause("acks", text, f"set {setting(activity, 'acks')}.")
+    if entry.offsets and (cause := _explain_commit(activity, entry, end_us)):
+        return cause
+    if not entry.offsets and any(start_us <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
+        return explain_unsent()
+    if rejected := next((batch for batch in writes if batch.error != "NONE"), None):
+        return explain_rejection(activity, rejected)
+    return _explain_expiry(activity, start_us, end_us) or UNKNOWN
+
+
+def _deliveries_us(activity: Activity, entry: TrackedInput) -> list[int]:
+    """Return the earliest possible time of each fetch of an input. The ledger dates a run of fetches by its first."""
+    runs = activity.deliveries(entry.source, entry.offsets[0])
+    return [max(run.time_us, entry.sent_us) for run in runs]
+
+
+def _explain_skip(activity: Activity, entry: TrackedInput) -> Cause:
+    moves = (move for cursor in activity.cursors(entry.source) for move in activity.ledger.reads.moves(cursor))
+    if not any(move.lookup == LATEST and move.offset > entry.offsets[0] for move in moves):
+        return UNKNOWN
+    text = f"the service looked up the latest offset of {entry.record.topic} and started there."
+    return Cause("offset-reset", f"{text} It never fetched these records.", f"set {setting(activity, 'earliest')}.")
+
+
+def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int) -> Cause | None:
+    """Explain a commit that covered an input although an abort or an exit kept its output from being stored."""
+    commit, deliveries_us = activity.commit_past(entry.source, entry.offsets[0]), _deliveries_us(activity, entry)
+    if commit is None:
+        return None
+    writes = activity.ledger.writes
+    aborts = (writes.marker(batch) for batch in activity.batches if writes.decision(batch) is False)
+    if any(marker is not None and deliveries_us[-1] <= marker.time_us <= commit.time_us for marker in aborts):
         text = "the service fetched them, aborted a transaction, and then committed past them without a new fetch."
         return Cause("abort-without-rewind", text, "after an abort, seek the consumer back to its committed offsets.")
-    if commit and any(commit[0] <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
-        if any(start_us <= t <= commit[0] and _stops(activity, step) for t, _, step in activity.timed(StepFired)):
-            text = "after SIGTERM the service committed their offsets and exited, although their output was not stored."
-            return Cause("commit-on-shutdown", text, "on shutdown, flush first, and commit only if that succeeded.")
-        text = "the service committed their offsets although their output was not stored, and then its process ended."
-        fix = "commit only after the output is confirmed: check each write's result, and set enable.auto.commit=false."
-        return Cause("commit-before-write", text, fix)
-    return UNKNOWN if rejected is None else explain_rejection(rejected)
+    if not any(commit.time_us <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
+        return None
+    steps = (step for time_us, _, step in activity.timed(StepFired) if deliveries_us[0] <= time_us <= commit.time_us)
+    if any(_stops(activity, step) for step in steps):
+        text = "after SIGTERM the service committed their offsets and exited, although their output was not stored."
+        return Cause("commit-on-shutdown", text, "on shutdown, flush first, and commit only if that succeeded.")
+    text = "the service committed their offsets although their output was not stored, and then its process ended."
+    fix = "wait until each write is confirmed before you commit, or before the handler returns."
+    if _commits_periodically(activity, entry):
+        fix += f" If its commits are automatic, set {setting(activity, 'manual-commit')}."
+    return Cause("commit-before-write", text, fix)
+
+
+def _commits_periodically(activity: Activity, entry: TrackedInput) -> bool:
+    """Whether the commits may come from a timer. Brokers cannot see a client's settings, but they can rule it out."""
+    commits = activity.commits[entry.source]
+    times_us = [min(run.time_us for one in activity.cursors(entry.source) for run in one.deliveries[:1])]
+    times_us += [commit.time_us for commit in commits]
+    gaps_us = sorted(end - start for start, end in pairwise(times_us))
+    return not activity.timed(TxnOffsetCommitted) and gaps_us[len(gaps_us) // 2] >= _TIMER_INTERVAL_US
 
 
 def _stops(activity: Activity, step: StepFired) -> bool:
@@ -123,23 +155,45 @@ def _stops(activity: Activity, step: StepFired) -> bool:
     return step.action in ("stop", "restart") and not names.isdisjoint(step.targets)
 
 
-def explain_duplicate(activity: Activity, topic: str, entry: Entry) -> Cause:
+def _explain_expiry(activity: Activity, start_us: int, end_us: int) -> Cause | None:
+    """Explain output that was due while a broker that the service wrote to was down, and was never sent again."""
+    for down_us, _, fault in activity.timed(NodeFaulted):
+        earlier = {batch.log: batch for batch in activity.batches if batch.appended_us <= down_us}
+        for log, last in earlier.items():
+            later_us = (one.appended_us for one in activity.batches if one.log is log and one.appended_us > down_us)
+            is_due = down_us <= end_us and start_us <= next(later_us, _NEVER_US)
+            if last.leader.node == fault.target and fault.state not in ("started", "resumed") and is_due:
+                text = f"their output was due while {fault.target}, the leader of {log.key}, was {fault.state}."
+                text += " The service moved on without it, as when a send times out and its result is ignored."
+                return Cause("delivery-error", text, _CHECK_SENDS)
+    return None
+
+
+def explain_duplicate(activity: Activity, entry: TrackedInput) -> Cause:
     """Explain an input that has too many outputs."""
     if entry.injection == "duplicate":
         text = "the input held these records twice, as after a retry upstream, and the service processed both copies."
         return Cause("duplicate-input", text, "deduplicate by ID.")
-    fetches_us = activity.fetch_times_us(topic, entry.partition, entry.offsets[0])
-    found = (activity.write_of(output.topic, output.partition, output.offset) for output in entry.outputs)
-    writes = sorted(filter(None, found), key=lambda write: write[0])
-    is_refetched = len(fetches_us) > 1
-    for time_us, batch in writes[:-1]:
-        is_reprocessed = is_refetched and (batch.producer_id >= 0 or fetches_us[-1] > time_us)
-        if not activity.was_acknowledged(batch) and not is_reprocessed:
-            return explain_retry(batch)
-    if not is_refetched:
+    found = (activity.batch_at(TopicPartition(out.topic, out.partition), out.offset) for out in entry.outputs)
+    batches = sorted(filter(None, found), key=lambda batch: batch.appended_us)
+    if entry.offsets:
+        repeats_us = _deliveries_us(activity, entry)[1:]
+    else:
+        last_us = batches[-1].appended_us if batches else _NEVER_US
+        first_us = batches[0].appended_us if batches else entry.sent_us
+        repeats_us = [time_us for time_us, _, _ in activity.timed(ProgramStarted) if first_us < time_us < last_us]
+    for batch in batches[:-1]:
+        is_reprocessed = repeats_us and (batch.event.producer_id >= 0 or repeats_us[-1] > batch.appended_us)
+        if batch.acknowledged_us is None and not is_reprocessed:
+            return explain_retry(activity, batch)
+    if not repeats_us:
         return UNKNOWN
+    return _explain_reprocessing(activity, writes_to_kafka=bool(batches)) if entry.offsets else RESENT_AFTER_RESTART
+
+
+def _explain_reprocessing(activity: Activity, *, writes_to_kafka: bool) -> Cause:
     text = "the service stored their output, and then fetched and processed them again."
-    if not writes:
+    if not writes_to_kafka:
         return Cause("reprocessed", text, "make the write idempotent, or store the offsets in the same transaction.")
     if not activity.is_transactional():
         return Cause(
@@ -151,21 +205,40 @@ def explain_duplicate(activity: Activity, topic: str, entry: Entry) -> Cause:
     return Cause("reprocessed", text, "send the next offset to read, with the consumer's current group metadata.")
 
 
-def explain_phantom(activity: Activity, topic: str) -> Cause:
+def explain_phantom(activity: Activity, topics: Collection[str]) -> Cause:
     """Explain output for input that was never committed."""
     for fetch in activity.events(RecordsFetched):
-        if fetch.topic == topic and not fetch.committed_only:
+        if fetch.topic in topics and not fetch.committed_only:
             text = f'client "{shown(fetch.client)}" fetches with read_uncommitted, which includes aborted records.'
-            return Cause("read-uncommitted", text, "set isolation.level=read_committed.")
+            return Cause("read-uncommitted", text, f"set {setting(activity, 'read-committed')}.")
     return UNKNOWN
 
 
-def explain_reordering(activity: Activity, entry: Entry) -> Cause:
+def explain_reordering(activity: Activity, entry: TrackedInput) -> Cause:
     """Explain an output that was stored after that of a later input."""
     for time_us, _, batch in activity.timed(ProduceCompleted):
         if batch.error != "NONE" and batch.producer_id < 0 and entry.sent_us <= time_us <= (entry.output_us or 0):
             text = f'client "{shown(batch.client)}" is not idempotent, and later writes overtook one that failed.'
-            return Cause("retry", text, "set enable.idempotence=true, or max.in.flight.requests.per.connection=1.")
+            return Cause("retry", text, f"set {setting(activity, 'idempotence')}, or allow one request in flight.")
+    return UNKNOWN
+
+
+def explain_wrong_value(verify: Verify, activity: Activity, surplus: float) -> Cause:
+    """Explain final values whose numbers exceed those of the baseline by `surplus`, which may be negative."""
+    if verify.inject == "aborted":
+        return explain_phantom(activity, verify.input_topics)
+    if verify.inject == "duplicate":
+        return Cause("duplicate-input", "the input held some records twice, and both counted.", "deduplicate by ID.")
+    cursors = [cursor for key in list(activity.ledger.reads.cursors) for cursor in activity.cursors(key)]
+    if surplus > 0 and any(cursor.redeliveries for cursor in cursors):
+        text = "the values are too high. The service fetched input again that its state already included."
+        fix = "store state and offsets in one transaction; in Kafka Streams, set processing.guarantee=exactly_once_v2."
+        return Cause("reprocessed", text, fix)
+    if surplus < 0 and (lost := activity.lost_batches()):
+        return explain_lost_batch(activity, lost[0])
+    if surplus < 0 and any(cursor.replaced_us for cursor in cursors):
+        text = "the values are too low. A new process continued from offsets that its state did not include."
+        return Cause("state-lost", text, "store the state durably with the offsets, and load it on each assignment.")
     return UNKNOWN
 
 

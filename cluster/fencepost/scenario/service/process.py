@@ -84,6 +84,9 @@ class ProcessTree:
 
     def send(self, number: int) -> None:
         """Signal each process once, including descendants that left the group."""
+        if number == signal.SIGSTOP:  # finding the descendants takes longer than the moment that a freeze aims at
+            with suppress(ProcessLookupError, PermissionError):
+                os.killpg(self._root.pid, number)
         for process in self.processes():
             with suppress(psutil.Error, ProcessLookupError):
                 if os.getpgid(process.pid) != self._root.pid:

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from fencepost.analysis.checks.ledger import Ledger
 from fencepost.analysis.report import CheckResult
 from fencepost.analysis.report.result import Outcome
 from fencepost.base.own_clients import INPUT_WRITER, OUTPUT_READER
@@ -29,6 +30,7 @@ from fencepost.scenario.language.program import REGISTRY
 from fencepost.scenario.service import startup
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Control, Deployment
+from fencepost.scenario.service.logs import limited_logs
 from fencepost.scenario.service.result import ServiceResult, Status
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.service.surroundings import start_registry
@@ -58,7 +60,7 @@ def check_allowed(plan: Plan, backend: str) -> None:
 class Programs:
     """Does nothing for a plan without programs. Raises ScenarioError without consent."""
 
-    def __init__(self, plan: Plan, target: Target, faults: FaultInjector, seed: int) -> None:
+    def __init__(self, plan: Plan, target: Target, faults: FaultInjector, ledger: Ledger, seed: int) -> None:
         check_allowed(plan, target.kind)
         self.results: dict[str, ServiceResult] = {}
         self._plan = plan
@@ -72,7 +74,7 @@ class Programs:
             *plan.clients,
             *(step.id for step in plan.steps if isinstance(step.action, OperationAction)),
         }
-        self._activities = {name: Activity(name, partial(self._owns, name)) for name in plan.programs}
+        self._activities = {name: Activity(name, partial(self._owns, name), ledger) for name in plan.programs}
         self._deployments: dict[str, Deployment] = {}
         self._verifiers: dict[str, Verifier] = {}
         self._has_new_client_ids = False
@@ -85,9 +87,13 @@ class Programs:
         activity = self._activities[name]
         if function == "crashes":
             return len(activity.exits())
+        probe = self._verifiers[name].probe if name in self._verifiers else None
+        if function == "probed":
+            return probe is not None and probe.is_done
         if function == "hits" and name in self._deployments:
             proxies = self._deployments[name].surroundings.proxies
-            return activity.recent[function] + sum(proxy.hits for proxy in proxies.values())
+            is_frozen = probe is not None and probe.is_frozen
+            return activity.recent[function] + sum(proxy.hits for proxy in proxies.values()) + is_frozen
         if function != "working":
             return activity.recent[function]
         if name in self._verifiers:
@@ -179,6 +185,7 @@ class Programs:
             network = self._plan.execution.network
             deployment = Deployment(name, program, self._target, scratch / name, logs, network=network)
             self._deployments[name] = deployment
+            await self._resources.enter_async_context(limited_logs(deployment.instances))
             await deployment.set_up(registry_url, self._resources)
             for proxy in deployment.surroundings.proxies.values():
                 self._faults.add_client(proxy.name, proxy)
@@ -188,7 +195,9 @@ class Programs:
             for instance in deployment.instances:
                 self._faults.add_client(instance.name, Control([instance], client_ids))
             if program.verify is not None:
-                traffic = await Traffic.create(program.verify, self._target, deployment, self._seed)
+                traffic = await Traffic.create(
+                    program.verify, self._target, deployment, self._activities[name], self._seed
+                )
                 self._resources.push_async_callback(traffic.close)
                 self._verifiers[name] = Verifier(
                     program.verify,
@@ -198,6 +207,7 @@ class Programs:
                     steps=self._steps,
                     traffic=traffic,
                 )
+                self._resources.push_async_callback(self._verifiers[name].probe.close)
 
     async def _supervise(self) -> None:
         for verifier in self._verifiers.values():

@@ -16,7 +16,7 @@ from typing import Any
 
 from fencepost.base.plain_text import shown
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.scenario.language.program import Encoding, Verify
+from fencepost.scenario.language.program import Encoding, InputTopic, Verify
 from fencepost.scenario.service.surroundings import fill
 from fencepost.tools.schemas.serialization import Serialization, make_decoder, make_encoder
 
@@ -27,10 +27,12 @@ _BLOCKS = range(361, 3_600)
 _ID = re.compile(r"(?<![0-9])0*([1-9][0-9]{8})(?![0-9])")
 _CYCLE_MIN = 60
 _ORDERED_KEYS = 5
+_INTEGER_BYTES = {"long": 8, "int": 4}
+"""The sizes that Kafka's LongSerializer and IntegerSerializer write, in big-endian order."""
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class ServiceRecord:
     """A Kafka record, or a line that the results command printed. It has a position once it has been read back."""
 
     key: bytes | None
@@ -52,39 +54,28 @@ def choose_first_id(seed: int, earlier_results: Iterable[str] = ()) -> int:
     raise LabError("The results already contain IDs from every range.", "Empty the service's data store.")
 
 
-class RecordFormat:
-    """The records of one run. Inputs are numbered from 0. Raises LabError (usage) if the options do not fit."""
+class _TopicFormat:
+    """The input records of one topic. Raises LabError if the options do not fit."""
 
-    def __init__(self, verify: Verify, first_id: int, registry_url: str = "") -> None:
-        self.first_id = first_id
-        self._verify = verify
-        self._templates = verify.templates or [_default_template(verify.id)]
-        self.cycle = len(self._templates) * math.ceil(_CYCLE_MIN / len(self._templates))
-        self._key = verify.key or ("" if verify.ordered else "{id}")
-        self._location = "value" if verify.results else verify.output_id or verify.id
-        self._decode = make_decoder(_serialization(verify.output_encoding, registry_url))
-        self.decoding_error = ""
+    def __init__(self, verify: Verify, topic: str, registry_url: str) -> None:
+        own = verify.inputs.get(topic, InputTopic())
+        self.templates = own.templates or verify.templates or [_default_template(verify.id)]
+        self._topic = topic
+        self._location = verify.id
+        self._key = own.key or verify.key or ("" if verify.ordered else "{id}")
+        self._key_format = own.key_format or verify.key_format
+        self._headers = verify.headers if own.headers is None else own.headers
         if verify.id == "key" and not _has_id(self._key):
-            raise LabError("The ID is in the key, but the key template has no {id}.", "Add {id} to it.", USAGE)
+            raise LabError("The ID is in the key, but the key template has no {id}.", "Add {id} to it.")
         if verify.ordered and _has_id(self._key):
-            raise LabError("Every key is unique, so there is no order to check.", "Remove {id} from the key.", USAGE)
-        if verify.input is not None:
-            try:
-                self._encode = make_encoder(
-                    _serialization(verify.input_encoding, registry_url), f"{verify.input}-value"
-                )
-                for number in range(len(self._templates)):
-                    if self.make(number) == self.make(number + self.cycle):
-                        raise LabError("The input has no ID.", "Write {id} in its value, its key or a header.")
-            except LabError as error:
-                raise LabError(error.cause, error.remedy, USAGE) from None
+            raise LabError("Every key is unique, so there is no order to check.", "Remove {id} from the key.")
+        encoding = own.encoding or verify.input_encoding
+        self._encode = make_encoder(_serialization(encoding, registry_url), f"{topic}-value")
 
-    def make(self, number: int) -> Record:
-        """Return an input record."""
-        record_id = self.first_id + number
-        values = {"id": record_id, "uuid": f"00000000-0000-4000-8000-fff{record_id}", "n": number % self.cycle}
-        kind, _, name = self._verify.id.partition(":")
-        template = self._templates[number % len(self._templates)]
+    def make(self, record_id: int, reference: int, n: int) -> ServiceRecord:
+        values = {"id": record_id, "uuid": f"00000000-0000-4000-8000-fff{record_id}", "ref": reference, "n": n}
+        kind, _, name = self._location.partition(":")
+        template = self.templates[n % len(self.templates)]
         text = fill(template, values)
         if not _has_id(template):
             if kind == "value":
@@ -93,12 +84,59 @@ class RecordFormat:
                 text = _with_field(text, name, record_id)
             elif kind == "auto" and _field(text, "id") is not None:
                 text = _with_field(text, "id", record_id)
-        headers = {**({name: "{id}"} if kind == "header" else {}), **self._verify.headers}
-        key = fill(self._key, values) or f"key-{number % self.cycle % _ORDERED_KEYS}"
+        headers = {**({name: "{id}"} if kind == "header" else {}), **self._headers}
         filled = tuple((header, fill(value, values).encode()) for header, value in headers.items())
-        return Record(key.encode(), self._encode(text), filled)
+        return ServiceRecord(self._encode_key(fill(self._key, values), n), self._encode(text), filled, self._topic)
 
-    def numbers(self, record: Record, count: int) -> tuple[int, ...]:
+    def _encode_key(self, text: str, n: int) -> bytes:
+        if self._key_format == "string":
+            return (text or f"key-{n % _ORDERED_KEYS}").encode()
+        try:
+            return int(text or n % _ORDERED_KEYS).to_bytes(_INTEGER_BYTES[self._key_format], signed=True)
+        except (ValueError, OverflowError):
+            cause = f"The key {shown(text)} is not a valid {self._key_format}."
+            raise LabError(cause, "Use a number, {id} or {n} as the key, or the key format string.", USAGE) from None
+
+
+class RecordFormat:
+    """The records of one run. Raises LabError (usage) if the options do not fit.
+
+    Inputs are numbered from 0, and go to the input topics in turn: a round has one for each. `{ref}` is the ID of the
+    first input of a round, by which a service can join them.
+    """
+
+    def __init__(self, verify: Verify, first_id: int, registry_url: str = "") -> None:
+        self.first_id = first_id
+        self._location = "value" if verify.results else verify.output_id or verify.id
+        self._decode = make_decoder(_serialization(verify.output_encoding, registry_url))
+        self.decoding_error = ""
+        try:
+            names = verify.input_topics or ([""] if verify.has_input else [])
+            self._topics = [_TopicFormat(verify, name, registry_url) for name in names]
+            self.round_size = len(names) or 1
+            rounds = max((len(topic.templates) for topic in self._topics), default=1)
+            rounds = min(math.lcm(*(len(topic.templates) for topic in self._topics)), max(rounds, _CYCLE_MIN))
+            self._period = self.round_size * rounds
+            self.cycle = verify.learned.cycle or self._whole_periods(_CYCLE_MIN * self.round_size)
+            for number in range(self._period if names else 0):
+                if self.make(number) == self.make(number + self.cycle):
+                    raise LabError("The input has no ID.", "Write {id} in its value, its key or a header.")
+        except LabError as error:
+            raise LabError(error.cause, error.remedy, USAGE) from None
+
+    def shorten_cycle(self, inputs: int) -> None:
+        """Repeat the input after about this many records, which must include all that were made so far."""
+        self.cycle = min(self.cycle, self._whole_periods(inputs))
+
+    def _whole_periods(self, inputs: int) -> int:
+        return self._period * math.ceil(inputs / self._period)
+
+    def make(self, number: int) -> ServiceRecord:
+        """Return an input record."""
+        record_id, position = self.first_id + number, number % self.round_size
+        return self._topics[position].make(record_id, record_id - position, number % self.cycle // self.round_size)
+
+    def numbers(self, record: ServiceRecord, count: int) -> tuple[int, ...]:
         """Return which of the first `count` inputs an output refers to."""
         for text in self.id_texts(record):
             candidates = dict.fromkeys(int(found) - self.first_id for found in _ID.findall(text))
@@ -106,28 +144,41 @@ class RecordFormat:
                 return numbers
         return ()
 
-    def id_texts(self, record: Record) -> list[str]:
+    def id_texts(self, record: ServiceRecord) -> list[str]:
         """Return the parts of an output that may hold its ID, most likely first."""
         kind, _, name = self._location.partition(":")
         if kind == "key":
-            return [_text(record.key)]
+            return [_text(record.key), *_integer(record.key)]
         if kind == "header":
             return [_text(value) for header, value in record.headers if header == name]
         value = self.value_text(record)
         if kind == "field":
             field = _field(value, name, or_camel_case=True)  # the JSON form of Protobuf renames fields
             return [] if field is None else [str(field)]
-        others = [_text(record.key), *(_text(content) for _, content in record.headers)]
+        others = [_text(record.key), *_integer(record.key), *(_text(content) for _, content in record.headers)]
         return [value] if kind == "value" else [value, *others]
 
-    def value_text(self, record: Record) -> str:
+    def value_text(self, record: ServiceRecord) -> str:
         """Decode an output's value. One that does not fit the format, such as a dead letter, is read as text."""
         if self._decode is not None and record.value is not None and record.topic:
             try:
-                return _text(self._decode(record.value))
+                return readable(self._decode(record.value))
             except LabError as error:
                 self.decoding_error = error.cause
-        return _text(record.value)
+        return readable(record.value)
+
+
+def readable(content: bytes | None) -> str:
+    """Return bytes as text or else, without losing any, as an integer or with escapes."""
+    text = (content or b"").decode(errors="surrogateescape")
+    if not text.isprintable() and (number := _integer(content)):
+        return number[0]
+    return re.sub(r"[\udc80-\udcff]", lambda match: f"<{ord(match[0]) & 0xFF:02x}>", text)
+
+
+def _integer(content: bytes | None) -> list[str]:
+    """Return the number that some bytes would be as a Long or an Integer, if they have such a size."""
+    return [str(int.from_bytes(content, signed=True))] if content and len(content) in _INTEGER_BYTES.values() else []
 
 
 def _serialization(encoding: Encoding, registry_url: str) -> Serialization:
@@ -141,7 +192,7 @@ def _text(content: bytes | None) -> str:
 
 
 def _has_id(template: str) -> bool:
-    return "{id}" in template or "{uuid}" in template
+    return any(placeholder in template for placeholder in ("{id}", "{uuid}", "{ref}"))
 
 
 def _default_template(location: str) -> str:

@@ -9,7 +9,7 @@ from fencepost.scenario.language.program import Capability
 
 Status = Literal["pass", "warn", "fail", "inconclusive", "skip"]
 Severity = Literal["fail", "warn", "allowed"]
-Kind = Literal["lost", "duplicated", "reordered", "phantom", "dropped", "crash", "stall", "check"]
+Kind = Literal["lost", "duplicated", "reordered", "phantom", "dropped", "value", "crash", "stall", "check"]
 
 
 def counted(count: int, noun: str, plural: str = "") -> str:
@@ -38,7 +38,7 @@ class Cell:
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class ServiceFinding:
     """Anomalies of one kind with one cause. `cells` are the inputs of `partition` around the first of them."""
 
     kind: Kind
@@ -63,6 +63,16 @@ class Span:
 
 
 @dataclass(frozen=True, slots=True)
+class Aggregates:
+    """The final values of the output that carries no ID, and the input that led to them."""
+
+    first_id: int
+    inputs: int
+    final_values: dict[str, str]
+    is_all_output: bool
+
+
+@dataclass(frozen=True, slots=True)
 class Profile:
     """What a run revealed about a service. The suite uses the baseline's profile to adapt the other schedules."""
 
@@ -74,13 +84,18 @@ class Profile:
     start_s: float = 0.0
     memory_bytes: int = 0
     unused_outputs: tuple[str, ...] = ()
+    cycle: int | None = None
+    record_s: float = 0.0
+    output_delay_s: float = 0.0
+    commit_interval_s: float = 0.0
+    aggregates: Aggregates | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class ServiceResult:
     """`skipped` and `inconclusive` hold a reason, or are empty. `inputs` is None for a producer-only service."""
 
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[ServiceFinding, ...] = ()
     skipped: str = ""
     inconclusive: str = ""
     inputs: int | None = None
@@ -93,6 +108,7 @@ class ServiceResult:
     duration_s: float = 0.0
     log_tail: tuple[str, ...] = ()
     profile: Profile = Profile()
+    was_killed: bool = False
 
     @property
     def status(self) -> Status:
@@ -114,6 +130,8 @@ class ServiceResult:
             return "; ".join(problems if self.status in ("fail", "warn") else [self.skipped or self.inconclusive])
         parts = [] if self.inputs is None else [f"{self.inputs:,} in"]
         parts += [f"{self.outputs:,} out", *([f"{self.filtered:,} filtered"] if self.filtered else [])]
+        if aggregates := self.profile.aggregates:
+            parts.append(counted(len(aggregates.final_values), "final value"))
         parts += [f"{finding.summary} (allowed)" for finding in self.findings]
         parts += [] if self.recovery_s is None else [f"recovered in {self.recovery_s:.1f} s"]
         return ", ".join(parts)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
 from contextlib import contextmanager
-from itertools import count
 
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicPartition
@@ -17,7 +16,7 @@ from fencepost.lab import Target
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.targets.producers import new_producer
 from fencepost.lab.targets.reader import read_partitions
-from fencepost.scenario.service.records import Record
+from fencepost.scenario.service.records import ServiceRecord
 
 _RETRY_S = 0.3
 _PROPERTIES = {"request.timeout.ms": "15000", "metadata.max.age.ms": "2000", "retry.backoff.max.ms": "300"}
@@ -32,16 +31,9 @@ def _producer(target: Target, properties: dict[str, str]) -> Iterator[Producer]:
         producer.close_now()
 
 
-async def _send(
-    producer: Producer, topic: str, records: Sequence[Record], turns: Iterator[int]
-) -> list[RecordMetadata]:
-    """Write records. Those without a key go to each partition in turn, so that every instance of a service has work."""
+async def _send(producer: Producer, records: Sequence[ServiceRecord]) -> list[RecordMetadata]:
     try:
-        partitions = len(await producer.partitions_for(topic))
-        outcomes = []
-        for each in records:
-            partition = next(turns) % partitions if each.key is None else None
-            outcomes.append(await producer.send(topic, each.value, each.key, partition=partition, headers=each.headers))
+        outcomes = [await producer.send(each.topic, each.value, each.key, headers=each.headers) for each in records]
         return [await outcome for outcome in outcomes]
     except ClientError as error:
         if error.code == ErrorCode.MESSAGE_TOO_LARGE:
@@ -50,33 +42,33 @@ async def _send(
 
 
 async def write(
-    target: Target, topic: str, batches: AsyncIterator[list[Record]], on_written: Callable[[Record, int, int], None]
+    target: Target, batches: AsyncIterator[list[ServiceRecord]], on_written: Callable[[ServiceRecord, int, int], None]
 ) -> None:
     """Write one batch at a time, and report each record's partition and offset.
 
     A batch that fails is written again. The input topic is read back at the end, and a duplicate there is not held
     against the service.
     """
-    batch, turns = await anext(batches, None), count()
+    batch = await anext(batches, None)
     while batch is not None:
         try:
             with _producer(target, {}) as producer:
                 while batch is not None:
-                    for record, written in zip(batch, await _send(producer, topic, batch, turns), strict=True):
+                    for record, written in zip(batch, await _send(producer, batch), strict=True):
                         on_written(record, written.partition, written.offset)
                     batch = await anext(batches, None)
         except ClientError:
             await asyncio.sleep(_RETRY_S)
 
 
-async def write_aborted(target: Target, topic: str, records: Sequence[Record]) -> None:
+async def write_aborted(target: Target, records: Sequence[ServiceRecord]) -> None:
     """Write records in a transaction and abort it."""
     while True:
         try:
             with _producer(target, {"transactional.id": INPUT_WRITER}) as producer:
                 await producer.init_transactions()
                 producer.begin_transaction()
-                await _send(producer, topic, records, count())
+                await _send(producer, records)
                 await producer.abort_transaction()
                 return
         except ClientError:
@@ -85,8 +77,8 @@ async def write_aborted(target: Target, topic: str, records: Sequence[Record]) -
 
 async def read(
     target: Target,
-    partitions: Sequence[tuple[str, int]],
-    on_record: Callable[[Record], None],
+    partitions: Sequence[TopicPartition],
+    on_record: Callable[[ServiceRecord], None],
     *,
     follow: bool = False,
 ) -> None:
@@ -95,7 +87,9 @@ async def read(
     def report(records: list[ConsumerRecord]) -> None:
         for each in records:
             on_record(
-                Record(each.key, each.value, each.headers, each.topic, each.partition, each.offset, each.timestamp)
+                ServiceRecord(
+                    each.key, each.value, each.headers, each.topic, each.partition, each.offset, each.timestamp
+                )
             )
 
-    await read_partitions(target, OUTPUT_READER, [TopicPartition(*each) for each in partitions], report, follow=follow)
+    await read_partitions(target, OUTPUT_READER, partitions, report, follow=follow)

@@ -1,68 +1,139 @@
-"""Feed a service with input and collect its output into a ledger."""
+"""Feed a service with input and collect its output."""
 
 from __future__ import annotations
 
 import asyncio
 import math
-from collections.abc import AsyncIterator
+from bisect import bisect_right
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import suppress
 
+from fencepost.base.ids import TopicPartition
+from fencepost.base.trace.clients import RecordsFetched
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
 from fencepost.lab.errors import LabError
+from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.language.program import Injection, Verify
 from fencepost.scenario.service import topics
+from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Deployment
-from fencepost.scenario.service.ledger import Entry, Ledger
-from fencepost.scenario.service.records import ID_BLOCK, Record, RecordFormat, choose_first_id
+from fencepost.scenario.service.pace import FIRST_INPUTS, Pace, learned_pace, measure_pace
+from fencepost.scenario.service.records import ID_BLOCK, RecordFormat, ServiceRecord, choose_first_id
+from fencepost.scenario.service.tracker import InputTracker, TrackedInput
+
+Submit = Callable[[TrackedInput], Awaitable[bool]]
+"""Gives one input to the service directly, and returns whether the service acknowledged it. May raise LabError."""
 
 _BATCH_S = 0.2
-_WINDOW = 50
-"""A service that is this many records behind gets one record a second, so that a slow one can catch up."""
+_WINDOW, _WINDOW_MIN, _WINDOW_S = 50, 3, 6.0
+"""A service that is this many records or seconds behind gets input slowly, so that it can catch up."""
 
+_FIRST_OUTPUT_US = 10 * US_PER_SECOND
+"""After this long without output, the service may be filtering or collecting a batch, and gets a full window."""
+
+_BACKLOG_MAX, _BACKLOG_US = 400, 4 * US_PER_SECOND
 _INJECTED = 3
-_RESULTS_POLL_S = 1.0
+_POLL_S = 1.0
 _MALFORMED = (b'{"truncated": ', b"\xff\xfe\x00 not text", b"", None)
 
 
 class Traffic:
-    """The input and output of one service. `progress_us` has the times at which new output was seen."""
+    """The input and output of one service. `progress_us` has the times at which new output was seen.
 
-    def __init__(self, verify: Verify, target: Target, deployment: Deployment, records: RecordFormat) -> None:
+    If `total` is set, the run sends exactly that many inputs, and outputs without an ID are compared by value.
+    """
+
+    def __init__(
+        self,
+        verify: Verify,
+        target: Target,
+        deployment: Deployment,
+        activity: Activity,
+        records: RecordFormat,
+        *,
+        submit: Submit | None = None,
+        earlier_results: Sequence[str] = (),
+    ) -> None:
         self.records = records
-        self.ledger = Ledger(records.first_id, (1,) if verify.yields == "learn" else verify.yields)
+        yields = (1,) if verify.yields == "learn" else verify.yields
+        self.tracker = InputTracker(records.first_id, yields, round_size=records.round_size)
+        self.earlier_results = [_row(number, line) for number, line in enumerate(earlier_results)]
         self.progress_us: list[int] = []
+        self.unmatched_us: list[int] = []
+        """The times at which output without an ID was seen."""
+        self.total = verify.learned.inputs
         self.results_error: LabError | None = None
         self.is_feeding = True
+        self.keeps_backlog = verify.keep_backlog
         self._verify = verify
         self._target = target
         self._deployment = deployment
-        self._entries: dict[Record, Entry] = {}
-        self._queued: list[Record] = []
+        self._activity = activity
+        self._submit = submit
+        self._inputs: dict[ServiceRecord, TrackedInput] = {}
+        self._queued: list[ServiceRecord] = []
+        self._attempted = 0
+        self._rows = {row.value for row in self.earlier_results}
+        self._polling = asyncio.Lock()
         self._tasks: list[asyncio.Task[None]] = []
 
     @classmethod
-    async def create(cls, verify: Verify, target: Target, deployment: Deployment, seed: int) -> Traffic:
-        """Choose the run's IDs and register its schema. Raises LabError."""
+    async def create(
+        cls,
+        verify: Verify,
+        target: Target,
+        deployment: Deployment,
+        activity: Activity,
+        seed: int,
+        *,
+        submit: Submit | None = None,
+    ) -> Traffic:
+        """Choose the run's IDs and register its schemas. Raises LabError."""
         earlier: list[str] = []
         if verify.results is not None:
             with suppress(LabError):  # the service has yet to create its table
                 earlier = await deployment.query(verify.results)
-        records = RecordFormat(verify, choose_first_id(seed, earlier), deployment.registry_url)
-        return cls(verify, target, deployment, records)
+        first_id = verify.learned.first_id or choose_first_id(seed, earlier)
+        records = RecordFormat(verify, first_id, deployment.registry_url)
+        return cls(verify, target, deployment, activity, records, submit=submit, earlier_results=earlier)
+
+    @property
+    def pace(self) -> Pace:
+        """How fast the service works without faults."""
+        if not self._verify.backlog:  # only the baseline has one
+            return learned_pace(self._verify)
+        return measure_pace(self.tracker, self._activity, self.unmatched_us)
+
+    @property
+    def has_only_values(self) -> bool:
+        """Whether the output is checked by its final values alone."""
+        return self._verify.compare == "values" or (self.total is not None and not self.tracker.has_matches)
+
+    @property
+    def output_times_us(self) -> list[int]:
+        """The times of the outputs that show that the service is working."""
+        return self.unmatched_us if self.has_only_values else self.progress_us
 
     def start(self) -> None:
         """Start writing and reading."""
-        if self._verify.input is not None:
-            if self._verify.backlog:
-                self.queue(self.records.cycle)
-            writing = topics.write(self._target, self._verify.input, self._batches(), self._written)
-            self._tasks.append(asyncio.create_task(writing))
+        if self._verify.backlog and self._verify.has_input:
+            self.queue(FIRST_INPUTS)
+        if self._submit is not None:
+            self._tasks.append(asyncio.create_task(self._submit_all(self._submit)))
+        elif self._verify.input is not None:
+            self._tasks.append(asyncio.create_task(topics.write(self._target, self._batches(), self._written)))
         self._tasks.append(asyncio.create_task(self._follow()))
 
     def is_ready(self) -> bool:
         """Whether the input that must precede the service's first start has been written."""
         self.raise_failure()
-        return not self._verify.backlog or all(entry.offsets for entry in self.ledger.entries[: self.records.cycle])
+        is_due = self._verify.backlog and self._submit is None
+        return not is_due or all(entry.offsets for entry in self.tracker.inputs[:FIRST_INPUTS])
+
+    def has_sent(self, count: int) -> bool:
+        """Whether the first `count` inputs have been written or submitted."""
+        return self._attempted >= count
 
     def raise_failure(self) -> None:
         """Raise the exception that ended the writer or the reader, if any."""
@@ -76,16 +147,17 @@ class Traffic:
         if pending := [task for task in tasks if task.cancel()]:
             await asyncio.wait(pending)
 
-    def queue(self, count: int, injection: Injection | None = None) -> list[Record]:
-        """Generate `count` inputs that should yield output, and the filtered ones in between."""
-        ledger, made = self.ledger, []
-        while count and len(ledger.entries) < ID_BLOCK:
-            number = len(ledger.entries)
-            entry = Entry(number, self.records.make(number), self._target.now_us(), injection)
-            ledger.entries.append(entry)
-            self._entries[entry.record] = entry
-            made.append(entry.record)
-            count -= ledger.expected(number) > 0
+    def queue(self, count: int, injection: Injection | None = None) -> list[ServiceRecord]:
+        """Generate `count` inputs that should yield output, the filtered ones in between, and the rest of the round."""
+        tracker, made = self.tracker, []
+        omitted = range(FIRST_INPUTS, FIRST_INPUTS + self._verify.learned.omitted)
+        while (count > 0 or len(tracker.inputs) % tracker.round_size) and len(tracker.inputs) < self._limit:
+            number = len(tracker.inputs)
+            entry = TrackedInput(number, self.records.make(number), self._target.now_us(), injection)
+            tracker.inputs.append(entry)
+            self._inputs[entry.record] = entry
+            made += [] if number in omitted else [entry.record]
+            count -= tracker.expected(number) > 0
         if injection != "aborted":
             self._queued += made
         return made
@@ -93,79 +165,153 @@ class Traffic:
     async def inject(self) -> None:
         """Write the aborted, duplicate or malformed input that the scenario specifies."""
         match self._verify.inject:
+            case "aborted" if self.total is not None:  # the committed input must stay the same
+                await topics.write_aborted(self._target, [one.record for one in self.tracker.inputs[:_INJECTED]])
             case "aborted":
-                assert self._verify.input is not None
-                await topics.write_aborted(self._target, self._verify.input, self.queue(_INJECTED, "aborted"))
+                await topics.write_aborted(self._target, self.queue(_INJECTED, "aborted"))
             case "duplicate":
                 self._queued.extend(self.queue(_INJECTED, "duplicate"))
             case "malformed":
-                self._queued += [Record(b"malformed", value) for value in _MALFORMED]
+                names = self._verify.input_topics
+                self._queued += [ServiceRecord(b"malformed", value, (), name) for name in names for value in _MALFORMED]
+
+    async def poll_results(self) -> None:
+        """Run the results command, if there is one."""
+        try:
+            await self._read_results()
+            self.results_error = None
+        except LabError as error:  # the store may be locked, or not created yet; the final query must succeed
+            self.results_error = error
 
     async def read_back(self) -> None:
         """Replace what was seen during the run with what is stored now."""
         await self.close()
-        ledger, target = self.ledger, self._target
-        if self._verify.results is not None:
-            await self._read_results(self._verify.results)
-        else:
-            ledger.clear_outputs()
-            await topics.read(target, self._partitions(*self._verify.output), self._output)
-        if self._verify.input is None:
-            return
-        for entry in ledger.entries:
+        self.tracker.clear_outputs()
+        await self._read_results()
+        await topics.read(self._target, self._partitions(self._verify.output), self._output)
+        for entry in self.tracker.inputs:
             entry.offsets.clear()
         await topics.read(
-            target,
-            self._partitions(self._verify.input),
-            lambda found: self._written(Record(found.key, found.value, found.headers), found.partition, found.offset),
+            self._target,
+            self._partitions(self._verify.input_topics),
+            lambda found: self._written(
+                ServiceRecord(found.key, found.value, found.headers, found.topic), found.partition, found.offset
+            ),
         )
 
-    async def _batches(self) -> AsyncIterator[list[Record]]:
-        size = math.ceil(self._verify.rate * _BATCH_S)
+    # --- input -------------------------------------------------------------------------------------
+
+    @property
+    def _limit(self) -> int:
+        return self.total or ID_BLOCK
+
+    async def _batches(self) -> AsyncIterator[list[ServiceRecord]]:
+        due_us = 0
         while self.is_feeding:
-            is_behind = self._backlog() >= max(_WINDOW, self._verify.rate)
-            self.queue(1 if is_behind else size)
-            batch, self._queued = self._queued, []
-            yield batch
-            await asyncio.sleep(1 if is_behind else size / self._verify.rate)
+            if self._target.now_us() >= due_us:
+                count, pause_s = self._next_batch()
+                self.queue(count)
+                due_us = self._target.now_us() + int(pause_s * US_PER_SECOND)
+            batch, self._queued, queued = self._queued, [], len(self.tracker.inputs)
+            if batch:
+                yield batch
+            self._attempted = queued
+            await asyncio.sleep(min(_BATCH_S, max(0, due_us - self._target.now_us()) / US_PER_SECOND))
+
+    def _next_batch(self) -> tuple[int, float]:
+        """Return how many inputs to send now, and the time until the next ones."""
+        pace, rate, now_us = self.pace, self._verify.rate, self._target.now_us()
+        left, backlog = self._limit - len(self.tracker.inputs), self._backlog()
+        if left < self._limit / 2:  # a fixed amount of input must last for the whole schedule
+            return int(left > FIRST_INPUTS), self._limit / 2 / max(left, FIRST_INPUTS)
+        size = math.ceil(rate * _BATCH_S)
+        if self.keeps_backlog and self.progress_us and self.total is None:
+            recent = len(self.progress_us) - bisect_right(self.progress_us, now_us - _BACKLOG_US)
+            if (shortfall := min(max(recent, _WINDOW_MIN), _BACKLOG_MAX) - backlog) > 0:
+                return min(shortfall, _WINDOW), _BATCH_S
+        if self._is_pace_unknown():
+            return int(bool(self._activity.client_ids or self._submit)), _POLL_S
+        if backlog >= pace.inputs_in(_WINDOW_S, _WINDOW_MIN, max(_WINDOW, math.ceil(rate))):
+            return 1, _POLL_S if self.has_only_values else max(_POLL_S, 2 * pace.record_s)
+        return size, size / rate
+
+    def _is_pace_unknown(self) -> bool:
+        """Whether the baseline has yet to show if the service is slow, in which case it must not get much input."""
+        if not self._verify.backlog or not self._target.sees_inside or len(self.output_times_us) >= _WINDOW_MIN:
+            return False
+        fetches = self._activity.timed(RecordsFetched)
+        return not fetches or self._target.now_us() < fetches[0][0] + _FIRST_OUTPUT_US
 
     def _backlog(self) -> int:
+        """Return how many inputs were sent after the latest one that has output."""
+        latest_us = self.unmatched_us[-1] if self.unmatched_us and self.has_only_values else -1
         count = 0
-        for entry in reversed(self.ledger.entries):
-            if entry.output_us is not None:
+        for entry in reversed(self.tracker.inputs):
+            if entry.output_us is not None or entry.sent_us < latest_us:
                 break
-            count += self.ledger.expected(entry.number) > 0
+            count += self.tracker.expected(entry.number) > 0
         return count
 
-    def _written(self, record: Record, partition: int, offset: int) -> None:
-        if entry := self._entries.get(record):
+    async def _submit_all(self, submit: Submit) -> None:
+        async for batch in self._batches():
+            for entry in filter(None, map(self._inputs.get, batch)):
+                entry.sent_us = self._target.now_us()
+                entry.is_acknowledged |= await submit(entry)
+
+    def _written(self, record: ServiceRecord, partition: int, offset: int) -> None:
+        if entry := self._inputs.get(record):
             entry.partition = partition
             entry.offsets.append(offset)
 
-    def _output(self, record: Record) -> None:
+    # --- output ------------------------------------------------------------------------------------
+
+    def _output(self, record: ServiceRecord) -> None:
         now_us = self._target.now_us()
-        numbers = self.records.numbers(record, len(self.ledger.entries))
-        if numbers or record.topic:  # a data store may hold rows of other runs
-            is_new = self.ledger.add_output(record, numbers, now_us)
-            if (is_new or self._verify.input is None) and self._tasks:
-                self.progress_us.append(now_us)
+        numbers = () if self._verify.compare == "values" else self.records.numbers(record, len(self.tracker.inputs))
+        is_new = self.tracker.add_output(record, numbers, now_us)
+        if not self._tasks:
+            return
+        if is_new or not self._verify.has_input:
+            self.progress_us.append(now_us)
+        elif not numbers and (record.topic or record.value not in self._rows):
+            self.unmatched_us.append(now_us)
 
     async def _follow(self) -> None:
-        await topics.read(self._target, self._partitions(*self._verify.output), self._output, follow=True)
-        while self._verify.results is not None:
-            await asyncio.sleep(_RESULTS_POLL_S)
-            try:
-                await self._read_results(self._verify.results)
-                self.results_error = None
-            except LabError as error:  # the store may be locked, or not created yet; the final query must succeed
-                self.results_error = error
+        """Read the output, including partitions that are added during the run."""
+        followed: set[TopicPartition] = set()
+        readers: list[asyncio.Task[None]] = []
+        try:
+            while True:
+                if added := set(self._partitions(self._verify.output)) - followed:
+                    followed |= added
+                    reading = topics.read(self._target, sorted(added), self._output, follow=True)
+                    readers.append(asyncio.create_task(reading))
+                await asyncio.sleep(_POLL_S)
+                if any(reader.done() for reader in readers):
+                    return
+                await self.poll_results()
+        finally:
+            async with cancel_on_exit(*readers):
+                readers.clear()
 
-    async def _read_results(self, command: list[str]) -> None:
-        lines = await self._deployment.query(command)
-        self.ledger.clear_outputs()
-        for number, line in enumerate(lines):
-            self._output(Record(None, line.encode(), offset=number))
+    async def _read_results(self) -> None:
+        if self._verify.results is None:
+            return
+        async with self._polling:
+            rows = [_row(*each) for each in enumerate(await self._deployment.query(self._verify.results))]
+            self.tracker.clear_outputs()
+            for row in rows:
+                self._output(row)
+            self._rows = {row.value for row in rows}
 
-    def _partitions(self, *names: str) -> list[tuple[str, int]]:
-        wanted = [topic for topic in self._target.spec.topics if topic.name in names]
-        return [(topic.name, number) for topic in wanted for number in range(topic.partitions)]
+    def _partitions(self, names: Sequence[str]) -> list[TopicPartition]:
+        """Return the partitions that some topics have now. A service may have added some."""
+        created = [topic for topic in self._target.spec.topics if topic.name in names]
+        partitions = {TopicPartition(topic.name, number) for topic in created for number in range(topic.partitions)}
+        logs = self._activity.ledger.timeline.logs
+        current = {key for key in logs if key.topic in names and logs[key][-1].removal is None}
+        return sorted(current or partitions)
+
+
+def _row(number: int, line: str) -> ServiceRecord:
+    return ServiceRecord(None, line.encode(), offset=number)

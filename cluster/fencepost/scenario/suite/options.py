@@ -17,6 +17,7 @@ from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Program
 from fencepost.scenario.language.validation_errors import what_is_wrong
+from fencepost.scenario.suite.naming import file_name, service_name
 from fencepost.scenario.suite.schedules import Schedule, Service
 
 _SAMPLES_MAX = 1_000
@@ -25,7 +26,6 @@ _JSON_START = re.compile(r"""\s*((//|#|```).*\n\s*)*(\{\s*["'}/]|\[\s*["'{\[\]/]
 
 _VALUE_START = re.compile(r"[^\s,]")
 _FORMATS = {".avsc": "avro", ".proto": "protobuf", ".json": "json"}
-_PROGRAM_SUFFIXES = (".py", ".jar", ".java", ".js", ".mjs", ".ts", ".go", ".rb", ".sh", ".dll")
 _FLAGS = {"input-encoding": "format", "output-encoding": "output-format", "processes": "run"}
 _HELP = "See `fencepost test --help`."
 
@@ -47,7 +47,8 @@ def make_service(
         raise LabError("Fencepost needs to know where the service writes.", remedy, USAGE)
     try:
         program = Program.model_validate(client)
-        service = Service(_name_of([name] if name else program.run), client, dict(map(_topic, topics)), outage, port)
+        name = file_name(name) if name else service_name(program.run, Path(program.cwd or "."))
+        service = Service(name, client, dict(map(_topic, topics)), outage, port)
         parse_duration_us(outage or "0s")
         for schedule in schedules:
             make_plan(schedule.bind(service))
@@ -109,7 +110,9 @@ def _without_unset(keys: Document) -> Document:
     kept: Document = {}
     for name, given in keys.items():
         value = _without_unset(given) if isinstance(given, dict) else given
-        if value or value == "":
+        if name == "inputs" and given:  # a topic without settings of its own is still an input
+            kept[name] = {topic: _without_unset(keys) for topic, keys in given.items()}
+        elif value or value == "":
             kept[name] = str(value) if isinstance(value, Path) else value
     return kept
 
@@ -119,8 +122,3 @@ def _topic(text: str) -> tuple[str, int]:
     if match is None:
         raise LabError(f"--topic {text!r} is not valid.", "Write NAME or NAME:PARTITIONS, such as orders:6.", USAGE)
     return match[1], int(match[2] or 2)
-
-
-def _name_of(command: Sequence[str]) -> str:
-    word = next((word for word in command if word.endswith(_PROGRAM_SUFFIXES)), command[0])
-    return re.sub(r"[^\w-]+", "-", Path(word).stem).strip("-")[:60] or "service"

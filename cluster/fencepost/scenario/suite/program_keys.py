@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from fencepost.base.service_settings import SETTINGS
@@ -16,14 +17,14 @@ def program_keys(settings: Settings) -> Document:
     """Return the keys, in which settings that were not given are empty. Raises LabError (usage)."""
     values = settings.values
     inputs, sample = values.get("input", []), values.get("sample")
-    if len(inputs) > 1:
-        raise LabError("Only one input topic can be fed.", "Create the others with --topic.", USAGE)
+    templates, by_topic = _inputs(values, settings.directory or Path())
     program: Document = {
         **_start(values),
         "cwd": settings.directory,
         "verify": {
-            "input": next(iter(inputs), None),
-            "templates": [*values.get("template", ()), *(read_samples(sample) if sample else ())],
+            "input": next(iter([*inputs, *by_topic]), None),
+            "inputs": by_topic,
+            "templates": [*templates, *(read_samples(sample) if sample else ())],
             "yields": values.get("no-filter") and [1],
             **_encodings(values),
         },
@@ -35,10 +36,42 @@ def program_keys(settings: Settings) -> Document:
     return program
 
 
+def _inputs(values: Mapping[str, Any], directory: Path) -> tuple[list[str], Document]:
+    """Return the common templates, and the keys of each input topic if there are several."""
+    names, described = values.get("input", []), values.get("inputs") or {}
+    if not isinstance(described, dict) or not all(isinstance(keys or {}, dict) for keys in described.values()):
+        raise LabError("`inputs` must map each topic to its settings.", "See `fencepost test --init`.", USAGE)
+    given = {name: described.get(name) or {} for name in [*(names if len(names) > 1 else ()), *described]}
+    by_topic = {str(name): _topic_keys(keys, directory) for name, keys in given.items()}
+    common = []
+    for template in values.get("template", ()):
+        topic, _, text = template.partition("=")
+        if text and topic in by_topic:
+            by_topic[topic]["templates"] = [*by_topic[topic]["templates"], text]
+        else:
+            common.append(template)
+    return common, by_topic
+
+
+def _topic_keys(settings: Mapping[str, Any], directory: Path) -> Document:
+    """Translate one topic's settings, which have the same names as those for all input."""
+    keys = dict(settings)
+    template, sample = keys.pop("template", []), keys.pop("sample", None)
+    templates = template if isinstance(template, list) else [template]
+    keys["templates"] = [*templates, *(read_samples(directory / str(sample)) if sample else ())]
+    keys["headers"] = keys.pop("header", None)
+    if encoding := {name: keys.pop(name) for name in ("format", "schema", "message") if name in keys}:
+        schema = directory / str(encoding["schema"]) if "schema" in encoding else None
+        keys["encoding"] = {**encoding, "schema": schema, "format": encoding.get("format") or format_of(schema)}
+    return keys
+
+
 def has_registry(values: Mapping[str, Any]) -> bool:
     """Whether the test runs a schema registry."""
     has_schema = values.get("schema") or {values.get("format"), values.get("output-format")} & {"avro", "protobuf"}
-    return bool(values.get("registry", has_schema))
+    topics = values["inputs"].values() if isinstance(values.get("inputs"), dict) else ()
+    has_own_schema = any(isinstance(keys, dict) and "schema" in keys for keys in topics)
+    return bool(values.get("registry", has_schema or has_own_schema))
 
 
 def _start(values: Mapping[str, Any]) -> Document:

@@ -22,6 +22,7 @@ LABELS: dict[Status, str] = {"fail": "FAIL", "inconclusive": "????", "warn": "WA
 
 _JUNIT_STATUS: dict[Status, CaseStatus] = {"fail": "failure", "inconclusive": "error", "skip": "skipped"}
 _LINE_MAX = 10_000
+_LISTED_MAX = 5
 _NAMES_MAX = 70  # a list without spaces cannot be wrapped
 
 
@@ -56,6 +57,7 @@ class SuiteReport:
     command: Sequence[str]
     outcomes: Sequence[Outcome]
     wall_s: float
+    unselected: Sequence[str] = ()
 
     def named(self, status: Status) -> list[str]:
         """Return the names of the schedules with one status."""
@@ -87,7 +89,28 @@ class SuiteReport:
         first = f"{failed} of {ran} failed" if failed else f"{passed + warned} of {ran} passed"
         others = {"with warnings": warned, "inconclusive": unsure, "skipped": skipped}
         text = ", ".join([first, *(f"{count} {word}" for word, count in others.items() if count)])
-        return f"{text}. No fault was tried." if self.is_untested else f"{text}."
+        if self.is_untested:
+            return f"{text}. No fault was tried."
+        return f"{text}." if failed or self.was_killed else f"{text}, but the service was never killed."
+
+    @property
+    def was_killed(self) -> bool:
+        """Whether the service got SIGKILL in a schedule that reached a verdict."""
+        return any(each.result.was_killed and each.result.status != "inconclusive" for each in self.outcomes)
+
+    @property
+    def not_tried(self) -> list[str]:
+        """The schedules that were skipped or not selected."""
+        return [*self.named("skip"), *self.unselected]
+
+    @property
+    def omissions(self) -> str:
+        """A sentence about the schedules that did not run, or an empty string."""
+        parts = []
+        for names, reason in ((self.named("skip"), "skipped"), (self.unselected, "not selected")):
+            listed = ", ".join(names) if len(names) <= _LISTED_MAX else counted(len(names), "schedule")
+            parts += [f"{listed} ({reason})"] if names else []
+        return f"Not tried: {'; '.join(parts)}." if parts else ""
 
     def rerun(self, name: str) -> str:
         """Return the command that runs one schedule again."""
@@ -101,6 +124,7 @@ class SuiteReport:
         names = ",".join(again)
         names = names if len(names) <= _NAMES_MAX else f"{again[0]}, for example"
         lines = [self.headline + (f" Rerun with --only {names}." if again else "")]
+        lines += filter(None, [self.omissions])
         if self.longest_outage_s >= 1:
             lines.append(f"Longest outage tried: {self.longest_outage_s:.0f} s. Use --outage to try a longer one.")
         return [*lines, f"Report: {directory / 'report.html'}"]
@@ -114,6 +138,8 @@ class SuiteReport:
             "exit_code": self.exit_code,
             "wall_s": round(self.wall_s, 1),
             "longest_outage_s": self.longest_outage_s,
+            "was_killed": self.was_killed,
+            "not_tried": self.not_tried,
             "schedules": [
                 {"name": each.name, "status": each.result.status, "summary": each.result.summary, **asdict(each.result)}
                 for each in self.outcomes

@@ -7,6 +7,7 @@ import time
 import traceback
 from collections.abc import Generator, Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, wait
+from dataclasses import replace
 from pathlib import Path
 from typing import Protocol
 
@@ -15,7 +16,8 @@ import psutil
 from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
 from fencepost.scenario.language.program import Program
-from fencepost.scenario.service.result import Profile, ServiceResult
+from fencepost.scenario.service.result import Aggregates, Profile, ServiceResult
+from fencepost.scenario.service.startup import ID_HINT
 from fencepost.scenario.service.surroundings import shares_data_store
 from fencepost.scenario.suite.report import Outcome
 from fencepost.scenario.suite.schedules import Schedule, Service
@@ -51,6 +53,18 @@ def choose_jobs(service: Service, profile: Profile) -> tuple[int, str]:
     return max(1, min(per_core * cores, by_memory, _JOBS_MAX)), ""
 
 
+def aggregate_doubt(first: Aggregates, again: ServiceResult, control: ServiceResult | None = None) -> str:
+    """Return why final values cannot check a service, or an empty string. `control` ran without some early input."""
+    for result in filter(None, (again, control)):
+        if result.inconclusive or result.profile.aggregates is None or any(f.kind == "stall" for f in result.findings):
+            return f"a repeat of the baseline did not complete: {result.summary}"
+    if differences := [finding for finding in again.findings if finding.kind == "value"]:
+        return f"two runs without faults differ: {differences[0].evidence.rstrip('.')}"
+    if control and control.profile.aggregates and control.profile.aggregates.final_values == first.final_values:
+        return f"the final values stay the same when input is missing, so they cannot show a loss. {ID_HINT}"[:-1]
+    return ""
+
+
 class SuiteRunner:
     """Runs schedules against one service, and saves each run in a subdirectory."""
 
@@ -63,6 +77,7 @@ class SuiteRunner:
     def run(self, schedules: Sequence[Schedule], jobs: int | None = None) -> Generator[Outcome, None, None]:
         """Yield outcomes as they complete. Raises LabError if the first schedule, the baseline, cannot run."""
         (baseline,) = self._run_all(schedules[:1], None, 1)
+        baseline = self._confirm_aggregates(schedules[0], baseline, jobs)
         yield baseline
         profile, applicable = baseline.result.profile, []
         is_stalled = any(finding.kind == "stall" for finding in baseline.result.findings)
@@ -74,11 +89,13 @@ class SuiteRunner:
             )
         if (most := max(profile.yields)) > 1:
             self._progress.note(f"Up to {most} outputs per input count as normal. If that is wrong, use --no-filter.")
+        if profile.aggregates is not None and not blocker:
+            self._progress.note(f"Each schedule gets the same {profile.aggregates.inputs} inputs.")
         if profile.unused_outputs and not blocker:
             unused = ", ".join(profile.unused_outputs)
             self._progress.note(f"No input led to output in {unused}, so the code that writes there is not tested.")
         for schedule in schedules[1:]:
-            if reason := blocker or schedule.skip_reason(profile):
+            if reason := blocker or schedule.skip_reason(self._service, profile):
                 yield Outcome(schedule.name, schedule.description, ServiceResult(skipped=reason))
             else:
                 applicable.append(schedule)
@@ -86,6 +103,25 @@ class SuiteRunner:
         if reason and jobs is None and len(applicable) > 1:
             self._progress.note(f"Schedules run one at a time, because {reason}.")
         yield from self._run_all(applicable, profile, jobs or possible)
+
+    def _confirm_aggregates(self, schedule: Schedule, baseline: Outcome, jobs: int | None) -> Outcome:
+        """Check that the baseline's final values can be reproduced, and that they would show a loss."""
+        result, profile = baseline.result, baseline.result.profile
+        if profile.aggregates is None or result.status not in ("pass", "warn"):
+            return baseline
+        self._progress.note("Some output carries no ID. Repeating the baseline to compare final values.")
+        repeats = [replace(schedule, name=f"{schedule.name}-again")]
+        if self._service.client["verify"].get("compare") != "values":
+            repeats.append(replace(schedule, name=f"{schedule.name}-control", omits_input=True))
+        jobs = jobs or choose_jobs(self._service, profile)[0]
+        found = {each.name: each.result for each in self._run_all(repeats, profile, jobs)}
+        doubt = aggregate_doubt(profile.aggregates, *(found[each.name] for each in repeats))
+        if doubt and profile.aggregates.is_all_output:
+            return replace(baseline, result=replace(result, inconclusive=doubt))
+        if doubt:
+            self._progress.note(f"Output without an ID is not checked, because {doubt}.")
+            return replace(baseline, result=replace(result, profile=replace(profile, aggregates=None)))
+        return baseline
 
     def _run_all(self, schedules: Sequence[Schedule], profile: Profile | None, jobs: int) -> Iterator[Outcome]:
         waiting = list(schedules)

@@ -12,7 +12,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.quantities import parse_duration_us
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.errors import ScenarioError
@@ -20,6 +22,7 @@ from fencepost.scenario.language.document import Document, read_document
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Capability, Verify
 from fencepost.scenario.library import FOLDER
+from fencepost.scenario.service.pace import FIRST_INPUTS
 from fencepost.scenario.service.result import Profile
 from fencepost.scenario.service.steps import OUTAGE
 
@@ -28,8 +31,11 @@ EXAMPLE = FOLDER / "example"
 SERVICE = "service"
 BASELINE = "baseline"
 
+NEXT_COMMIT = "next-commit"
+"""The ID of a step whose delay must cover the service's commit interval."""
+
 _ROLES = ("input", "output")
-_SCHEDULE_KEYS = ("needs", "backlog", "inject", "yields", "rate", "stall-timeout")
+_SCHEDULE_KEYS = ("needs", "backlog", "keep-backlog", "inject", "yields", "rate", "stall-timeout")
 """The keys of `verify` that a schedule may set. Commands and their environment come from the command line only."""
 
 _LACKING: dict[Capability, str] = {
@@ -38,6 +44,8 @@ _LACKING: dict[Capability, str] = {
     "group": "the service joins no consumer group",
     "scale-out": "the service joins no consumer group",
     "commits": "the service commits no offsets",
+    "no-commits": "sigkill-committing covers this for a service that commits offsets",
+    "bootstrap-list": "the service is given only one broker's address",
     "transactions": "the service uses no transactions",
     "transactional-commits": "the service commits no offsets in transactions",
     "registry": "the service does not use the schema registry",
@@ -63,15 +71,17 @@ class Schedule:
     description: str
     verify: Verify
     document: Document
+    omits_input: bool = False
 
     @property
     def is_on_request(self) -> bool:
         """Whether it runs only on request, because it tests more than a delivery guarantee promises."""
         return self.verify.inject in ("duplicate", "malformed")
 
-    def skip_reason(self, profile: Profile) -> str:
+    def skip_reason(self, service: Service, profile: Profile) -> str:
         """Return why it does not apply to a service, or an empty string."""
-        return next((_LACKING[need] for need in self.verify.needs if need not in profile.capabilities), "")
+        has = {*profile.capabilities, *(() if "{broker" in str(service.client) else ["bootstrap-list"])}
+        return next((_LACKING[need] for need in self.verify.needs if need not in has), "")
 
     def bind(self, service: Service, profile: Profile | None = None) -> Document:
         """Return the scenario for one service. `profile` is what the baseline found."""
@@ -82,9 +92,14 @@ class Schedule:
             # The service is known to start, and now competes with other clusters for the CPU.
             verify |= {"yields": list(profile.yields), "start-timeout": f"{120 + 4 * profile.start_s:.0f}s"}
         verify |= client["verify"]
+        if profile is not None:
+            verify["learned"] = _learned(profile) | ({"omitted": FIRST_INPUTS} if self.omits_input else {})
+            if profile.aggregates is not None and profile.aggregates.is_all_output:
+                verify["compare"] = "values"
         document["clients"][SERVICE] = {**client, "instances": placeholder.get("instances", 1), "verify": verify}
 
-        names = {"input": [verify["input"]] if "input" in verify else [], "output": verify.get("output", [])}
+        inputs = [verify["input"], *verify.get("inputs", ())] if "input" in verify else []
+        names = {"input": inputs, "output": verify.get("output", [])}
         topics = document["cluster"]["topics"]
         layouts = {role: topics.pop(role) for role in _ROLES}
         topics |= {name: copy.deepcopy(layouts[role]) for role in _ROLES for name in names[role]}
@@ -97,9 +112,41 @@ class Schedule:
         for section in ("steps", "expect"):
             document[section] = _rename_topics(document.get(section, []), renamed)
         for step in document["steps"]:
-            if step["id"] == OUTAGE and service.outage and "after" in step:
-                step["after"] = f"{step['after'].partition('+')[0].strip()} + {service.outage}"
+            _adapt_waits(step, service, profile or Profile())
         return document
+
+
+def _learned(profile: Profile) -> Document:
+    times_s = {
+        "record-time": profile.record_s,
+        "output-delay": profile.output_delay_s,
+        "commit-interval": profile.commit_interval_s,
+    }
+    learned: Document = {key: f"{seconds * 1000:.0f}ms" for key, seconds in times_s.items()}
+    learned |= {"cycle": profile.cycle} if profile.cycle else {}
+    if found := profile.aggregates:
+        learned |= {"first-id": found.first_id, "inputs": found.inputs, "final-values": found.final_values}
+    return learned
+
+
+def _adapt_waits(step: Document, service: Service, profile: Profile) -> None:
+    anchor, _, delay = (part.strip() for part in step.get("after", "").partition("+"))
+    if anchor and step["id"] == OUTAGE and service.outage:
+        step["after"] = f"{anchor} + {service.outage}"
+    elif anchor and step["id"] == NEXT_COMMIT and profile.commit_interval_s + 1 > _seconds(delay or "0s"):
+        step["after"] = f"{anchor} + {profile.commit_interval_s + 1:.0f}s"
+    if "when" in step and "timeout" in step and not step.get("optional"):
+        extra_s = 2 * (profile.commit_interval_s + profile.output_delay_s + profile.record_s)
+        step["timeout"] = f"{max(_seconds(step['timeout']) + extra_s, _stall_timeout_s(service)) * 1000:.0f}ms"
+
+
+def _stall_timeout_s(service: Service) -> float:
+    """Return the least timeout of a step, which must not give up before the wait that the user chose."""
+    return 1.5 * _seconds(service.client["verify"].get("stall-timeout", "0s"))
+
+
+def _seconds(duration: str) -> float:
+    return parse_duration_us(duration) / US_PER_SECOND
 
 
 def load_suite(folder: Path = STANDARD_SUITE) -> list[Schedule]:

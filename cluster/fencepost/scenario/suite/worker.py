@@ -11,7 +11,7 @@ from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Execution
 from fencepost.scenario.run.launch import run_on_processes
 from fencepost.scenario.run.run_folder import RunFolder
-from fencepost.scenario.service.result import Cause, Finding, ServiceResult
+from fencepost.scenario.service.result import Cause, ServiceFinding, ServiceResult
 from fencepost.scenario.suite.schedules import SERVICE
 
 
@@ -31,7 +31,7 @@ def run_schedule(document: Document, seed: int, directory: Path, port: int = 0) 
         if check.is_as_expected:
             continue
         if check.id in expected and check.outcome != "unknown":
-            finding = Finding("check", "fail", 1, text, Cause("check", check.detail), check.statement)
+            finding = ServiceFinding("check", "fail", 1, text, Cause("check", check.detail), check.statement)
             result = replace(result, findings=(finding, *result.findings))
         elif check.id in expected or (check.id == "invariants" and check.outcome == "violated"):
             result = replace(result, inconclusive=f"{text}: {check.detail}")

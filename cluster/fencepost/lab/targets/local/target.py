@@ -11,7 +11,7 @@ import shutil
 import signal
 import tempfile
 from collections.abc import Callable, Coroutine, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -467,6 +467,10 @@ class LocalTarget:
     def subscribe(self, on_event: Callable[[Traced], None]) -> None:
         """Call back with every trace event, in order of time."""
         self._trace.subscribe(on_event)
+
+    def previewing(self, on_event: Callable[[Traced], None]) -> AbstractContextManager[None]:
+        """Call back with the nodes' events as soon as they are written, in any order."""
+        return self._trace.previewing(on_event)
 
     def unsubscribe(self, on_event: Callable[[Traced], None]) -> None:
         """Remove a callback."""
