@@ -1,0 +1,46 @@
+"""Sums the amounts of `orders` by key in SQLite. With `--mistake`, its offsets are only in Kafka.
+
+`--list` prints the totals.
+"""
+
+import json
+import os
+import sqlite3
+import sys
+
+from confluent_kafka import Consumer, KafkaException
+
+database = sqlite3.connect(os.path.join(os.environ["FENCEPOST_DIR"], "totals.db"), timeout=60)
+if "--list" in sys.argv:
+    for row in database.execute("SELECT * FROM totals").fetchall():
+        print(*row)
+    sys.exit()
+
+database.execute("CREATE TABLE IF NOT EXISTS totals (key TEXT PRIMARY KEY, total INTEGER)")
+database.execute("CREATE TABLE IF NOT EXISTS seen (partition, position, PRIMARY KEY (partition, position))")
+consumer = Consumer(
+    {
+        "bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"],
+        "group.id": "totals",
+        "group.instance.id": os.environ["FENCEPOST_INSTANCE"],
+        "enable.auto.commit": False,
+        "auto.offset.reset": "earliest",
+    }
+)
+consumer.subscribe(["orders"])
+while True:
+    orders = [message for message in consumer.consume(100, 0.1) if not message.error()]
+    with database:
+        for order in orders:
+            position = order.partition(), order.offset()
+            is_new = database.execute("INSERT OR IGNORE INTO seen VALUES (?, ?)", position).rowcount
+            if is_new or "--mistake" in sys.argv:
+                row = order.key().decode(), json.loads(order.value())["amount"]
+                database.execute(
+                    "INSERT INTO totals VALUES (?, ?) ON CONFLICT DO UPDATE SET total = total + excluded.total", row
+                )
+    if orders:
+        try:
+            consumer.commit(asynchronous=False)
+        except KafkaException as error:
+            print(f"The commit failed: {error}")
