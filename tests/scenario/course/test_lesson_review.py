@@ -14,7 +14,7 @@ duration: 5s
 lesson:
   teaches: A partition with one replica is offline while its broker is down.
   opening: {at: 500ms, view: topic, focus: orders}
-  change: {variant: replicated, text: Add one., result: It leads., at: 4s, view: cluster, check: all-partitions-led}
+  change: {variant: replicated, text: Add one., at: 4s, view: cluster, focus: orders, check: all-partitions-led}
   moments:
     - {after: crash + 2s, view: partition, focus: orders-0, point: b1, text: Down., check: leader(orders-0) == none}
 cluster: {brokers: 2, controllers: 1, profile: fast, topics: {orders: {records: 5}}}
@@ -82,6 +82,10 @@ def test_lesson_mistake_is_reported(old, new, expected):
 )
 def test_exercise_mistake_is_reported(old, new, expected):
     assert findings(EXERCISE.replace(old, new))[0].startswith(expected)
+
+
+def test_latency_chart_of_a_client_is_a_valid_focus():
+    assert findings(EXERCISE.replace("runs: 1", "runs: 1, view: metrics, focus: Produce latency of p1")) == []
 
 
 def test_commands_in_a_lesson_are_not_executed(tmp_path):

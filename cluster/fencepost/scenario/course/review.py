@@ -90,13 +90,14 @@ def _subjects(state: ClusterState) -> dict[str, list[str]]:
         "partition": [str(partition) for partition in state.partitions],
         "topic": [*{partition.topic for partition in state.partitions}, *state.deleted_at],
         "group": list(state.groups),
-        "metric": ["Overview", *METRICS],
+        "metric": ["Overview", *METRICS, *(f"Produce latency of {client}" for client in state.workloads)],
     }
 
 
 def _focus_problems(path: str, view: str, focus: str, state: ClusterState) -> Iterator[Finding]:
     kind = _FOCUS_KINDS.get(view, "partition")
-    names = _subjects(state)[kind]
+    subjects = _subjects(state)
+    names = subjects[kind] + (subjects["topic"] if view == "cluster" else [])
     is_deleted = kind == "partition" and focus.rpartition("-")[0] in state.deleted_at
     if focus and view != "quorum" and focus not in names and not is_deleted:
         yield Finding(f"{path}/focus: the {view} view has no {kind} {focus!r}{did_you_mean(focus, names)}")
