@@ -16,8 +16,10 @@ from fencepost.scenario import check_schema, patch_in_words, read_document
 from fencepost.scenario.course.chapters import chapters
 from fencepost.scenario.course.exercises import task_text
 from fencepost.scenario.language.solutions import without_solution
+from fencepost.scenario.library import known_scenarios
+from fencepost.ui.browser_engine import engine_files, write_engine
 from fencepost.ui.jobs import run_job
-from fencepost.ui.library import library_entry
+from fencepost.ui.library import faults, library_entry
 from fencepost.ui.notes import NOTES_FILE, teachers_notes
 from fencepost.ui.sources import Source
 
@@ -40,10 +42,12 @@ def write_course(
     *,
     solutions: bool = False,
     notes: Path | None = None,
+    playground: bool = False,
 ) -> int:
     """Write the site and return its size in bytes. Raises LabError if a lesson cannot be run.
 
     Only the notes, by default notes.html in the site, can hold solutions of exercises, and only if `solutions` is set.
+    `playground` adds the simulator.
     """
     entries = {lesson: library_entry(lesson.name, lesson.path, lesson.number) for lesson in lessons}
     runs = [
@@ -54,6 +58,7 @@ def write_course(
     for name, count in Counter(name for name, _, _ in runs).items():
         if count > 1:
             raise LabError(f"Two lessons are called {name}.", "Give your file another name.", USAGE)
+    engine = _add_engine(directory, lessons) if playground else None  # first, because a download may fail
     (directory / "runs").mkdir(parents=True, exist_ok=True)
     asyncio.run(_record(directory / "runs", runs, jobs, on_recorded))
 
@@ -71,9 +76,19 @@ def write_course(
         {"title": title or "More", "question": questions.get(title, ""), "lessons": [one.name for one in members]}
         for title, members in by_chapter.items()
     ]
-    page = standalone_page({"library": {"scenarios": list(entries.values()), "chapters": contents}})
+    library = {"scenarios": list(entries.values()), "chapters": contents, "faults": faults()}
+    page = standalone_page({"library": library, "engine": engine})
     (directory / "index.html").write_text(page, encoding="utf-8")
     return sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())
+
+
+def _add_engine(directory: Path, lessons: Sequence[CourseLesson]) -> dict[str, Any]:
+    chosen = {lesson.path for lesson in lessons}
+    course = [known.path for known in known_scenarios() if known.is_lesson or known.is_exercise]
+    own = {lesson.name: lesson.path for lesson in lessons if lesson.is_own}
+    files, manifest = engine_files(own, [path for path in course if path not in chosen])
+    write_engine(directory, files)
+    return manifest
 
 
 async def _record(

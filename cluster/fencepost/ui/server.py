@@ -21,6 +21,7 @@ import json
 import re
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
+from mimetypes import guess_type
 from typing import Any
 from urllib.parse import quote
 
@@ -38,6 +39,7 @@ from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import ask
 from fencepost.scenario import ScenarioError
 from fencepost.scenario.run.run_folder import resolved_document
+from fencepost.ui.downloads import NPM_PACKAGES, npm_files
 from fencepost.ui.guard import Guard
 from fencepost.ui.job_routes import job_routes
 from fencepost.ui.jobs import run_job
@@ -124,6 +126,7 @@ def make_app(
             Route("/api/clusters/{name}/records", _read_records),
             Route("/api/clusters/{name}/records/search", _search_records),
             Route("/api/clusters/{name}/records", _send_record, methods=["POST"]),
+            Route("/vendor/{name}/{file:path}", _vendor),
             Mount("/static", StaticFiles(directory=ASSETS)),
         ],
         exception_handlers={
@@ -165,6 +168,13 @@ def _library(request: Request) -> Response:
     if request.query_params.get("only") == "faults":
         return JSONResponse({"faults": faults()})
     return JSONResponse(library(request.app.state.cluster))
+
+
+def _vendor(request: Request) -> Response:
+    name, file = request.path_params["name"], request.path_params["file"]
+    if name not in NPM_PACKAGES or file not in NPM_PACKAGES[name].files:
+        return PlainTextResponse("Not Found", 404)
+    return Response(npm_files(name)[file], media_type=guess_type(file)[0])
 
 
 async def _progress(request: Request) -> Response:

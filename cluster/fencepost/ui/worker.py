@@ -6,9 +6,11 @@ worker's session. Every request ends with one `end` or `error` message.
 
 from __future__ import annotations
 
+import gc
 import json
 import traceback
 from collections.abc import Callable, Mapping
+from importlib import import_module
 from pkgutil import resolve_name
 from typing import Any
 
@@ -16,10 +18,19 @@ from pydantic import ValidationError
 
 from fencepost.analysis.report.player import encode_message
 from fencepost.lab.errors import USAGE, LabError
+from fencepost.runtime.worker import silence_clients
 from fencepost.scenario.errors import ScenarioError
 from fencepost.ui.job_table import JOBS, SESSIONS, Emit, Entry
 
 _sessions: list[Any] = []  # at most one
+
+
+def warm_up() -> None:
+    """Load the simulator before the first request needs it."""
+    silence_clients()
+    for module in ("fencepost.ui.run_jobs", "fencepost.server.node.node"):
+        import_module(module)
+    gc.freeze()  # collections need not scan the modules
 
 
 def execute(request: str, post: Callable[[str], None]) -> None:

@@ -41,6 +41,10 @@ def export(
     notes: Annotated[
         Path | None, typer.Option(metavar="FILE", help="Write the teacher's notes here instead of DIR/notes.html.")
     ] = None,
+    playground: Annotated[
+        bool,
+        typer.Option("--playground", help="Add the simulator, which runs in the browser. Needs npm and pip."),
+    ] = False,
     jobs: Annotated[int, typer.Option(help="Number of parallel runs.", min=1)] = os.cpu_count() or 1,
 ) -> None:
     """Write the course as a site that works from any web host, or from a folder."""
@@ -61,7 +65,13 @@ def export(
         raise LabError("There is nothing to write.", "Name a file of your own, or leave --only none out.", USAGE)
     notes = prepare_notes(directory, notes, files or ())
     size = write_course(
-        directory, lessons, jobs, lambda name: say(f"recorded {name}"), solutions=solutions, notes=notes
+        directory,
+        lessons,
+        jobs,
+        lambda name: say(f"recorded {name}"),
+        solutions=solutions,
+        notes=notes,
+        playground=playground,
     )
     for warning in exposure_warnings(directory, notes):
         say(warning)

@@ -1,6 +1,9 @@
 // Where runs come from: the server, or the HTML file itself in a report, a download or an exported course.
+// A course that was exported with --playground also simulates, in a web worker.
 
-/** @type {{runs?: {source: Source, packed: string}[], library?: Library, fragment?: string} | null} */
+import { engineChannel, preload } from "./engine.js";
+
+/** @type {{runs?: {source: Source, packed: string}[], library?: Library, fragment?: string, engine?: EngineManifest} | null} */
 export const embedded = JSON.parse(document.getElementById("embedded")?.textContent ?? "null");
 export const token = new URLSearchParams(location.search).get("token") ?? "";
 
@@ -42,13 +45,23 @@ export const request = async (path, body) => (await checkedFetch(path, body)).js
 
 /** @param {string} path @param {string} name */
 export async function download(path, name) {
-  const href = URL.createObjectURL(await (await checkedFetch(path)).blob());
+  saveFile(await (await checkedFetch(path)).blob(), name);
+}
+
+/** @param {Blob} content @param {string} name */
+function saveFile(content, name) {
+  const href = URL.createObjectURL(content);
   Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
+/** A page opened from disk cannot start a worker. */
+const engine = location.protocol === "file:" ? undefined : embedded?.engine;
+if (engine) preload(engine);
+
 /** Whether jobs and sessions are available. */
-export const canSimulate = !embedded;
+export const canSimulate = !embedded || Boolean(engine);
+const openChannel = () => (engine ? engineChannel(engine) : serverChannel());
 
 /** Posts a request, and passes each line of the response to `receive`. @param {string} path @param {unknown} body @param {Receiver} receive @param {AbortSignal} signal */
 async function postStreaming(path, body, receive, signal) {
@@ -116,7 +129,7 @@ function exchange(channel, request, receive, timeoutMs) {
  * @param {string} name @param {Json} parameters @param {Receiver} receive
  */
 export function startJob(name, parameters, receive, { timeoutMs = 0 } = {}) {
-  return exchange(serverChannel(), { job: name, arguments: parameters }, receive, timeoutMs);
+  return exchange(openChannel(), { job: name, arguments: parameters }, receive, timeoutMs);
 }
 
 /**
@@ -125,7 +138,7 @@ export function startJob(name, parameters, receive, { timeoutMs = 0 } = {}) {
  * @param {string} name @param {Json} parameters @param {Receiver} receive
  */
 export function openSession(name, parameters, receive) {
-  const channel = serverChannel();
+  const channel = openChannel();
   let cancel = () => {};
   let isClosed = false;
   /** @param {Json} request @returns {Promise<Json>} */
@@ -163,6 +176,45 @@ export function openSession(name, parameters, receive) {
   };
 }
 
+/** Downloads a changed run, or a cluster's faults, as a scenario file. @param {Source} source @param {string} name */
+export async function downloadScenario(source, name) {
+  if (!engine) return download(`api/scenario?${toQuery(source)}`, name);
+  const text = await new Promise((resolve, reject) =>
+    startJob("save", { query: String(toQuery(source)) }, ({ end, error }) =>
+      error ? reject(new Error(`${error.cause} ${error.remedy}`)) : resolve(end),
+    ),
+  );
+  saveFile(new Blob([text]), name);
+}
+
+/** Whether an exported course has a recording of a source. @param {Source} source */
+function isRecorded({ scenario, variant, seed, set, steps, answer, grade }) {
+  const entry = embedded?.library?.scenarios.find(({ name }) => name === scenario);
+  const isChanged = seed || set?.length || steps?.length || answer || grade;
+  return entry && !isChanged && (!variant || entry.variants.includes(variant));
+}
+
+/** The messages of recent simulations in the browser, by query. @type {Map<string, Json[]>} */
+const simulated = new Map();
+const SIMULATED_MAX = 4;
+
+/** @param {Source} source @param {Receiver} receive */
+function simulate({ predict: _, ...source }, receive) {
+  const query = String(toQuery(source));
+  const cached = simulated.get(query);
+  if (cached) {
+    const timer = setTimeout(() => cached.forEach(receive));
+    return () => clearTimeout(timer);
+  }
+  /** @type {Json[]} */ const messages = [];
+  return startJob(source.grade ? "grade" : "run", { query }, (message) => {
+    messages.push(message);
+    if (message.end) simulated.set(query, messages);
+    for (const old of [...simulated.keys()].slice(0, -SIMULATED_MAX)) simulated.delete(old);
+    receive(message);
+  });
+}
+
 /** A page opened from disk cannot fetch files, so each run of an exported course is a script. @param {Source} source @returns {Promise<string>} */
 function loadScript({ scenario, variant }) {
   const src = `runs/${encodeURIComponent([scenario, variant].filter(Boolean).join("-"))}.js`;
@@ -190,6 +242,7 @@ async function unpack(source) {
 
 /** Passes each message of a source to `receive`. Returns a function that stops. @param {Source} source @param {(message: Json) => void} receive */
 export function watch(source, receive) {
+  if (engine && !isRecorded(source)) return simulate(source, receive);
   if (embedded) {
     let isStopped = false;
     unpack(source)

@@ -4,7 +4,7 @@ import { button, byId, h, onSubmit, patch } from "../draw/dom.js";
 import { capitalize, SECOND, seconds } from "../format.js";
 import { clamp } from "../model/arrays.js";
 import { clientsOf, faultsOf, isUp, names, partitionNames, topicOf } from "../model/state.js";
-import { request } from "./backend.js";
+import { embedded, request } from "./backend.js";
 import { catalogueChoices, faultChoices, rackTargets, settingChoices } from "./choices.js";
 
 /** @typedef {import("./choices.js").FaultChoice} FaultChoice */
@@ -156,8 +156,8 @@ export function openMenu(session, target, event, api = "", more = []) {
   const faults = [...faultChoices(player, target, api), ...more];
   const hasMore = target.includes(" -> ") || (nodes.includes(target) && isUp(player.get, target));
   const showMore = async () => {
-    /** @type {{faults: Json[]}} */ const catalogue = await request("api/library?only=faults");
-    const rest = catalogue.faults.filter((kind) => !faults.some((known) => known.verb === kind.verb));
+    /** @type {{faults?: Json[]}} */ const catalogue = embedded?.library ?? (await request("api/library?only=faults"));
+    const rest = (catalogue.faults ?? []).filter((kind) => !faults.some((known) => known.verb === kind.verb));
     openMenu(session, target, null, api, catalogueChoices(player, target, rest));
   };
   /** @param {string} name */

@@ -5,7 +5,7 @@ import { clamp } from "../model/arrays.js";
 import { Player } from "../model/player.js";
 import { busySubject, isInternal, partitionNames } from "../model/state.js";
 import { VIEWS } from "../views/index.js";
-import { embedded, explain, toQuery, watch } from "./backend.js";
+import { canSimulate, embedded, explain, toQuery, watch } from "./backend.js";
 import { openMenu } from "./menu.js";
 import { navigate, saveFragment } from "./url.js";
 
@@ -165,12 +165,12 @@ export class Session {
 
   /** Whether faults and settings can be changed here. */
   get isChangeable() {
-    return !embedded && (this.player.isLive || this.player.head.target === "sim");
+    return canSimulate && (this.player.isLive || this.player.head.target === "sim");
   }
 
   /** The properties that make a node, client or link open the fault menu. @param {string} target @returns {Props} */
   target(target, api = "") {
-    if (embedded) return { "data-target": target };
+    if (!canSimulate) return { "data-target": target };
     return {
       "data-target": target,
       role: "button",

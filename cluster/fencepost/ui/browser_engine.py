@@ -1,0 +1,94 @@
+"""Adds the simulator to an exported site: Pyodide, and two archives of Python packages that app/engine-worker.js loads.
+
+The worker extracts `app`, which has Fencepost and the WebAssembly packages. It imports from `libraries` in place,
+because most of its thousands of files are never needed.
+"""
+
+from __future__ import annotations
+
+import io
+import zipfile
+from collections.abc import Iterator, Mapping, Sequence
+from hashlib import sha256
+from pathlib import Path
+from typing import Any
+
+from fencepost.analysis.report.player import asset
+from fencepost.lab.text_files import read_text
+from fencepost.scenario import read_document
+from fencepost.scenario.course.exercises import task_text
+from fencepost.scenario.library import FOLDER
+from fencepost.ui.downloads import NPM_PACKAGES, npm_files, wheels
+
+_PACKAGE = Path(__file__).resolve().parents[1]
+_OMITTED = ("cli/", "testing/", "ui/frontend/", "scenarios/", "runtime/live/")
+_SOURCE_SUFFIXES = (".pyc", ".pyi", ".pyx", ".pxd", ".pxi", ".c", ".h")
+_PYODIDE_DOWNLOADS = ("pyodide.asm.wasm", "python_stdlib.zip")
+
+
+def engine_files(own: Mapping[str, Path], omitted: Sequence[Path] = ()) -> tuple[dict[str, bytes], dict[str, Any]]:
+    """Return the files to add to a site, by path, and the manifest that its page needs. Raises LabError.
+
+    `own` has the user's scenarios by name, and `omitted` the bundled ones that the site does not offer.
+    """
+    files = {f"vendor/{name}/{file}": data for name in NPM_PACKAGES for file, data in npm_files(name).items()}
+    app = dict(_package_files())
+    for path in sorted(FOLDER.rglob("*.yaml")):
+        if path not in omitted:
+            app[f"fencepost/scenarios/{path.relative_to(FOLDER).as_posix()}"] = _for_students(path)
+    app |= {f"own/{name}": _for_students(path) for name, path in own.items()}
+    libraries: dict[str, bytes] = {}
+    for wheel in wheels():
+        with zipfile.ZipFile(wheel) as archive:
+            names = [name for name in archive.namelist() if not name.endswith(("/", *_SOURCE_SUFFIXES))]
+            if any(name.endswith("emscripten.so") for name in names):
+                app |= {name: archive.read(name) for name in names}
+            else:
+                libraries |= {name: archive.read(name) for name in names if ".so" not in Path(name).suffixes}
+    manifest: dict[str, Any] = {}
+    for name, suffix, data in (
+        ("app", "zip", _zipped(app)),
+        ("libraries", "zip", _zipped(libraries)),
+        ("worker", "js", asset("app/engine-worker.js").encode()),
+    ):
+        manifest[name] = f"engine/{name}-{sha256(data).hexdigest()[:12]}.{suffix}"  # browsers cache by name
+        files[manifest[name]] = data
+    downloads = [manifest["app"], manifest["libraries"], *(f"vendor/pyodide/{name}" for name in _PYODIDE_DOWNLOADS)]
+    return files, manifest | {"bytes": sum(len(files[name]) for name in downloads)}
+
+
+def write_engine(directory: Path, files: Mapping[str, bytes]) -> None:
+    """Write the result of `engine_files`, and remove the archives of an earlier export."""
+    for name in ("app", "libraries", "worker"):
+        for stale in directory.glob(f"engine/{name}-{'[0-9a-f]' * 12}.*"):
+            stale.unlink()
+    for name, data in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_bytes(data)
+
+
+def _package_files() -> Iterator[tuple[str, bytes]]:
+    for path in sorted(_PACKAGE.rglob("*")):
+        name = path.relative_to(_PACKAGE).as_posix()
+        if path.is_file() and not name.startswith(_OMITTED) and not name.endswith(_SOURCE_SUFFIXES):
+            yield f"fencepost/{name}", path.read_bytes()
+
+
+def _for_students(path: Path) -> bytes:
+    """Return a scenario file. An exercise loses its solution, and its comments, which may mention it."""
+    text = read_text(path)
+    if "exercise" in text and ((document := read_document(text)).get("lesson") or {}).get("exercise"):
+        return task_text(document).encode()
+    return text.encode()
+
+
+def _zipped(files: Mapping[str, bytes]) -> bytes:
+    """Return an archive that depends only on the names and contents of its files."""
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w") as archive:
+        folders = sorted({f"{parent.as_posix()}/" for name in files for parent in Path(name).parents[:-1]})
+        for folder in folders:  # namespace packages, such as `google`, need an entry
+            archive.writestr(zipfile.ZipInfo(folder), b"")
+        for name, data in files.items():
+            archive.writestr(zipfile.ZipInfo(name), data, zipfile.ZIP_DEFLATED)
+    return buffer.getvalue()
