@@ -18,7 +18,7 @@ from fencepost.scenario.course.exercises import task_text
 from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.library import known_scenarios
 from fencepost.ui.browser_engine import engine_files, write_engine
-from fencepost.ui.jobs import run_job
+from fencepost.ui.jobs import Workers
 from fencepost.ui.library import faults, library_entry
 from fencepost.ui.notes import NOTES_FILE, teachers_notes
 from fencepost.ui.sources import Source
@@ -94,17 +94,20 @@ def _add_engine(directory: Path, lessons: Sequence[CourseLesson]) -> dict[str, A
 async def _record(
     folder: Path, runs: Sequence[tuple[str, Path, str]], jobs: int, on_recorded: Callable[[str], None]
 ) -> None:
-    slots = asyncio.Semaphore(jobs)
+    slots, workers = asyncio.Semaphore(jobs), Workers(jobs)
 
     async def record(name: str, path: Path, variant: str) -> None:
         async with slots:
             messages: list[str] = []
-            await run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
+            await workers.run_job("run", {"query": Source(scenario=str(path), variant=variant).query}, messages.append)
             packed = await asyncio.to_thread(pack, messages, 9)
         (folder / f"{name}.js").write_text(f'document.currentScript.dataset.packed = "{packed}";\n', encoding="utf-8")
         on_recorded(name)
 
-    await asyncio.gather(*(record(*run) for run in runs))
+    try:
+        await asyncio.gather(*(record(*run) for run in runs))
+    finally:
+        await workers.close()
 
 
 def _notes(lesson: CourseLesson, *, solutions: bool) -> dict[str, Any]:

@@ -21,7 +21,7 @@ from starlette.types import Receive, Scope, Send
 from fencepost.analysis.report.player import encode_message
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.ui.job_table import JOBS, SESSIONS, Entry
-from fencepost.ui.jobs import JobProcess
+from fencepost.ui.jobs import JobProcess, Workers
 from fencepost.ui.worker import find_entry
 
 _SESSIONS_MAX = 16
@@ -43,7 +43,7 @@ class _Command(BaseModel):
     command: Any
 
 
-def job_routes(*, allows_code: bool) -> list[Route]:
+def job_routes(workers: Workers, *, allows_code: bool) -> list[Route]:
     """Return the routes. Jobs that run a user's code are rejected unless `allows_code` is set."""
     sessions: dict[str, JobProcess] = {}
 
@@ -54,15 +54,7 @@ def job_routes(*, allows_code: bool) -> list[Route]:
     async def start_job(request: Request) -> Response:
         given = _Job.model_validate_json(await request.body())
         check(JOBS, given.job)
-
-        async def produce(write: _Write) -> None:
-            process = JobProcess()
-            try:
-                await process.request(given.model_dump(), write)
-            finally:
-                await process.close()
-
-        return _LineStream(produce)
+        return _LineStream(lambda write: workers.stream_job(given.job, given.arguments, write))
 
     async def start_session(request: Request) -> Response:
         given = _Session.model_validate_json(await request.body())
@@ -72,7 +64,7 @@ def job_routes(*, allows_code: bool) -> list[Route]:
 
         async def produce(write: _Write) -> None:
             session_id = secrets.token_urlsafe(12)
-            sessions[session_id] = JobProcess()
+            sessions[session_id] = workers.take()
             try:
                 write(encode_message({"sessionId": session_id}))
                 await sessions[session_id].request(given.model_dump(), write)

@@ -43,6 +43,12 @@ def planned(source: Source) -> Plan:
     return plan
 
 
+def changed_document(source: Source) -> Document:
+    """Return the source's scenario with its variant, changes and seed applied. Raises ScenarioError and LabError."""
+    plan = planned(source)
+    return resolved_document(plan, plan.scenario.seed if source.seed is None else source.seed)
+
+
 def reject_programs(plan: Plan) -> None:
     """Raise ScenarioError for a plan with `run:` commands. Opening a link must never start a program."""
     if plan.programs:

@@ -23,11 +23,18 @@ from fencepost.scenario.language.solutions import without_solution
 from fencepost.scenario.run.run_folder import MESSAGES_FILE
 from fencepost.ui.grading import bundled_exercise
 from fencepost.ui.job_table import Emit
-from fencepost.ui.plans import planned, reject_programs
+from fencepost.ui.plans import changed_document, planned, reject_programs
 from fencepost.ui.scenario_export import scenario_text
 from fencepost.ui.sources import Source, parse_source
 
 _EVENTS_PER_MESSAGE = 1000
+_REHEARSAL = """
+lab: v2
+name: rehearsal
+duration: 100ms
+cluster: {brokers: 1, controllers: 1, profile: fast, topics: {orders: {partitions: 1, replication-factor: 1}}}
+clients: {p1: {produce: orders, rate: 20/s}, r1: {consume: orders}}
+"""
 
 
 def play(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
@@ -37,10 +44,17 @@ def play(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
 
 
 def save(arguments: Mapping[str, Any], _emit: Emit) -> str:
-    """Return the text of a scenario file for `document`, with the outcomes of its run as expectations."""
-    plan = make_plan(arguments["document"])
+    """Return the text of a scenario file for `document` or `query`, with the outcomes of its run as expectations."""
+    plan = make_plan(
+        arguments["document"] if "document" in arguments else changed_document(parse_source(arguments["query"]))
+    )
     reject_programs(plan)
     return scenario_text(plan, run_in_simulation(plan, plan.scenario.seed, "").result)
+
+
+def rehearse() -> None:
+    """Simulate a tiny scenario, which builds the schemas and codecs that every run needs."""
+    run_in_simulation(make_plan(read_document(_REHEARSAL)), 1, "", is_hashing=False)
 
 
 def _replay(source: Source, emit: Emit) -> Mapping[str, Any]:

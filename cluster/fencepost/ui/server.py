@@ -38,13 +38,11 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.supervisor.client import ask
 from fencepost.scenario import ScenarioError
-from fencepost.scenario.run.run_folder import resolved_document
 from fencepost.ui.downloads import NPM_PACKAGES, npm_files
 from fencepost.ui.guard import Guard
 from fencepost.ui.job_routes import job_routes
-from fencepost.ui.jobs import run_job
 from fencepost.ui.library import faults, library, save_prediction
-from fencepost.ui.plans import planned
+from fencepost.ui.plans import changed_document
 from fencepost.ui.records import read_records, search_records, send_record
 from fencepost.ui.scenario_export import live_scenario
 from fencepost.ui.sources import Source, read_source
@@ -108,6 +106,8 @@ def make_app(
 
     @asynccontextmanager
     async def lifespan(_app: Starlette) -> AsyncIterator[None]:
+        if not cluster:
+            streams.workers.keep_one_ready()
         yield
         await streams.close()
 
@@ -120,7 +120,7 @@ def make_app(
             Route("/api/watch", _watch),
             Route("/api/scenario", _scenario),
             Route("/api/html", _html),
-            *job_routes(allows_code=not cluster),
+            *job_routes(streams.workers, allows_code=not cluster),
             Route("/api/clusters/{name}/break", _break, methods=["POST"]),
             Route("/api/clusters/{name}/heal", _heal, methods=["POST"]),
             Route("/api/clusters/{name}/records", _read_records),
@@ -204,10 +204,9 @@ async def _scenario(request: Request) -> Response:
             live_scenario, source.cluster, dict(watched.state if watched else {}), source.steps
         )
     else:
-        plan = await asyncio.to_thread(planned, source)
-        document = resolved_document(plan, plan.scenario.seed if source.seed is None else source.seed)
+        document = await asyncio.to_thread(changed_document, source)
     messages: list[str] = []
-    await run_job("save", {"document": document}, messages.append)
+    await _streams(request).workers.run_job("save", {"document": document}, messages.append)
     return PlainTextResponse(json.loads(messages[-1])["end"], headers=_attachment(f"{document['name']}.yaml"))
 
 

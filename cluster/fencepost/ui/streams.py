@@ -11,7 +11,7 @@ from fencepost.analysis.report.player import saved_messages
 from fencepost.lab.errors import LabError
 from fencepost.scenario import ScenarioError
 from fencepost.scenario.run.run_folder import PLAYED_FILE
-from fencepost.ui.jobs import run_job
+from fencepost.ui.jobs import Workers
 from fencepost.ui.live import follow_cluster
 from fencepost.ui.plans import scenario_path
 from fencepost.ui.recordings import Recording
@@ -31,6 +31,7 @@ class Streams:
 
     def __init__(self) -> None:
         self.recordings: dict[_Key, Recording] = {}
+        self.workers = Workers()
         self._tasks: dict[Recording, asyncio.Task[None]] = {}
 
     def open(self, source: Source) -> Recording:
@@ -52,7 +53,8 @@ class Streams:
         return self.recordings.get((Source(cluster=name), b""))
 
     async def close(self) -> None:
-        """Cancel the recording tasks and wait for them to end."""
+        """End the workers and the recording tasks."""
+        await self.workers.close()
         for task in self._tasks.values():
             task.cancel()
         await asyncio.gather(*self._tasks.values(), return_exceptions=True)
@@ -69,7 +71,9 @@ class Streams:
             for text in saved:
                 recording.add_encoded(text)
             if not saved:
-                await run_job("grade" if source.grade else "run", {"query": source.query}, recording.add_encoded)
+                await self.workers.run_job(
+                    "grade" if source.grade else "run", {"query": source.query}, recording.add_encoded
+                )
             is_reusable = True
         except LabError as error:
             recording.add({"error": problem_of(error)})

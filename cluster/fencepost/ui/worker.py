@@ -10,7 +10,6 @@ import gc
 import json
 import traceback
 from collections.abc import Callable, Mapping
-from importlib import import_module
 from pkgutil import resolve_name
 from typing import Any
 
@@ -28,8 +27,8 @@ _sessions: list[Any] = []  # at most one
 def warm_up() -> None:
     """Load the simulator before the first request needs it."""
     silence_clients()
-    for module in ("fencepost.ui.run_jobs", "fencepost.server.node.node"):
-        import_module(module)
+    resolve_name("fencepost.ui.run_jobs:rehearse")()
+    gc.collect()
     gc.freeze()  # collections need not scan the modules
 
 

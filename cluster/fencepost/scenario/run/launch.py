@@ -30,7 +30,6 @@ from fencepost.scenario.language.target_support import complaints, with_few_cont
 from fencepost.scenario.run.lab import Lab
 from fencepost.scenario.run.observer import Tap
 from fencepost.scenario.run.runner import Run, run_plan
-from fencepost.scenario.service.compose import private_network
 from fencepost.scenario.workloads.libraries import library_of
 
 World = Literal["sim", "local", "docker", "kafka"]
@@ -149,6 +148,7 @@ def run_in_simulation(
 def run_on_processes(plan: Plan, seed: int, replay: str, on_event: Listener | None = None) -> Run:
     """Run on local processes in real time, and clean up afterwards."""
     from fencepost.lab.targets.local.target import LocalTarget  # noqa: PLC0415
+    from fencepost.scenario.service.compose import private_network  # noqa: PLC0415
 
     port, host = plan.execution.port if plan.execution else 0, ""
     with ExitStack() as resources:

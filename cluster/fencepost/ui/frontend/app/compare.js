@@ -4,7 +4,7 @@ import { drawChart } from "../draw/chart.js";
 import { button, h, table } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
 import { count, listed, SECOND, shorten } from "../format.js";
-import { embedded } from "./backend.js";
+import { canSimulate } from "./backend.js";
 import { compareFigures, isReadBack, measure } from "./figures.js";
 import { navigate } from "./url.js";
 
@@ -98,7 +98,7 @@ export function panelTitle({ session, player }, isGuided) {
     {},
     h("h2", {}, "B"),
     changes.map(({ text, without }) =>
-      embedded || isGuided
+      !canSimulate || isGuided
         ? h("span.chip", { title: text }, shorten(text, 56))
         : button(`${text} ✕`, () => session.compare(changes.length > 1 ? without : null), "chip", {
             "aria-label": `Undo ${text}`,

@@ -48,8 +48,9 @@ async function start(manifest) {
   python.FS.writeFile("/libraries.zip", libraries);
   python.unpackArchive(app, "zip", { extractDir: "/app" });
   const execute = python.runPython(START);
-  onmessage = ({ data }) => execute(data, (/** @type {string} */ line) => postMessage(line));
+  self.onmessage = ({ data }) => execute(data, (/** @type {string} */ line) => postMessage(line));
   postMessage({ isReady: true });
 }
 
-onmessage = ({ data }) => start(data).catch((error) => postMessage({ failed: String(error).trim().split("\n").at(-1) }));
+self.onmessage = ({ data }) =>
+  start(data).catch((error) => postMessage({ failed: String(error).trim().split("\n").at(-1) }));

@@ -6,7 +6,7 @@ import { Drawing } from "../draw/drawing.js";
 import { firstLost } from "../model/history.js";
 import { assignmentOf, nodesWith } from "../model/state.js";
 import { VIEWS } from "../views/index.js";
-import { download, embedded, toQuery } from "./backend.js";
+import { canSimulate, download, downloadScenario, embedded } from "./backend.js";
 import { comparisonHeadline, differences, panelTitle } from "./compare.js";
 import { openHelp } from "./help.js";
 import { openCompareMenu, openMenu } from "./menu.js";
@@ -103,7 +103,7 @@ function header(session) {
         }),
       canCompare && button(other ? "Add a change" : "Compare", (event) => openCompareMenu(session, event)),
       button("Help", openHelp),
-      !embedded && button("Break something", openFaults, "fault.bold", { id: "break" }),
+      canSimulate && button("Break something", openFaults, "fault.bold", { id: "break" }),
     ),
   ];
 }
@@ -112,12 +112,13 @@ function header(session) {
 function runActions(session) {
   const { player, other, source, changed } = session;
   const { name } = player.head;
-  const isValid = !embedded && !other?.error && (!source.predict || Boolean(other));
+  const isValid = canSimulate && !other?.error && (!source.predict || Boolean(other));
   return h(
     "div.saves",
     {},
     other && button("Close comparison", () => session.compare(null), "link"),
     isValid &&
+      !embedded &&
       player.end &&
       !player.isLive &&
       button(
@@ -139,7 +140,7 @@ function runActions(session) {
         () =>
           session.report(
             "Running the scenario once to record its outcome…",
-            download(`api/scenario?${toQuery(changed ?? source)}`, `${name}.yaml`),
+            downloadScenario(changed ?? source, `${name}.yaml`),
           ),
         "link",
       ),

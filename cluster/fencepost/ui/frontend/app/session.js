@@ -45,13 +45,14 @@ export class Session {
     this.#stop = watch(this.source, (message) => {
       if (message.head) this.player = new Player();
       if (message.head?.exercise) this.#openExercise(message.head);
+      const isFirst = this.player.frames.length === 0;
       this.player.receive(message);
       if (this.player.isLive && this.following && this.player.frames.length > LIVE_FRAMES_MAX) {
         this.#stop();
         this.#connect();
       }
       this.#catchUp();
-      this.update(this.player.isComplete);
+      this.update(this.player.isComplete || isFirst || Boolean(message.moments));
     });
   }
 
