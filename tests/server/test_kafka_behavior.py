@@ -204,3 +204,40 @@ def test_only_silent_controller_can_cost_healthy_brokers_their_sessions(verb: st
         """
     verdicts = {run_in("sim", make_plan(read_document(text)), seed, "").result.verdict for seed in (1, 2, 3)}
     assert (verdicts != {"as-expected"}) == can_fence
+
+
+@pytest.mark.parametrize(("config", "is_noted"), [("", True), ("offsets.topic.replication.factor: 1", False)])
+def test_result_notes_internal_topic_that_kafka_would_not_create(config: str, is_noted: bool) -> None:
+    result = run(
+        "clients: {r1: {consume: orders, group: g1}}",
+        duration="2s",
+        orders="{partitions: 1}",
+        nodes="controllers: 1, brokers: 1",
+        config=config,
+    )
+    assert ("cannot create __consumer_offsets" in differences(result)) == is_noted
+
+
+@pytest.mark.parametrize(("library", "is_noted"), [("aiokafka", True), ("java", False)])
+def test_result_notes_redirect_of_a_consumer_without_leader_epochs(library: str, is_noted: bool) -> None:
+    result = run(
+        f"""
+        clients: {{p1: {{produce: orders, rate: 5/s}}, r1: {{consume: orders, library: {library}}}}}
+        steps: [{{id: move, at: 1s, reassign: {{partition: orders-0, to: [b2, b1, b3]}}}},
+                {{id: elect, at: 2s, elect: {{preferred: orders-0}}}}]
+        """,
+        duration="4s",
+    )
+    assert ("stale replica" in differences(result)) == is_noted
+
+
+def test_result_notes_retries_across_a_clean_restart() -> None:
+    result = run(
+        """
+        clients: {p1: {produce: orders, rate: 5/s, config: {enable.idempotence: true}}}
+        steps: [{id: lose, at: 1s, lose-reply: b1, apis: [Produce], for: 1s}, {id: again, at: 2s, restart: b1}]
+        """,
+        duration="4s",
+        config=SHORT_SESSIONS,
+    )
+    assert "only the last batch" in differences(result)

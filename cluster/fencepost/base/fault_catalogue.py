@@ -170,6 +170,12 @@ CATALOGUE: tuple[FaultKind, ...] = (
         "rolling-restart", "process", "nodes", "restart nodes or clients gracefully, one at a time",
         "skips the remaining ones", ("up", "down"), example="{rolling-restart: brokers, up: 10s}",
     ),
+    FaultKind(
+        "readdress", "process", "nodes", "kill a broker, which returns at a new address, as a rescheduled pod does",
+        "starts the process; the address stays", example="readdress: b1", takes_down=True,
+        limits="only its port for clients changes; see `stable-bootstrap` in a scenario's network",
+        lacking=dict.fromkeys(("docker", "kafka"), "its brokers have fixed ports"),
+    ),
     # --- power and disks ---
     FaultKind(
         "power-off", "disk", "nodes", "cut a node's power, so that it loses unsynced writes",

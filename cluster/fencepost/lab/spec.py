@@ -102,6 +102,8 @@ class ClusterSpec:
     controller_racks: Mapping[str, str] = field(default_factory=dict)
     client_racks: Mapping[str, str] = field(default_factory=dict)
     rack_latencies: tuple[RackLatency, ...] = ()
+    has_stable_bootstrap: bool = False
+    """Whether clients bootstrap from addresses that follow the brokers, as DNS names do, and that none advertises."""
 
     @property
     def racks(self) -> Mapping[str, str]:

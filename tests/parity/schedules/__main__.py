@@ -20,6 +20,7 @@ from tests.parity.schedules import fixtures
 from tests.parity.schedules.capture import capture
 from tests.parity.schedules.generator import generate
 from tests.parity.schedules.replay import closest_run
+from tests.parity.schedules.tolerances import loss_differences, varies_on_kafka
 
 from fencepost.scenario import read_document
 
@@ -37,7 +38,11 @@ def _record(names, keep):
 def _agrees(name):
     fixture = fixtures.load(name)
     differences, outcome = closest_run(fixture)
-    print(f"{name}: {'differs' if differences else 'agrees'} (recorded at {fixture['load']} runnable tasks per core)")
+    verdict = "differs" if differences else "agrees"
+    if differences and varies_on_kafka(fixture["scenario"]):
+        differences, outcome = closest_run(fixture, compare=loss_differences)
+        verdict = "differs" if differences else "is a race, and agrees on loss and duplicates"
+    print(f"{name}: {verdict} (recorded at {fixture['load']} runnable tasks per core)")
     if differences:
         details = {"differences": differences, "kafka": fixture["outcome"], "simulator": outcome}
         print(yaml.safe_dump(details, sort_keys=False, default_flow_style=None, width=120))

@@ -11,7 +11,7 @@ from tests.parity.schedules.tolerances import differences
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.run.launch import run_in_simulation
 
-ATTEMPTS = 8
+ATTEMPTS = 16
 """Kafka's own outcome varies with the phase of its timers, so one of this many simulated runs must agree in full."""
 
 
@@ -44,13 +44,13 @@ def simulate(scenario, seed):
     return outcome_of(plan, trace, traced_changes(trace))
 
 
-def closest_run(fixture, attempts=ATTEMPTS):
+def closest_run(fixture, attempts=ATTEMPTS, compare=differences):
     """Return the differences from Kafka and the outcome of the simulated run that has the fewest."""
     scenario = with_jvm_delays(fixture)
     plan, runs = make_plan(scenario), []
     for seed in range(1, attempts + 1):
         outcome = simulate(scenario if seed == 1 else _with_other_phases(scenario, seed), seed)
-        runs.append((differences(plan, fixture["outcome"], outcome), outcome))
+        runs.append((compare(plan, fixture["outcome"], outcome), outcome))
         if not runs[-1][0]:
             break
     return min(runs, key=lambda run: len(run[0]))

@@ -3,13 +3,25 @@
 import pytest
 from tests.parity.schedules import fixtures
 from tests.parity.schedules.replay import closest_run
+from tests.parity.schedules.tolerances import loss_differences, varies_on_kafka
 
 from fencepost.scenario.language.document import patched
 
+RACES = [f"generated-{seed:03}" for seed in (9, 17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68)]
+"""Schedules whose recorded leaders and ISRs are one of many possible outcomes."""
 
-@pytest.mark.parametrize("name", fixtures.recorded_names())
+
+@pytest.mark.parametrize("name", [name for name in fixtures.recorded_names() if name not in RACES])
 def test_simulator_agrees_with_kafka(name):
     differences, _ = closest_run(fixtures.load(name))
+    assert differences == []
+
+
+@pytest.mark.parametrize("name", RACES)
+def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
+    fixture = fixtures.load(name)
+    assert varies_on_kafka(fixture["scenario"])
+    differences, _ = closest_run(fixture, compare=loss_differences)
     assert differences == []
 
 

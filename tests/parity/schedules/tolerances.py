@@ -12,6 +12,32 @@ Counts may differ by the records that are sent in this time.
 """
 
 
+_SILENT_CONTROLLERS = ("active-controller", "controllers - active-controller")
+
+
+def varies_on_kafka(scenario):
+    """Whether Kafka's own leaders and ISRs differ from run to run (`repeated/` has second runs that show it).
+
+    Brokers look for a silent controller's successor at random, and are fenced if they take too long. At 400 B/s, one
+    response takes many seconds, so the outcome depends on which records it happened to contain.
+    """
+    return any(
+        step.get("pause", step.get("isolate")) in _SILENT_CONTROLLERS or step.get("bandwidth") == "400B/s"
+        for step in scenario["steps"]
+    )
+
+
+def loss_differences(plan, kafka, simulated):
+    """Compare only lost and duplicated records, which decide verdicts."""
+    return [
+        f"{name}: {difference}"
+        for name, client in plan.clients.items()
+        for difference in _count_differences(
+            client, kafka["producers"][name], simulated["producers"][name], ("lost", "duplicates")
+        )
+    ]
+
+
 def differences(plan, kafka, simulated):
     """Return a sentence for each difference between Kafka's outcome of a plan and the simulator's."""
     found = []
@@ -46,15 +72,20 @@ def _unmatched(timeline, other):
             yield f"'{state}' from {began_s} s"
 
 
-def _record_differences(client, kafka, simulated):
+def _count_differences(client, kafka, simulated, counts):
     slack = client.rate * TOLERANCE_S
     # These two decide verdicts, so that none and one are different. With acks=1, or with retries that are not
     # idempotent, a single record in flight during a failover decides whether the count is zero.
     is_guaranteed = {"lost": client.acks == "all", "duplicates": client.is_idempotent}
-    for count in ("acknowledged", "lost", "duplicates"):
+    for count in counts:
         changes_verdict = is_guaranteed.get(count) and bool(kafka[count]) != bool(simulated[count])
         if changes_verdict or abs(kafka[count] - simulated[count]) > slack:
             yield f"{count} is {kafka[count]} on Kafka and {simulated[count]} in the simulator"
+
+
+def _record_differences(client, kafka, simulated):
+    yield from _count_differences(client, kafka, simulated, ("acknowledged", "lost", "duplicates"))
+    slack = client.rate * TOLERANCE_S
     for error in sorted({*kafka["errors"], *simulated["errors"]}):
         theirs, ours = kafka["errors"].get(error, 0), simulated["errors"].get(error, 0)
         if min(theirs, ours) == 0 and max(theirs, ours) > slack:

@@ -75,8 +75,8 @@ def test_commit_renews_session() -> None:
 
 def test_oversized_metadata_gets_offset_metadata_too_large() -> None:
     groups = DrivenGroups(offset_metadata_bytes_max=3)
-    assert groups.commit(1, metadata="abc") is ErrorCode.NONE
-    assert groups.commit(2, metadata="äb c") is ErrorCode.OFFSET_METADATA_TOO_LARGE
+    assert groups.commit(1, metadata="äbc") is ErrorCode.NONE
+    assert groups.commit(2, metadata="ab😀") is ErrorCode.OFFSET_METADATA_TOO_LARGE
     assert groups.committed() == {ORDERS: 1}
 
 

@@ -268,6 +268,15 @@ def test_full_group_rejects_new_members_only() -> None:
     assert groups.response(groups.join(leader)) is None
 
 
+def test_new_member_takes_the_place_of_a_late_one_in_a_full_group() -> None:
+    groups = DrivenGroups(members_max=2)
+    leader, late = groups.form(2)
+    groups.join(leader)
+    assert groups.response(groups.join()) is None
+    assert groups.response(groups.join(late)).error is ErrorCode.GROUP_MAX_SIZE_REACHED
+    assert groups.heartbeat(late, 1) is ErrorCode.UNKNOWN_MEMBER_ID
+
+
 @pytest.mark.parametrize(
     ("members", "chosen"),
     [

@@ -114,6 +114,19 @@ class FaultMethods(Generic[_R]):
         client_ids: _Names | None = None,
     ) -> _R:
         """Restart nodes or clients gracefully, one at a time. Options: up, down."""
+    def readdress(
+        self,
+        targets: _Names | None = None,
+        *,
+        as_: str | None = None,
+        selector: _Names | None = None,
+        for_: str | None = None,
+        id: str | None = None,
+        timeout: str | None = None,
+        optional: bool | None = None,
+        client_ids: _Names | None = None,
+    ) -> _R:
+        """Kill a broker, which returns at a new address, as a rescheduled pod does."""
     def power_off(
         self,
         targets: _Names | None = None,

@@ -36,7 +36,15 @@ from fencepost.lab.faults.clients import ClientControl
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder, Rules
 from fencepost.lab.targets import damage
-from fencepost.lab.targets.interface import LAB, CountsHits, Expandable, HasCertificates, Networked, Target
+from fencepost.lab.targets.interface import (
+    LAB,
+    CountsHits,
+    Expandable,
+    HasCertificates,
+    Networked,
+    Readdressable,
+    Target,
+)
 from fencepost.lab.targets.topology import TOPOLOGY, rack_rules
 from fencepost.runtime.links import judge
 from fencepost.server.node.shared_future import result_of
@@ -444,6 +452,8 @@ class FaultInjector:
             self._down[name] = verb
         elif verb == "wipe" and state in DOWN:
             self._target.files(name).clear()
+        elif verb == "readdress" and state in DOWN:
+            await self._take_down(verb, name)
         elif verb == "start" and state in DOWN:
             await self._target.start_node(name)
             del self._down[name]
@@ -466,6 +476,11 @@ class FaultInjector:
             case "torn-write":
                 await self._target.crash(name)
                 damage.tear(self._target.files(name), self._rng)
+            case "readdress":
+                assert isinstance(self._target, Readdressable), "the catalogue says which targets have it"
+                self._target.readdress(name)
+                if self._target.is_running(name):
+                    await self._target.kill(name)
             case "wipe" | "damage":
                 if self._target.is_running(name):
                     await self._target.kill(name)

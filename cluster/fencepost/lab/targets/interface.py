@@ -162,6 +162,14 @@ class Expandable(Protocol):
 
 
 @runtime_checkable
+class Readdressable(Protocol):
+    """A backend whose brokers can change their address for clients."""
+
+    def readdress(self, name: str) -> None:
+        """Give a broker a new address from its next start on. Raises LabError."""
+
+
+@runtime_checkable
 class HasCertificates(Protocol):
     """A backend whose nodes can present TLS certificates."""
 

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from fencepost.base.security.listeners import host_and_port
+from fencepost.base.security.listeners import Listener, host_and_port
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.spec import ClusterSpec
 from fencepost.server.node.config import NodeConfig, Voter
+
+_BOOTSTRAP_LISTENER = "BOOTSTRAP"
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,3 +70,28 @@ def new_broker_config(first: NodeConfig, spec: ClusterSpec, address: NodeAddress
         kafka_port=address.kafka_port,
         listeners=tuple(listener.up_by(len(spec.brokers) - 1) for listener in first.listeners),
     )
+
+
+def readdressed(config: NodeConfig, port: int, *, has_stable_bootstrap: bool) -> NodeConfig:
+    """Return a broker's configuration with another port for clients. Raises LabError if it cannot have one.
+
+    For a stable bootstrap address, a second listener stays on the broker's first port and advertises the new one.
+    """
+    if not has_stable_bootstrap:
+        if config.listeners:
+            raise LabError(f"{config.name} has custom listeners.", "Start the cluster without them.", USAGE)
+        return replace(config, kafka_port=port)
+    bootstrap = Listener(_BOOTSTRAP_LISTENER, config.kafka_listeners[-1].port, config.protocol, advertised_port=port)
+    return replace(config, kafka_port=port, listeners=(Listener(config.protocol, port, config.protocol), bootstrap))
+
+
+def with_address_replaced(bootstrap: str, old: str, new: str) -> str:
+    """Return `bootstrap.servers` after a broker has moved. A stable list does not name it, and stays as it is."""
+    return ",".join(new if address == old else address for address in bootstrap.split(","))
+
+
+def address_of_broker(addresses: Mapping[str, str], name: str) -> str:
+    """Return a broker's address for clients. Raises LabError for a node or client that has none."""
+    if name not in addresses:
+        raise LabError(f"{name} is not a broker.", "Only a broker has an address for clients.", USAGE)
+    return addresses[name]

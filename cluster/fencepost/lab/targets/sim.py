@@ -28,7 +28,14 @@ from fencepost.lab.security.credentials import ACL_CONFIGS, SASL_CONFIGS
 from fencepost.lab.spec import ClusterSpec, TopicSpec
 from fencepost.lab.targets.damage import NodeFiles
 from fencepost.lab.targets.interface import LAB
-from fencepost.lab.targets.node_layout import NodeAddress, layout, new_broker_config
+from fencepost.lab.targets.node_layout import (
+    NodeAddress,
+    address_of_broker,
+    layout,
+    new_broker_config,
+    readdressed,
+    with_address_replaced,
+)
 from fencepost.lab.targets.stored_batches import read_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topic_calls import create_topics_request, raise_unless_passing
@@ -158,6 +165,8 @@ class SimTarget:
         configs = {**SASL_CONFIGS, **ACL_CONFIGS} if spec.users else {}
         secured = replace(spec, properties={**configs, **spec.properties})
         self._configs = {config.name: config for config in layout(secured, addresses, CLUSTER_ID)}
+        for name in brokers if spec.has_stable_bootstrap else ():
+            self._use_next_port(name)
         self._node_factory = node_factory or _new_node
         self._nodes: dict[str, RunningNode] = {}
         self._clients: list[SimClient] = []
@@ -219,6 +228,18 @@ class SimTarget:
         address = NodeAddress(name, RPC_PORT, KAFKA_PORT)
         self.broker_addresses = {**self.broker_addresses, name: f"{name}:{KAFKA_PORT}"}
         self._configs[name] = new_broker_config(self._configs[spec.brokers[0].name], spec, address)
+
+    def readdress(self, name: str) -> None:
+        """Give a broker a new port for clients, from its next start on."""
+        old = address_of_broker(self.broker_addresses, name)
+        self._use_next_port(name)
+        self.bootstrap = with_address_replaced(self.bootstrap, old, self.broker_addresses[name])
+
+    def _use_next_port(self, name: str) -> None:
+        config = self._configs[name]
+        port = max(config.kafka_port, RPC_PORT) + 1
+        self._configs[name] = readdressed(config, port, has_stable_bootstrap=self.spec.has_stable_bootstrap)
+        self.broker_addresses = {**self.broker_addresses, name: f"{name}:{port}"}
 
     def is_running(self, name: str) -> bool:
         """Whether a node has a process, paused or not."""

@@ -58,12 +58,16 @@ class RackLink(Strict):
 
 
 class Network(Strict):
-    """One-way latency: of every simulated link, between any two racks, and (`links`) between particular racks."""
+    """One-way latency: of every simulated link, between any two racks, and (`links`) between particular racks.
+
+    With `stable-bootstrap`, the bootstrap addresses follow brokers that change their address, as DNS names do.
+    """
 
     latency: DurationUs = 200
     jitter: DurationUs = 100
     rack_latency: DurationUs | None = None
     links: list[RackLink] = Field(default_factory=list)
+    stable_bootstrap: bool = False
 
 
 class Topic(Strict):

@@ -127,6 +127,7 @@ def cluster_spec(scenario: Scenario) -> ClusterSpec:
         storage_writeback_ms=wanted.storage.writeback // 1000,
         latency_ms=wanted.network.latency / 1000,
         jitter_ms=wanted.network.jitter / 1000,
+        has_stable_bootstrap=wanted.network.stable_bootstrap,
         protocol=SECURITY.get(wanted.security, PLAINTEXT),
         users={name: f"{name}-secret" for name in (ADMIN, *scenario.all_clients)} if wanted.security != "none" else {},
     )

@@ -90,12 +90,12 @@
 - kafka: Metadata lists no brokers while all are fenced
   fencepost: It lists the responding broker
   why: librdkafka drops all addresses after an empty list and stalls for minutes
-  risk: A librdkafka client recovers from a complete outage sooner than with Kafka
+  risk: A librdkafka client recovers from a complete outage sooner than with Kafka. The result says so
 
 - kafka: A follower serves any consumer that uses Fetch version 11 or later (KIP-392)
   fencepost: It serves only consumers with a rack, and `kafka-replica-verification`. Others are redirected to the leader
   why: A consumer that sends no leader epoch would read stale data without noticing
-  risk: A consumer that sends no leader epoch, such as aiokafka, finds a new leader sooner than with Kafka
+  risk: A consumer that sends no leader epoch, such as aiokafka, finds a new leader sooner than with Kafka. The result says so
   seen:
     - {api: "Fetch", conversation: "fetching_what_is_not_there", kafka: "NONE", fencepost: "NOT_LEADER_OR_FOLLOWER"}
     - {api: "Fetch", conversation: "fetching_what_is_not_there", field: "*partitions[0].high_watermark", fencepost: "-1"}
@@ -120,7 +120,7 @@
 - kafka: Creating an internal topic fails with fewer brokers than its replication factor, which defaults to 3
   fencepost: Unless the config is set, the topic gets one replica per broker
   why: Groups must work on a single broker
-  risk: With one or two brokers and default configs, Kafka has no groups or transactions at all
+  risk: With one or two brokers and default configs, Kafka has no groups or transactions at all. The result says so
 
 - kafka: The first FindCoordinator returns COORDINATOR_NOT_AVAILABLE while the topic is created
   fencepost: It waits for the topic
@@ -173,7 +173,7 @@
 - kafka: If a log loses records that a share group has read, the group stalls until the log reaches its old length
   fencepost: The group continues at the new end of the log
   why: Truncation should not stall a group
-  risk: After an unclean election, a share group gets records that it would miss in Kafka
+  risk: After an unclean election, a share group gets records that it would miss in Kafka. The result says so
 
 - kafka: A share group's initial offset and isolation level are group configs only
   fencepost: '`group.share.auto.offset.reset` and `group.share.isolation.level` set cluster-wide defaults'
@@ -254,7 +254,7 @@
 - kafka: A producer snapshot has each producer's last batch
   fencepost: It has the last five
   why: A retry is recognized in the same way before and after a restart
-  risk: If several responses are lost and the same broker leads again after a restart, Kafka rejects the older retries
+  risk: If several responses are lost and the same broker leads again after a restart, Kafka rejects the older retries. The result says so
 
 - kafka: A connection handles one request at a time
   fencepost: A Produce request is appended while the previous one waits for followers, as long as such waits are below 100 ms

@@ -144,7 +144,7 @@ def commit_records(
     records: list[LogRecord] = []
     errors: dict[TopicPartition, ErrorCode] = {}
     for partition, commit in commits.items():
-        if len(commit.metadata.encode()) > metadata_bytes_max:
+        if len(commit.metadata.encode("utf-16-le")) // 2 > metadata_bytes_max:  # Kafka counts Java characters
             errors[partition] = ErrorCode.OFFSET_METADATA_TOO_LARGE
             continue
         errors[partition] = ErrorCode.NONE

@@ -13,6 +13,7 @@ import socket
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from fencepost.base.limits import PORT_MAX
 from fencepost.base.security.listeners import host_and_port
@@ -62,6 +63,12 @@ def assign_addresses(
         given.append(rpc_port)
         addresses[name] = NodeAddress(host, rpc_port, kafka_port, kafka_host)
     return addresses
+
+
+def with_free_kafka_port(address: NodeAddress) -> NodeAddress:
+    """Return a broker's address with another port for clients. Raises LabError if none is free."""
+    port = free_port(address.kafka_host or address.host, random.Random(os.urandom(8)), [address.kafka_port])
+    return replace(address, kafka_port=port)
 
 
 def bootstrap_servers(spec: ClusterSpec, addresses: Mapping[str, NodeAddress]) -> str:

@@ -36,12 +36,19 @@ from fencepost.lab.targets.local.node_status import (
     unready_partitions,
 )
 from fencepost.lab.targets.local.node_tracing import NodeTracing
-from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers
+from fencepost.lab.targets.local.ports import HeldPorts, assign_addresses, bootstrap_servers, with_free_kafka_port
 from fencepost.lab.targets.local.rpc import ClusterStateError, NodeCalls
 from fencepost.lab.targets.local.rule_table import RuleTable
 from fencepost.lab.targets.local.start_errors import StartLogs, crash_error
 from fencepost.lab.targets.node_directory import LiveFiles, NodeDirectory
-from fencepost.lab.targets.node_layout import NodeAddress, layout, new_broker_config
+from fencepost.lab.targets.node_layout import (
+    NodeAddress,
+    address_of_broker,
+    layout,
+    new_broker_config,
+    readdressed,
+    with_address_replaced,
+)
 from fencepost.lab.targets.replica_files import read_stored_batches
 from fencepost.lab.targets.stored_replica import StoredReplica
 from fencepost.lab.targets.topology import apply_topology
@@ -139,6 +146,8 @@ class LocalTarget:
             config.name: replace(config, listeners=own_listeners.get(config.name, ()))
             for config in layout(secured, addresses, self.cluster_id)
         }
+        for broker in spec.brokers if spec.has_stable_bootstrap and self.kind == "local" else ():
+            self._use_free_port(broker.name)
         self._launcher: NodeLauncher = launcher or Launcher(zygote or start_zygote(node))
         self._launcher.on_exit = self._exited
         self._launcher.on_gone = self._gone
@@ -263,6 +272,20 @@ class LocalTarget:
         self._configs[name] = new_broker_config(self._configs[first], spec, added[name])
         self._calls.add(name, spec.node_ids[name], added[name])
         self.tracing.add_node(name)
+
+    def readdress(self, name: str) -> None:
+        """Give a broker a new port for clients, from its next start on. Raises LabError."""
+        old = address_of_broker(self.broker_addresses, name)
+        self._use_free_port(name)
+        self.bootstrap = with_address_replaced(self.bootstrap, old, self.broker_addresses[name])
+
+    def _use_free_port(self, name: str) -> None:
+        address = with_free_kafka_port(self.addresses[name])
+        is_stable = self.spec.has_stable_bootstrap
+        self._configs[name] = readdressed(self._configs[name], address.kafka_port, has_stable_bootstrap=is_stable)
+        self._ports.hold({name: address})
+        self.addresses = {**self.addresses, name: address}
+        self.broker_addresses = {**self.broker_addresses, name: address.kafka}
 
     def is_running(self, name: str) -> bool:
         """Whether a node has a process, paused or not."""

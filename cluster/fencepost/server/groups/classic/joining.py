@@ -16,7 +16,12 @@ from fencepost.server.groups.requests import UNKNOWN_MEMBER
 
 def join(operation: ClassicOperation, token: int, request: JoinRequest) -> Decision:
     """Handle a JoinGroup request whose session timeout has been validated."""
-    if request.member.member_id == UNKNOWN_MEMBER:
+    member_id = request.member.member_id
+    if not _has_room(operation, member_id):
+        if member_id in operation.group.members:
+            operation.group = operation.group.without_member(member_id)
+        _reject(operation, token, ErrorCode.GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER)
+    elif member_id == UNKNOWN_MEMBER:
         _join_unknown(operation, token, request)
     else:
         _join_known(operation, token, request)
@@ -28,8 +33,6 @@ def _join_unknown(operation: ClassicOperation, token: int, request: JoinRequest)
         _reject(operation, token, ErrorCode.INCONSISTENT_GROUP_PROTOCOL, UNKNOWN_MEMBER)
     elif (old_member := operation.group.static_member(request.member.instance_id)) is not None:
         _replace_static(operation, token, request, old_member)
-    elif _is_full(operation):
-        _reject(operation, token, ErrorCode.GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER)
     elif request.member.instance_id is None and request.requires_known_member_id:
         deadline_ms = operation.now_ms + request.session_timeout_ms
         operation.group = replace(
@@ -100,9 +103,6 @@ def _rejoin_and_rebalance(operation: ClassicOperation, member: ClassicMember, to
 
 def _add_member(operation: ClassicOperation, token: int, request: JoinRequest, member_id: str) -> None:
     """Add a new member. During its first rebalance, its session timeout is five minutes (KIP-394)."""
-    if _is_full(operation):
-        _reject(operation, token, ErrorCode.GROUP_MAX_SIZE_REACHED, member_id)
-        return
     member = ClassicMember(
         member_id,
         request.member.instance_id,
@@ -179,8 +179,12 @@ def _respond_to_replaced_member(
     operation.respond(token, response)
 
 
-def _is_full(operation: ClassicOperation) -> bool:
-    return len(operation.group.members) >= operation.settings.members_max
+def _has_room(operation: ClassicOperation, member_id: str) -> bool:
+    """Apply `group.max.size`. During a rebalance, the first members to join get the places (`acceptJoiningMember`)."""
+    admitted = operation.group.members
+    if operation.group.state is GroupState.PREPARING:
+        admitted = {key: member for key, member in admitted.items() if member.join_token is not None}
+    return member_id in admitted or len(admitted) < operation.settings.members_max
 
 
 def _reject(operation: ClassicOperation, token: int, error: ErrorCode, member_id: str) -> None:

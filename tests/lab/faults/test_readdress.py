@@ -1,0 +1,42 @@
+"""A broker that returns at a new address."""
+
+import pytest
+
+from fencepost.analysis.report import terminal_text
+from fencepost.base.trace.clients import ClientConnected
+from fencepost.lab.errors import LabError
+from fencepost.scenario import make_plan, read_document, run_in
+
+
+def run(backend, target, *, is_stable=False):
+    text = f"""
+        lab: v2
+        name: moved
+        duration: 6s
+        cluster:
+          controllers: 1
+          profile: fast
+          network: {{stable-bootstrap: {is_stable}}}
+          topics: {{orders: {{replicas: [[b1, b2, b3]]}}}}
+        clients: {{p1: {{produce: orders, rate: 10/s}}}}
+        steps:
+          - {{id: move, when: acked(p1) > 0, readdress: {target}, for: 200ms}}
+          - {{id: away, after: move, when: leader(orders-0) != b1}}
+          - {{id: home, after: away, when: isr(orders-0).size == 3, elect: {{preferred: orders-0}}}}
+        expect: [{{id: back, finally: leader(orders-0) == b1}}, {{id: durable, finally: no-lost-acks}}]
+        """
+    return run_in(backend, make_plan(read_document(text)), 1, "")
+
+
+@pytest.mark.parametrize("is_stable", [False, True])
+@pytest.mark.parametrize("backend", ["sim", pytest.param("local", marks=[pytest.mark.live, pytest.mark.thorough])])
+def test_clients_learn_the_new_address_from_the_other_brokers(backend, is_stable):
+    finished = run(backend, "b1", is_stable=is_stable)
+    assert finished.result.verdict == "as-expected", terminal_text(finished.result)
+    connections = [one for one in finished.trace if one.node == "b1" and isinstance(one.event, ClientConnected)]
+    assert len({one.event.port for one in connections}) > 1
+
+
+def test_controller_cannot_be_readdressed():
+    with pytest.raises(LabError, match="c1 is not a broker"):
+        run("sim", "c1")
