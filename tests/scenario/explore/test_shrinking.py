@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -16,14 +17,16 @@ from fencepost.scenario import (
     explored,
     fails_alike,
     found_text,
+    make_plan,
     read_document,
     recorded_failure,
     try_document,
 )
+from fencepost.scenario.explore.budget import guarantees_of, keeps_guarantees
 from fencepost.scenario.explore.reductions import REDUCTIONS, Reduction
 from fencepost.scenario.explore.reproducer import failure_in_result
 from fencepost.scenario.explore.shrink import shrink
-from fencepost.scenario.explore.trial import names_of
+from fencepost.scenario.explore.trial import crash_of, names_of
 
 SCENARIO = Path(__file__).resolve().parents[3] / "scenarios" / "leader-crash-acks-all.yaml"
 
@@ -95,6 +98,47 @@ def test_failures_match_on_same_error_or_common_check() -> None:
     assert not Failure(checks=("a",)).is_like(Failure(checks=("b",)))
     assert Failure(error="SimDeadlock").is_like(Failure(error="SimDeadlock"))
     assert not Failure(error="SimDeadlock").is_like(Failure(checks=("a",)))
+
+
+def test_shrunk_failure_must_show_every_original_check() -> None:
+    original = Failure(checks=("no-lost-acks", "no-duplicates"))
+    assert not Failure(checks=("no-duplicates",)).includes(original)
+    assert Failure(checks=("no-duplicates", "order", "no-lost-acks")).includes(original)
+
+
+def crash(action: Callable[[], object]) -> Failure:
+    """Return the failure of a node whose task group raises what `action` raises."""
+    with pytest.raises(Exception) as raised:
+        action()
+    error = RuntimeError("b1 ended")
+    error.__cause__ = ExceptionGroup("tasks", [ExceptionGroup("tasks", [raised.value])])
+    return crash_of(error)
+
+
+def test_crashes_match_only_on_same_cause_and_location() -> None:
+    def fail(kind: type[Exception], is_first: bool = True) -> None:
+        if is_first:
+            raise kind
+        raise kind
+
+    first = crash(lambda: fail(KeyError))
+    assert first.cause == "KeyError in explore/test_shrinking.py:fail"
+    assert first.is_like(crash(lambda: fail(KeyError)))
+    assert not first.is_like(crash(lambda: fail(TypeError)))
+    assert not first.is_like(crash(lambda: fail(KeyError, is_first=False)))
+    assert first.is_like(Failure(error="RuntimeError"))  # as an earlier release saved it
+
+
+def test_shrinking_keeps_idempotence_the_profile_and_tolerance_of_a_power_loss() -> None:
+    document = read_document(LOSING)
+    document["clients"] = {"p1": {"produce": "orders", "config": {"enable.idempotence": True, "linger.ms": 5}}}
+    document["steps"] = [{"id": "dark", "at": "1s", "power-off": "b1"}]
+    is_allowed = partial(keeps_guarantees, guarantees_of(make_plan(document)))
+    fails = first_by(lambda one: bool(one["steps"] and one["clients"]))
+    small = shrink(document, fails, tries_max=1000, is_allowed=is_allowed).document
+    assert small["clients"]["p1"]["config"] == {"enable.idempotence": True}
+    assert small["cluster"]["profile"] == "fast"
+    assert small["cluster"]["topics"]["orders"]["replication-factor"] == small["cluster"]["brokers"] == 2
 
 
 LOSING = """

@@ -17,7 +17,7 @@ from fencepost.analysis.checks.loss_causes import STRICT_CLIENT
 from fencepost.base.config.configs import Configs
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.explore.generate import ScheduleGenerator
+from fencepost.scenario.explore.generate import LOSSES, ScheduleGenerator
 from fencepost.scenario.language.document import Document
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import make_plan
@@ -157,6 +157,27 @@ def guarantees_of(plan: Plan) -> Guarantees:
         has_kip_848=any(client.has_member_epochs and client.group is not None for client in clients),
         has_shares=has_shares,
         keeps_shares=has_shares and keeps_all,
+    )
+
+
+def keeps_guarantees(original: Guarantees, candidate: Document) -> bool:
+    """Whether a shrunk scenario still promises what the original did. Otherwise its failure might be permitted.
+
+    A guarantee may disappear with the clients or the faults that it is about. An invalid scenario promises nothing.
+    """
+    try:
+        now = guarantees_of(make_plan({**candidate, "steps": [], "expect": []}))
+    except ScenarioError:
+        return False
+    checked = {check["id"] for check in candidate.get("expect", ())}
+    withdrawn = {check["id"] for check in expectations(original)} - {check["id"] for check in expectations(now)}
+    loses_data = any(verb in step for step in candidate.get("steps", ()) for verb in LOSSES)
+    return (
+        checked.isdisjoint(withdrawn)
+        and now.no_lost_acks >= original.no_lost_acks
+        and now.exactly_once_in_order >= original.exactly_once_in_order
+        and not (loses_data and now.losses_max < original.losses_max)
+        and not (loses_data and now.survives_blackout < original.survives_blackout)
     )
 
 

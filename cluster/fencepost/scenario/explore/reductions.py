@@ -24,7 +24,8 @@ DEFAULT_DURATION = "60s"
 DEFAULT_RATE = "50/s"
 STEP_DETAILS = ("apis", "direction", "jitter", "every", "note", "as", "optional")
 SCENARIO_DETAILS = ("lesson", "variants", "only")
-CLUSTER_DETAILS = ("network", "storage", "features", "profile", "legacy")
+CLUSTER_DETAILS = ("network", "storage", "features", "legacy")
+"""The profile is not among them: its timeouts determine what a fault of a given length does."""
 
 
 def fewer_steps(document: Document) -> Iterator[Document]:
@@ -147,10 +148,13 @@ def rounder_times(document: Document) -> Iterator[Document]:
 
 
 REDUCTIONS: tuple[Reduction, ...] = (
-    fewer_steps, fewer_triggers, fewer_clients, fewer_nodes, fewer_partitions, shorter, earlier_steps, fewer_records,
-    shorter_faults, fewer_details, rounder_times, fewer_checks,
+    fewer_steps, fewer_triggers, fewer_checks, fewer_clients, fewer_nodes, fewer_partitions, shorter, earlier_steps,
+    fewer_records, shorter_faults, fewer_details, rounder_times,
 )  # fmt: skip
-"""Reductions that make a run cheapest come first, so that the others are tried on cheap runs."""
+"""Reductions that make a run cheapest come first, so that the others are tried on cheap runs.
+
+A client can be removed only after the checks that it makes possible.
+"""
 
 
 # --- edits ---------------------------------------------------------------------------------------------

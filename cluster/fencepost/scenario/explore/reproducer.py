@@ -18,6 +18,7 @@ def found_text(document: Document, trial: Trial, remark: str) -> str:
     found: dict[str, Any] = {}
     if trial.failure.error:
         found["error"] = trial.failure.error
+        found["cause"] = trial.failure.cause
     else:
         found["checks"] = list(trial.failure.checks)
     if trial.trace_hash:
@@ -33,7 +34,7 @@ def recorded_failure(scenario: Scenario) -> Failure | None:
     """Return the failure recorded in a scenario's `found` section, or None if it has none."""
     if scenario.found is None:
         return None
-    return Failure(tuple(scenario.found.checks), scenario.found.error)
+    return Failure(tuple(scenario.found.checks), scenario.found.error, scenario.found.cause)
 
 
 def failure_in_result(result: Mapping[str, Any]) -> Failure | None:

@@ -6,15 +6,17 @@ import json
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from hashlib import blake2b
 from pathlib import Path
 from typing import Protocol
 
-from fencepost.scenario.explore.budget import explored
+from fencepost.scenario.explore.budget import explored, guarantees_of, keeps_guarantees
 from fencepost.scenario.explore.reproducer import found_text
 from fencepost.scenario.explore.shrink import shrink
 from fencepost.scenario.explore.trial import Failure, Trial, try_document
 from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Execution
 
 SHRINKING_TRIES_MAX = 300
@@ -90,11 +92,14 @@ class Exploration:
     def shrink(self, trial: Trial, failure: Failure) -> Found:
         """Minimize a failing seed's schedule, cluster and workload, and write the result to a file."""
         self._shrunk.append(failure)
+        document = explored(self._document, trial.seed)
+        guarantees = guarantees_of(make_plan({**document, "steps": []}))
         small = shrink(
-            explored(self._document, trial.seed),
+            document,
             lambda documents: self._pool.first_alike(documents, trial.seed, failure),
             tries_max=SHRINKING_TRIES_MAX,
             batch=self._pool.jobs,
+            is_allowed=partial(keeps_guarantees, guarantees),
         )
         path = RUNS / "found" / f"{small.document['name']}-{trial.seed}.yaml"
         again = try_document(small.document, trial.seed, f"fencepost replay {path}")

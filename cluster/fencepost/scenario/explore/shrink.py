@@ -25,8 +25,18 @@ class Shrunk:
     is_minimal: bool
 
 
-def shrink(document: Document, first_alike: FirstAlike, *, tries_max: int, batch: int = 1) -> Shrunk:
+def shrink(
+    document: Document,
+    first_alike: FirstAlike,
+    *,
+    tries_max: int,
+    batch: int = 1,
+    reductions: Sequence[Reduction] = REDUCTIONS,
+    is_allowed: Callable[[Document], bool] = lambda _: True,
+) -> Shrunk:
     """Apply reductions until none helps or `tries_max` documents have been tried.
+
+    Candidates that are not allowed are skipped without a trial.
 
     The result is deterministic for any `batch`, because the first candidate in order wins, not the first to finish.
     """
@@ -34,14 +44,18 @@ def shrink(document: Document, first_alike: FirstAlike, *, tries_max: int, batch
     has_shrunk = True
     while has_shrunk:
         has_shrunk = False
-        for reduction in REDUCTIONS:
-            smaller, used = _exhaust(reduction, document, first_alike, tries_max - tried, batch)
+        for reduction in reductions:
+            smaller, used = _exhaust(_filtered(reduction, is_allowed), document, first_alike, tries_max - tried, batch)
             tried += used
             has_shrunk = has_shrunk or smaller is not document
             document = smaller
             if tried >= tries_max:
                 return Shrunk(document, tried, is_minimal=False)
     return Shrunk(document, tried, is_minimal=True)
+
+
+def _filtered(reduction: Reduction, is_allowed: Callable[[Document], bool]) -> Reduction:
+    return lambda document: filter(is_allowed, reduction(document))
 
 
 def _exhaust(

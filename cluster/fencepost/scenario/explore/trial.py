@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import time
+import traceback
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 
 from fencepost.analysis.model.wording import listed
 from fencepost.analysis.report import RunResult, terminal_text
@@ -19,6 +21,7 @@ from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Execution
 from fencepost.scenario.run.launch import run_in, run_in_simulation
 
+_PACKAGE = Path(__file__).parents[2]
 _COMPOSITE_CHECKS = ("invariants", "contract")
 """Checks of every run whose violations begin with the name of an invariant or of an anomaly."""
 
@@ -29,15 +32,37 @@ class Failure:
 
     checks: tuple[str, ...] = ()
     error: str = ""
+    cause: str = ""
+    """The type of the exception behind the error, and the function that raised it. Older files do not have it."""
+    line: int = field(default=0, compare=False)
+    """The cause's line. It is not saved, so that a file still reproduces its failure after the code has moved."""
 
     def is_like(self, other: Failure) -> bool:
-        """Whether two failures are of the same kind: they have the same error, or a failed check in common."""
+        """Whether two failures are of the same kind: the same error and cause, or a failed check in common."""
         if self.error or other.error:
-            return self.error == other.error
+            details = ((self.cause, other.cause), (self.line, other.line))
+            return self.error == other.error and all(a == b for a, b in details if a and b)
         return any(check in other.checks for check in self.checks)
 
+    def includes(self, other: Failure) -> bool:
+        """Whether this failure shows all of another one. A lost record must not be shrunk to a mere duplicate."""
+        return self.is_like(other) and set(self.checks) >= set(other.checks)
+
     def __str__(self) -> str:
-        return self.error or ", ".join(self.checks)
+        return f"{self.error}: {self.cause}" if self.cause else self.error or ", ".join(self.checks)
+
+
+def crash_of(error: BaseException) -> Failure:
+    """Describe an error by its innermost cause, and the last place in this package that the cause passed through."""
+    cause = error
+    while (inner := cause.exceptions[0] if isinstance(cause, BaseExceptionGroup) else cause.__cause__) is not None:
+        cause = inner
+    frames = traceback.extract_tb(cause.__traceback__)
+    own = [frame for frame in frames if Path(frame.filename).is_relative_to(_PACKAGE)] or frames
+    if not own:
+        return Failure(error=type(error).__name__, cause=type(cause).__name__)
+    place = f"{'/'.join(Path(own[-1].filename).parts[-2:])}:{own[-1].name}"
+    return Failure(error=type(error).__name__, cause=f"{type(cause).__name__} in {place}", line=own[-1].lineno or 0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,7 +120,7 @@ def try_document(
             raise
         wall_s = time.perf_counter() - began_s
         text = f"CRASHED  seed {seed}  {type(error).__name__}: {error}\n  replay: {replay}"
-        return Trial(seed, "crashed", Failure(error=type(error).__name__), text, 0.0, wall_s, None)
+        return Trial(seed, "crashed", crash_of(error), text, 0.0, wall_s, None)
     result = run.result
     records = Counter(one.node for one in select(run.trace, RecordAcknowledged, RecordConsumed))
     return Trial(
@@ -120,7 +145,7 @@ def fails_alike(document: Document, seed: int, failure: Failure) -> bool:
     except ScenarioError:
         return False
     # Removing a client leaves its check without evidence, which is not the failure being shrunk.
-    return trial.verdict != "inconclusive" and trial.failure is not None and trial.failure.is_like(failure)
+    return trial.verdict != "inconclusive" and trial.failure is not None and trial.failure.includes(failure)
 
 
 def _failure_of(result: RunResult) -> Failure | None:

@@ -92,13 +92,14 @@ class Variant(Strict):
 
 
 class Found(Strict):
-    """The failure that `explore` found: the violated checks, or the error that ended the run.
+    """The failure that `explore` found: the violated checks, or the error that ended the run and its cause.
 
     `trace_hash` identifies the run, and is stable within one version of Fencepost.
     """
 
     checks: TextList = Field(default_factory=list)
     error: str = ""
+    cause: str = ""
     trace_hash: str = ""
 
 
