@@ -47,6 +47,7 @@ SECTIONS: Mapping[str, Mapping[str, Command]] = {
     "Learn Kafka": {
         "learn": Command("scenarios", "Take a lesson or solve an exercise."),
         "progress": Command("scenarios", "Export your answers, to hand them in."),
+        "assignment": Command("scenarios", "Write a replication rule, and test it in the brokers."),
         "export": Command("scenarios", "Write the course as a static website."),
         "grade": Command("scenarios", "Grade a folder of students' answers into CSV."),
     },

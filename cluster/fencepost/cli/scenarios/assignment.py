@@ -1,0 +1,88 @@
+"""`fencepost assignment`: write a replication rule, and test it inside simulated brokers."""
+
+from __future__ import annotations
+
+import shlex
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+
+from fencepost.cli.show import fitted, say, show_lines, show_table
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.text_files import read_text
+
+if TYPE_CHECKING:
+    from fencepost.scenario.assignments.catalogue import Assignment
+
+_EXIT_CODES = {"passed": 0, "failed": 1, "inconclusive": 3}
+
+
+def register(app: typer.Typer) -> None:
+    """Add the command."""
+    app.command("assignment")(assignment)
+
+
+def assignment(
+    name: Annotated[str | None, typer.Argument(metavar="NAME", help="Without it, the assignments are listed.")] = None,
+    file: Annotated[
+        Path | None,
+        typer.Argument(metavar="FILE", dir_okay=False, help="Your answer, by default NAME.py. Created if missing."),
+    ] = None,
+    *,
+    hint: Annotated[bool, typer.Option("--hint", help="After a failure, show the hints for its rule.")] = False,
+    seeds: Annotated[int, typer.Option(min=1, help="The number of random schedules.")] = 8,
+    timeout: Annotated[int, typer.Option(min=1, max=86_400, help="Seconds allowed for all tests.")] = 120,
+) -> None:
+    """Write one of Kafka's replication rules in Python, and test it inside simulated brokers.
+
+    This executes FILE with your permissions, as `python FILE` would. For other people's answers, see `fencepost grade`.
+    """
+    from fencepost.scenario.assignments.catalogue import ASSIGNMENTS, find_assignment
+    from fencepost.scenario.errors import ScenarioError
+
+    if name is None:
+        show_table(("NAME", "TASK"), [(one.name, one.title) for one in ASSIGNMENTS])
+        say(f"Start with: fencepost assignment {ASSIGNMENTS[0].name}")
+        return
+    try:
+        chosen = find_assignment(name)
+    except ScenarioError as error:
+        raise LabError(str(error), "`fencepost assignment` lists them.", USAGE) from None
+    path = file or Path(f"{name}.py")
+    if not path.exists():
+        _create(chosen, path)
+        command = shlex.join(["fencepost", "assignment", name, str(path)])
+        say(f"Created {path} with the task. Edit it, then run: {command}")
+        # A script that names a missing file must not see a pass.
+        raise typer.Exit(0 if file is None else USAGE)
+    raise typer.Exit(_test(chosen, path, seeds, timeout, shows_hints=hint))
+
+
+def _create(chosen: Assignment, path: Path) -> None:
+    from fencepost.scenario.assignments.terminal import starter_file
+
+    try:
+        with path.open("x", encoding="utf-8") as created:
+            created.write(starter_file(chosen))
+    except OSError as error:
+        raise LabError(f"{path} cannot be created: {error.strerror}.", "Choose another file.", USAGE) from None
+
+
+def _test(chosen: Assignment, path: Path, seeds: int, timeout_s: int, *, shows_hints: bool) -> int:
+    from fencepost.scenario.assignments.catalogue import HINTS
+    from fencepost.scenario.assignments.subprocess_grading import grade_in_subprocess
+    from fencepost.scenario.assignments.terminal import explanation, outcome_line
+
+    source = read_text(path)
+    passed = 0
+    for outcome in grade_in_subprocess(chosen, source, random_runs=seeds, timeout_s=timeout_s):
+        typer.echo(outcome_line(outcome))
+        passed += outcome.verdict == "passed"
+    if outcome.diagnosis is not None:
+        show_lines(["", *map(fitted, explanation(outcome.diagnosis, source, str(path)))])
+        hints = HINTS[outcome.diagnosis.call.rule] if outcome.diagnosis.call else ()
+        if hints:
+            show_lines(["", *(fitted(f"Hint: {one}") for one in hints)] if shows_hints else ["", "--hint shows hints."])
+    typer.echo(f"\n{passed} of {len(chosen.titles)} tests pass.")
+    return _EXIT_CODES[outcome.verdict]

@@ -1,0 +1,241 @@
+"""Finds the call that made a run fail, and explains the steps from that call to the harm."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Literal
+
+from msgspec import Struct
+
+from fencepost.analysis.model.wording import count, listed
+from fencepost.scenario.assignments.contracts import (
+    ELECT,
+    HIGH_WATERMARK,
+    JOIN,
+    TRUNCATE,
+    Call,
+    Risk,
+    moves_backwards,
+    risks,
+    shared_end,
+)
+from fencepost.scenario.assignments.recording import Loss, Recording, offsets
+
+_FAULT_STEPS_MAX = 2
+
+
+class Step(Struct, frozen=True):
+    """One line of an explanation. `label` marks it on the timeline."""
+
+    time_us: int
+    kind: Literal["call", "fault", "harm"]
+    label: str
+    text: str
+
+
+class Diagnosis(Struct, frozen=True):
+    """Why an answer failed. `call` is the decisive call, and `records` has the lost offsets and epochs."""
+
+    kind: Literal["error", "loss", "stall", "backwards", "risk"]
+    summary: str
+    headline: str
+    context: str
+    line: int
+    call: Call | None = None
+    steps: tuple[Step, ...] = ()
+    records: tuple[tuple[int, int], ...] = ()
+
+    def is_like(self, other: Diagnosis) -> bool:
+        """Whether the same line of the student's code does the same kind of harm."""
+        return (self.kind, self.line) == (other.kind, other.line)
+
+
+def code_error(message: str, line: int) -> Diagnosis:
+    """Describe a problem that no recorded call shows, such as a syntax error."""
+    place = f" in line {line}" if line else ""
+    return Diagnosis("error", f"error{place}", f"Your code has an error{place}.", message, line)
+
+
+def failed_call(recording: Recording) -> Diagnosis:
+    """Explain the exception or invalid result that ended a run."""
+    call = recording.calls[-1]
+    problem = code_error(recording.error, call.line)
+    steps = (
+        Step(call.time_us, "call", "this call", f"{call.node} calls {call.rule} with the arguments shown."),
+        Step(call.time_us, "harm", "error", recording.error),
+    )
+    context = "Paused at the call that fails."
+    return Diagnosis("error", problem.summary, problem.headline, context, call.line, call, steps)
+
+
+def lost_records(recording: Recording, loss: Loss) -> Diagnosis | None:
+    """Explain a loss by the unsafe call that let the new leader lack its first record, if there is one."""
+    offset, commit = loss.records[0][0], recording.commits[loss.records[0]]
+    unsafe = [
+        (call, risk)
+        for call in recording.calls
+        if call.has_returned and call.time_us <= loss.time_us
+        for risk in risks(call)
+    ]
+    causes = [
+        (call, risk)
+        for call, risk in unsafe
+        if risk.replica == loss.leader
+        and (call is commit.call if call.rule == HIGH_WATERMARK else call.rule == ELECT or risk.start <= offset)
+    ]
+    if not unsafe:
+        return None
+    call, risk = (causes or unsafe)[-1]
+    number = len(loss.records)
+    is_acknowledged = all(recording.commits[record].is_acknowledged for record in loss.records)
+    lost = count(number, "acknowledged record" if is_acknowledged else "committed record")
+    headline = {
+        HIGH_WATERMARK: f"Your rule commits {count(number, 'record')} that the next leader lacks.",
+        JOIN: f"Your rule admits a follower that lacks {count(number, 'committed record')}.",
+        TRUNCATE: f"Your rule deletes {count(number, 'committed record')} from the next leader.",
+        ELECT: f"Your rule elects a leader that lacks {count(number, 'committed record')}.",
+    }[call.rule]
+    missing = offsets(offset, loss.records[-1][0] + 1)
+    harm = f"{loss.leader} becomes leader without {missing}: {lost} {'is' if number == 1 else 'are'} lost."
+    faults = [
+        one for one in recording.faults.values() if one.stops_node and call.time_us <= one.start_us <= loss.time_us
+    ]
+    steps = [Step(call.time_us, "call", "this call", _unsafe_effect(call, risk))]
+    steps += [
+        Step(one.start_us, "fault", f"{one.node} {one.label}", f"{one.text}.") for one in faults[-_FAULT_STEPS_MAX:]
+    ]
+    if faults:
+        last = steps.pop()
+        consequence = (
+            f"{last.text} The controller may elect {loss.leader}, and trusts it to have every committed record."
+        )
+        steps.append(Step(last.time_us, last.kind, last.label, consequence))
+    steps.append(Step(loss.time_us, "harm", f"{loss.leader} elected", harm))
+    context = f"Paused at the call that causes the loss. {_context(call, risk)}"
+    return Diagnosis("loss", f"{lost} lost", headline, context, call.line, call, tuple(steps), loss.records)
+
+
+def first_risk(recording: Recording) -> Diagnosis | None:
+    """Explain the first call that was unsafe, although this run happened to lose nothing."""
+    for call in recording.calls:
+        for risk in risks(call):
+            failure = "" if call.rule == ELECT else f"If the leader failed now and {risk.replica} were elected, "
+            harm = (
+                f"{failure}committed records could be lost."
+                if failure
+                else "Any committed record that it lacks is lost."
+            )
+            steps = (
+                Step(call.time_us, "call", "this call", _unsafe_effect(call, risk)),
+                Step(call.time_us, "harm", "at risk", harm),
+            )
+            context = f"This run was lucky and lost nothing. {_context(call, risk)}"
+            headline = "Your rule puts committed records at risk."
+            return Diagnosis("risk", "an unsafe result", headline, context, call.line, call, steps)
+    return None
+
+
+def first_retreat(recording: Recording) -> Diagnosis | None:
+    """Explain the first call that lowers the high watermark. The broker ignores such a result."""
+    for call in recording.calls:
+        if moves_backwards(call):
+            current = call.arguments["current"]
+            hidden = offsets(call.result, current)
+            steps = (
+                Step(
+                    call.time_us, "call", "this call", f"Your rule returns {call.result}, but {current} was committed."
+                ),
+                Step(call.time_us, "harm", "hidden", f"Consumers that have read {hidden} would see the log shrink."),
+            )
+            headline = f"Your rule moves the high watermark back from {current} to {call.result}."
+            context = "Paused at that call. What the leader knows of its followers can lag behind what is committed."
+            return Diagnosis("backwards", "moved backwards", headline, context, call.line, call, steps)
+    return None
+
+
+def stall(recording: Recording) -> Diagnosis | None:
+    """Explain why the cluster makes no progress. None if no call explains it."""
+    leader = recording.metadata.leader
+    is_stuck: dict[str, Callable[[Call], object]] = {
+        ELECT: lambda call: not leader and call.result is None and call.arguments["running"],
+        TRUNCATE: lambda call: _is_diverged(recording, call.node) and call.result > shared_end(call),
+        JOIN: lambda call: call.node == leader and not call.result and _is_complete_outsider(recording, call.follower),
+        HIGH_WATERMARK: lambda call: call.node == leader and call.result < recording.replicas[leader].end,
+    }
+    for rule, predicate in is_stuck.items():
+        for call in _latest(call for call in recording.calls if call.rule == rule):
+            if predicate(call):
+                return _stalled(recording, call)
+    return None
+
+
+def _stalled(recording: Recording, latest: Call) -> Diagnosis:
+    """Open at the first of the identical calls that end with `latest`."""
+    call = latest
+    for earlier in reversed([one for one in recording.calls if _subject(one) == _subject(latest)]):
+        if (earlier.arguments, earlier.result) != (latest.arguments, latest.result):
+            break
+        call = earlier
+    given, result = call.arguments, call.result
+    if call.rule == ELECT:
+        summary, headline = "no leader", "Your rule leaves the partition without a leader."
+        effect = f"Your rule returns None, with {listed(given['running'])} running."
+        harm = "The partition is still offline, so no client can write or read."
+    elif call.rule == TRUNCATE:
+        summary, headline = f"{call.node} never catches up", "Your rule keeps records that the leader does not have."
+        effect = f"Your rule returns {result}, so the end of {call.node}'s log still differs from the leader's."
+        harm = f"The leader rejects every fetch, so {call.node} never catches up."
+    elif call.rule == JOIN:
+        summary, headline = f"{call.follower} never rejoins", "Your rule keeps a complete replica out of the ISR."
+        effect = f"Your rule returns False, although {call.follower} has every committed record."
+        harm = f"{call.follower} is still outside the ISR, so it cannot take over if the leader fails."
+    else:
+        waiting = offsets(max(result, given["current"]), recording.replicas[call.node].end)
+        summary, headline = "writes are never acknowledged", "Your rule stops committing records."
+        effect = f"Your rule returns {result}, so {call.node} does not commit {waiting}."
+        harm = "The producer is still waiting, and consumers see nothing new."
+    steps = (Step(call.time_us, "call", "this call", effect), Step(recording.time_us, "harm", "no progress", harm))
+    context = f"Paused at the call that blocks progress. {recording.missed_goal}"
+    return Diagnosis("stall", summary, headline, context, call.line, call, steps)
+
+
+def _subject(call: Call) -> tuple[str, str, str]:
+    return call.rule, call.node, call.follower
+
+
+def _latest(calls: Iterable[Call]) -> Iterable[Call]:
+    return {_subject(call): call for call in calls}.values()
+
+
+def _is_diverged(recording: Recording, node: str) -> bool:
+    leader, log = recording.metadata.leader, recording.logs[node]
+    return bool(leader) and recording.logs[leader][: len(log)] != log
+
+
+def _is_complete_outsider(recording: Recording, node: str) -> bool:
+    has_failed = any(one.stops_node and one.end_us is None and one.node == node for one in recording.faults.values())
+    has_all = all(recording.logs[node][offset : offset + 1] == [epoch] for offset, epoch in recording.commits)
+    return has_all and not has_failed and node not in recording.metadata.isr
+
+
+def _unsafe_effect(call: Call, risk: Risk) -> str:
+    records, returns = offsets(risk.start, risk.end), f"Your rule returns {call.result}, so"
+    if call.rule == HIGH_WATERMARK:
+        is_known = call.arguments["log_ends"][risk.replica] is not None
+        lacks = "does not have" if is_known else "has not confirmed"
+        return f"{returns} {call.node} commits {records}, which {risk.replica} {lacks}."
+    if call.rule == JOIN:
+        return f"{returns} {risk.replica} joins the ISR without {records}."
+    if call.rule == TRUNCATE:
+        return f"{returns} {call.node} deletes {records}."
+    return f"Your rule returns {call.result}, which is in neither the ISR nor the ELR."
+
+
+def _context(call: Call, risk: Risk) -> str:
+    if call.rule == JOIN:
+        return f"{risk.replica} lacks {offsets(risk.start, risk.end)}. {risk.reason}"
+    if call.rule == TRUNCATE:
+        return f"The leader may have these records too. {risk.reason}"
+    if call.rule == ELECT:
+        return f"{risk.replica} is running, but was not in sync. {risk.reason}"
+    return risk.reason

@@ -1,0 +1,251 @@
+"""Grades an answer with written schedules, then progress under tolerable faults, then random schedules.
+
+Each test is a simulated run with the student's functions in the brokers, and grading stops at the first that does not
+pass. A test passes only if the rule was called in the situation that the test is about.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Literal
+
+from msgspec import Struct
+
+from fencepost.analysis.model.wording import count, listed
+from fencepost.analysis.report import RunResult
+from fencepost.lab.targets.sim import SimTarget, latency_of
+from fencepost.runtime.sim import Simulation, run_simulation
+from fencepost.scenario.assignments import diagnosis
+from fencepost.scenario.assignments.answer import Answer, AnswerError
+from fencepost.scenario.assignments.catalogue import RANDOM_TITLE, SAFETY_TITLE, Assignment, Schedule, read_schedule
+from fencepost.scenario.assignments.contracts import PARAMETERS, Call
+from fencepost.scenario.assignments.diagnosis import Diagnosis
+from fencepost.scenario.assignments.recording import Fault, Frame, Recording
+from fencepost.scenario.assignments.student_rules import StudentRules
+from fencepost.scenario.errors import ScenarioError
+from fencepost.scenario.explore.budget import explored
+from fencepost.scenario.explore.reductions import fewer_steps, fewer_triggers, shorter
+from fencepost.scenario.explore.shrink import shrink
+from fencepost.scenario.explore.trial import names_of
+from fencepost.scenario.language.document import Document
+from fencepost.scenario.language.planner import make_plan
+from fencepost.scenario.run.runner import run_plan
+from fencepost.server.node.config import NodeConfig
+from fencepost.server.node.node import Node
+from fencepost.server.node.runtime import Runtime
+
+RANDOM_RUNS = 8
+_WRITTEN_SEEDS_MAX = 3
+"""How many seeds a written schedule may take to reach its situation."""
+
+_EXTRA_SEEDS_MAX = 30
+"""How many more random schedules are tried while a rule has not been called in any."""
+
+_SHRINKING_TRIES_MAX = 25
+_KAFKA_ONLY = "invariants/commit-needs-min-isr"
+"""Kafka's rule satisfies this invariant, but a correct one need not: committing what every replica has is safe."""
+
+
+class Replay(Struct, frozen=True):
+    """What the page needs to step through a run."""
+
+    calls: list[Call]
+    frames: list[Frame]
+    faults: list[Fault]
+
+
+class Outcome(Struct, frozen=True):
+    """The result of one test. An inconclusive test did not exercise the rule, and is not a pass."""
+
+    title: str
+    verdict: Literal["passed", "failed", "inconclusive"]
+    summary: str
+    diagnosis: Diagnosis | None = None
+    replay: Replay | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class _Run:
+    recording: Recording
+    result: RunResult | None
+    """None if the run was stopped early."""
+
+    @property
+    def replay(self) -> Replay:
+        return Replay(self.recording.calls, self.recording.frames, list(self.recording.faults.values()))
+
+
+class _StoppedError(Exception):
+    """Ends a run whose outcome is known."""
+
+    def __init__(self, recording: Recording) -> None:
+        super().__init__()
+        self.recording = recording
+
+
+def grade(assignment: Assignment, source: str, random_runs: int = RANDOM_RUNS) -> Iterator[Outcome | None]:
+    """Yield the outcomes of `assignment.titles`, up to the first that does not pass. This executes `source`.
+
+    None is yielded after each run within a longer test, so that a caller with a time limit sees progress.
+    """
+    for outcome in _outcomes(assignment, source, random_runs):
+        yield outcome
+        if outcome is not None and outcome.verdict != "passed":
+            return
+
+
+def _outcomes(assignment: Assignment, source: str, random_runs: int) -> Iterator[Outcome | None]:
+    titles, runs = iter(assignment.titles), []
+    title = next(titles)
+    try:
+        for schedule in assignment.schedules:
+            outcome, run = _run_written(assignment, schedule, source)
+            runs.append(run)
+            yield outcome
+            title = next(titles)
+        yield _check_calls(runs)
+        title = RANDOM_TITLE
+        yield from _run_random(assignment.rules, source, random_runs)
+    except AnswerError as error:
+        yield _failed(title, diagnosis.code_error(str(error), error.line), None)
+
+
+def _run_written(assignment: Assignment, schedule: Schedule, source: str) -> tuple[Outcome, _Run]:
+    run = _simulate(schedule.document, 1, source, assignment.rules)
+    outcome = _evaluate(schedule, run, assignment.rules)
+    # A schedule expects Kafka's choices from the rules that it does not test. Another correct choice, such as a
+    # different leader, can take it off course, so it is repeated with only its own rule replaced.
+    rules = (schedule.rule,) if schedule.rule else assignment.rules
+    if rules != assignment.rules and outcome.diagnosis is not None and outcome.diagnosis.kind == "stall":
+        run = _simulate(schedule.document, 1, source, rules)
+        outcome = _evaluate(schedule, run, rules)
+    for seed in range(1 if rules != assignment.rules else 2, _WRITTEN_SEEDS_MAX + 1):
+        if outcome.verdict != "inconclusive" or not _is_off_course(run):
+            break
+        run = _simulate(schedule.document, seed, source, rules)
+        outcome = _evaluate(schedule, run, rules)
+    return outcome, run
+
+
+def _is_off_course(run: _Run) -> bool:
+    """Whether nothing went wrong in an inconclusive run, except that it did not follow its schedule."""
+    return run.recording.loss is None and set(_failed_checks(run)) <= {"steps"}
+
+
+def _evaluate(schedule: Schedule, run: _Run, rules: Collection[str]) -> Outcome:
+    calls = run.recording.calls
+    found = _harm(run) or (diagnosis.first_retreat(run.recording) if schedule.forbids_retreat else None)
+    if found is not None:
+        return _failed(schedule.title, found, run)
+    problem = _unexplained(run)
+    if problem and (found := _unsafe_call(run)):
+        return _failed(schedule.title, found, run)
+    if not problem and not any(schedule.is_situation(call) for call in calls if call.rule in rules):
+        problem = "the run did not reach the situation that it tests"
+    if problem:
+        return Outcome(schedule.title, "inconclusive", problem, replay=run.replay)
+    return Outcome(schedule.title, "passed", count(len(calls), "call"), replay=run.replay)
+
+
+def _check_calls(runs: Sequence[_Run]) -> Outcome:
+    for run in runs:
+        if found := _unsafe_call(run):
+            return _failed(SAFETY_TITLE, found, run)
+    return Outcome(SAFETY_TITLE, "passed", count(sum(len(run.recording.calls) for run in runs), "call"))
+
+
+def _run_random(rules: Collection[str], source: str, runs: int) -> Iterator[Outcome | None]:
+    base, uncalled = read_schedule("random"), set(rules)
+    for seed in range(1, runs + _EXTRA_SEEDS_MAX + 1):
+        document = explored(base, seed)
+        run = _simulate(document, seed, source, rules)
+        if found := _harm(run) or _unsafe_call(run):
+            yield None
+            yield _shrunk(document, seed, source, rules, _failed(RANDOM_TITLE, found, run))
+            return
+        if problem := _unexplained(run):
+            yield Outcome(RANDOM_TITLE, "inconclusive", f"seed {seed}: {problem}", replay=run.replay)
+            return
+        uncalled -= {call.rule for call in run.recording.calls}
+        if seed >= runs and not uncalled:
+            yield Outcome(RANDOM_TITLE, "passed", count(seed, "schedule"), replay=run.replay)
+            return
+        yield None
+    yield Outcome(RANDOM_TITLE, "inconclusive", f"{listed(sorted(uncalled))} was never called")
+
+
+def _shrunk(document: Document, seed: int, source: str, rules: Collection[str], original: Outcome) -> Outcome:
+    """Remove faults while the same rule fails in the same way. The cluster and the producer stay as they are."""
+    smallest, wanted = original, original.diagnosis
+    assert wanted is not None
+
+    def first_alike(documents: Sequence[Document]) -> int | None:
+        nonlocal smallest
+        with suppress(ScenarioError):  # such as a step that follows a removed one
+            run = _simulate(documents[0], seed, source, rules)
+            found = _harm(run) or _unsafe_call(run)
+            if found is not None and found.is_like(wanted):
+                smallest = _failed(RANDOM_TITLE, found, run)
+                return 0
+        return None
+
+    shrink(document, first_alike, tries_max=_SHRINKING_TRIES_MAX, reductions=(fewer_steps, fewer_triggers, shorter))
+    return smallest
+
+
+def _harm(run: _Run) -> Diagnosis | None:
+    recording = run.recording
+    if recording.loss is not None:
+        return diagnosis.lost_records(recording, recording.loss)
+    if recording.error:
+        return diagnosis.failed_call(recording)
+    return diagnosis.stall(recording) if recording.missed_goal else None
+
+
+def _unsafe_call(run: _Run) -> Diagnosis | None:
+    return diagnosis.first_risk(run.recording) or diagnosis.first_retreat(run.recording)
+
+
+def _unexplained(run: _Run) -> str:
+    """Return what went wrong in a run although no call is to blame, or an empty string."""
+    if run.recording.loss is not None:
+        return "committed records were lost, but no call explains it"
+    if run.recording.missed_goal:
+        return f"the run got stuck, but no call explains it. {run.recording.missed_goal}"
+    failed = _failed_checks(run)
+    return f"no call explains why these checks did not hold: {listed(failed)}" if failed else ""
+
+
+def _failed_checks(run: _Run) -> list[str]:
+    failed = [check for check in (run.result.checks if run.result else ()) if not check.is_as_expected]
+    return [name for check in failed for name in names_of(check.id, check.violations) if name != _KAFKA_ONLY]
+
+
+def _failed(title: str, found: Diagnosis, run: _Run | None) -> Outcome:
+    return Outcome(title, "failed", found.summary, found, run.replay if run else None)
+
+
+def _simulate(document: Document, seed: int, source: str, rules: Collection[str]) -> _Run:
+    """Run a schedule with `rules` replaced by the student's. Raises AnswerError if the source cannot be loaded."""
+    answer = Answer(source, {rule: tuple(PARAMETERS[rule]) for rule in rules})
+    plan = make_plan(document)
+    names: dict[int, str] = {plan.cluster.node_ids[broker.name]: broker.name for broker in plan.cluster.brokers}
+
+    async def main(simulation: Simulation) -> _Run:
+        recording = Recording(
+            document, names, lambda: simulation.loop.fail(_StoppedError(recording)), simulation.now_us
+        )
+
+        def new_node(config: NodeConfig, runtime: Runtime) -> Node:
+            return Node(config, runtime, StudentRules(config.name, answer, rules, recording))
+
+        simulation.subscribe(recording.on_event)
+        run = await run_plan(plan, SimTarget(simulation, plan.cluster, new_node), seed, "")
+        return _Run(recording, run.result)
+
+    try:
+        return run_simulation(main, seed, latency=latency_of(plan.cluster), is_hashing=False).value
+    except _StoppedError as stopped:
+        return _Run(stopped.recording, None)

@@ -1,0 +1,50 @@
+"""`fencepost assignment`, and the limits of the process in which it grades."""
+
+import subprocess
+import sys
+
+import pytest
+from assignment_answers import CORRECT, source_of
+
+from fencepost.scenario.assignments.catalogue import find_assignment
+from fencepost.scenario.assignments.subprocess_grading import grade_in_subprocess
+
+
+def fencepost(folder, *arguments):
+    command = [sys.executable, "-m", "fencepost", "assignment", *arguments]
+    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+
+
+def test_assignment_is_created_fails_and_is_solved(tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path / "home"))
+    assert "election" in fencepost(tmp_path).stdout
+    assert fencepost(tmp_path, "election").returncode == 0
+    failed = fencepost(tmp_path, "election", "--hint")
+    assert failed.returncode == 1
+    for text in ("c1 calls elect", "returned 'b2'", "election.py:", "return running[0]", "are lost", "Hint:"):
+        assert text in failed.stdout
+    (tmp_path / "election.py").write_text(source_of("election", CORRECT["election"]["last"]), encoding="utf-16")
+    solved = fencepost(tmp_path, "election", "--seeds", "1")
+    assert (solved.returncode, solved.stdout.splitlines()[-1]) == (0, "7 of 7 tests pass.")
+    assert fencepost(tmp_path, "election", "misspelled.py").returncode == 2
+
+
+@pytest.mark.parametrize(
+    ("body", "timeout_s", "message"),
+    [
+        ("import itertools | return sum(itertools.count())", 3, "endless loop"),
+        ("import os | os._exit(0)", 120, "ended early"),
+        ("import os | os.write(1, b'passed\\n') | return input()", 120, "EOFError"),
+        pytest.param(
+            "return bytearray(3 << 30)",
+            120,
+            "MemoryError",
+            marks=pytest.mark.skipif(sys.platform != "linux", reason="only Linux limits the address space"),
+        ),
+    ],
+    ids=["loop", "exit", "streams", "memory"],
+)
+def test_subprocess_limits_fail_the_current_test(body, timeout_s, message):
+    (failed,) = grade_in_subprocess(find_assignment("election"), source_of("election", body), timeout_s=timeout_s)
+    assert failed.verdict == "failed"
+    assert message in " ".join([failed.diagnosis.context, *(step.text for step in failed.diagnosis.steps)])
