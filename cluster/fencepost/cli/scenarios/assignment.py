@@ -73,8 +73,13 @@ def _test(chosen: Assignment, path: Path, seeds: int, timeout_s: int, *, shows_h
     from fencepost.scenario.assignments.catalogue import HINTS
     from fencepost.scenario.assignments.subprocess_grading import grade_in_subprocess
     from fencepost.scenario.assignments.terminal import explanation, outcome_line
+    from fencepost.scenario.course.progress import save_answer
 
     source = read_text(path)
+    try:
+        save_answer("assignments", chosen.name, source)
+    except OSError as error:
+        say(f"warning: the answer was not saved for `fencepost progress`: {error}")
     passed = 0
     for outcome in grade_in_subprocess(chosen, source, random_runs=seeds, timeout_s=timeout_s):
         typer.echo(outcome_line(outcome))

@@ -36,6 +36,10 @@ def grade(
         Path | None, typer.Option(metavar="FILE", dir_okay=False, help="Write the CSV here instead of printing it.")
     ] = None,
     timeout: Annotated[int, typer.Option(min=1, help="Seconds allowed for grading one answer.")] = 120,
+    allow_exec: Annotated[
+        bool,
+        typer.Option("--allow-exec", help="Run the students' code to grade assignments. This is not a sandbox."),
+    ] = False,
 ) -> None:
     """Grade a folder of progress files into CSV, with one row for each file. Every answer is graded again."""
     from fencepost.scenario.course.gradebook import Gradebook, as_csv
@@ -43,12 +47,14 @@ def grade(
 
     if output is not None and not output.parent.is_dir():
         raise LabError(f"{output.parent} is not a folder.", "Choose another place for --output.", USAGE)
+    if allow_exec:
+        say("Students' code runs with your permissions. Its time and memory are limited, but this is not a sandbox.")
     rows = []
     with Gradebook(_course(files or ()), timeout) as gradebook:
         for path in _handed_in(directory, [*(files or ()), *([output] if output else [])]):
             row: Row
             try:
-                row = _row(read_submission(path), gradebook)
+                row = _row(read_submission(path), gradebook, timeout, allows_exec=allow_exec)
             except LabError as error:
                 row = {"problems": f"{error.cause} {error.remedy}"}
             rows.append(row | {"file": path.relative_to(directory).as_posix()})
@@ -62,8 +68,12 @@ def grade(
     say(f"Files graded: {len(rows)}. With problems: {sum(bool(row['problems']) for row in rows)}.")
 
 
-def _row(submission: Submission, gradebook: Gradebook) -> Row:
-    return gradebook.row(submission)
+def _row(submission: Submission, gradebook: Gradebook, timeout_s: int, *, allows_exec: bool) -> Row:
+    from fencepost.scenario.assignments.gradebook_cells import assignment_cells
+
+    row = gradebook.row(submission)
+    cells, problems = assignment_cells(submission.assignments, allows_exec=allows_exec, timeout_s=timeout_s)
+    return {**row, **cells, "problems": "; ".join(filter(None, [str(row["problems"]), *problems]))}
 
 
 def _handed_in(directory: Path, excluded: Sequence[Path]) -> list[Path]:
