@@ -76,6 +76,7 @@ def test(
         say(f"Edit them, and add --suite {shlex.quote(str(copy_suite))} to your test command.")
     if copy_example is not None:
         _copy(sorted(schedules.EXAMPLE.glob("*.py")), copy_example)
+        _copy(sorted(schedules.EXAMPLE.glob("outbox/*.*")), copy_example / "outbox")
         example = shlex.join([sys.executable, str(copy_example / "billing.py")])
         say(f"Try: fencepost test --input orders --output invoices --only leader-loss \\\n       -- {example}")
     if init or copy_suite or copy_example:

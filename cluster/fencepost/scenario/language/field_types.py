@@ -17,6 +17,7 @@ from fencepost.lab.strict_models import ConfigText, Strict, TextList
 
 __all__ = [
     "IDENTIFIER",
+    "Command",
     "ConfigText",
     "DurationUs",
     "Flag",
@@ -40,6 +41,13 @@ def _flag(value: object) -> bool:
     return value
 
 
+def _command(given: object) -> object:
+    if isinstance(given, str):
+        raise ValueError("write the command as a list, such as [python, billing.py]; for a shell, [sh, -c, '...']")
+    return given
+
+
+Command = Annotated[list[ConfigText], Field(min_length=1), BeforeValidator(_command)]
 Flag = Annotated[bool, BeforeValidator(_flag)]
 DurationUs = Annotated[int, BeforeValidator(parse_duration_us, json_schema_input_type=str)]
 OffsetUs = Annotated[int, BeforeValidator(parse_offset_us, json_schema_input_type=str)]

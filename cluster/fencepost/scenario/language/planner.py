@@ -293,7 +293,7 @@ class _Planner:
     def _check_programs(self) -> None:
         topics = self.scenario.cluster.topics
         for name, program in self.scenario.programs.items():
-            used = () if program.verify is None else (program.verify.input, *program.verify.output)
+            used = () if program.verify is None else (program.verify.input, *program.verify.via, *program.verify.output)
             self.problems += [
                 f"clients/{name}/verify: unknown topic {topic!r}{did_you_mean(topic, topics)}"
                 for topic in used

@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Annotated, Literal
 
-from pydantic import BeforeValidator, Field, field_validator, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from fencepost.base.limits import PORT_MAX
+from fencepost.scenario.language.feed import Feed
 from fencepost.scenario.language.field_types import (
+    Command,
     ConfigText,
     DurationUs,
     Flag,
@@ -25,6 +27,7 @@ Format = Literal["string", "json", "avro", "protobuf"]
 KeyFormat = Literal["string", "long", "int"]
 Capability = Literal[
     "input",
+    "input-topic",
     "output",
     "group",
     "commits",
@@ -44,6 +47,7 @@ PROGRAM_KEYS = ("run", "processes", "compose")
 """A client with one of these keys is a program."""
 
 REGISTRY = "registry"
+RESPONSES = "-responses"
 ANY_PORT = "auto"
 """In place of a dependency's address: a free local port, on which the set-up command starts it."""
 
@@ -59,17 +63,9 @@ _PLACEHOLDERS = (
     "uuid",
     "ref",
     "n",
+    "key",
     "value",
 )
-
-
-def _command(given: object) -> object:
-    if isinstance(given, str):
-        raise ValueError("write the command as a list, such as [python, billing.py]; for a shell, [sh, -c, '...']")
-    return given
-
-
-Command = Annotated[list[ConfigText], Field(min_length=1), BeforeValidator(_command)]
 
 
 class Encoding(Strict):
@@ -112,6 +108,10 @@ class Verify(Strict):
     inputs: dict[str, InputTopic] = Field(default_factory=dict)
     """Further input topics, or settings for single ones."""
 
+    feed: Feed | None = None
+    via: TextList = Field(default_factory=list)
+    """Topics that one part of the program writes and another reads."""
+
     output: TextList = Field(default_factory=list)
     results: Command | None = None
     guarantee: Guarantee = "at-least-once"
@@ -147,7 +147,7 @@ class Verify(Strict):
     @property
     def has_input(self) -> bool:
         """Whether Fencepost gives the program its input."""
-        return self.input is not None
+        return self.input is not None or self.feed is not None
 
     @field_validator("id", "output_id")
     @classmethod
@@ -160,8 +160,14 @@ class Verify(Strict):
     def _has_something_to_check(self) -> Verify:
         if bool(self.output) == (self.results is not None):
             raise ValueError("give either output, a topic, or results, a command that prints the processed IDs")
-        if self.input is None and (self.results is not None or self.ordered or self.templates):
-            raise ValueError("results, ordered and templates need an input topic")
+        if self.input is not None and self.feed is not None:
+            raise ValueError("give either input, a topic, or a feed that submits to the service")
+        if self.feed is not None and self.compare == "values":
+            raise ValueError("final values can be compared only with an input topic, not with a feed")
+        if not {*self.input_topics, *self.output}.isdisjoint(self.via):
+            raise ValueError("a topic in via cannot be the input or the output")
+        if not self.has_input and (self.results is not None or self.ordered or self.templates):
+            raise ValueError("results, ordered and templates need an input topic or a feed")
         if self.inputs and self.input is None:
             raise ValueError("inputs needs input, the main input topic")
         if self.compare == "values" and not self.has_input:
@@ -231,14 +237,14 @@ class Program(Strict):
     @property
     def helper_commands(self) -> list[list[str]]:
         """The commands that prepare, fill and read its data store."""
-        checks = [self.verify.results] if self.verify else []
+        checks = [self.verify.feed.run if self.verify.feed else None, self.verify.results] if self.verify else []
         return list(filter(None, [self.setup, *checks, self.teardown]))
 
     @property
     def proxy_names(self) -> tuple[str, ...]:
         """The names by which steps address its dependencies. `NAME-responses` stands for the responses of each."""
         names = [*self.dependencies, *([REGISTRY] if self.verify and self.verify.registry else [])]
-        return tuple(each for name in names for each in (name, f"{name}-responses"))
+        return tuple(each for name in names for each in (name, name + RESPONSES))
 
     def instance_names(self, name: str) -> tuple[str, ...]:
         """Return the names by which steps address single instances."""

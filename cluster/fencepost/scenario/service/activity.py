@@ -45,6 +45,7 @@ class Activity:
         self.recent: Counter[str] = Counter()
         self.client_ids: set[str] = set()
         self.groups: set[str] = set()
+        self.dependencies: set[str] = set()
         self.batches: list[Batch] = []
         self.commits: dict[TopicPartition, list[Commit]] = {}
         """The commits of its groups that reached a new maximum."""

@@ -81,10 +81,10 @@ def explain_retry(activity: Activity, batch: Batch) -> Cause:
     return Cause("resend", f"{text}, with a new producer ID or sequence number.", fix)
 
 
-def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput) -> Cause:
+def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput, end_us: int = 0) -> Cause:
     """Explain an input that was passed over without output."""
     # The output was due between the delivery of the input and the next output of the same partition.
-    start_us, end_us = entry.sent_us, tracker.overtaken_us(entry) or _NEVER_US
+    start_us, end_us = entry.sent_us, end_us or tracker.overtaken_us(entry) or _NEVER_US
     if entry.offsets:
         if not (deliveries_us := _deliveries_us(activity, entry)):
             return _explain_skip(activity, entry)

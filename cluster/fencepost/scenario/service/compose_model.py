@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import copy
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -69,12 +69,10 @@ class ComposeModel:
             found += [host for host, _ in _listeners(service)]
         return [host for host in dict.fromkeys(found) if host and host not in _NOT_NAMES]
 
-    def ports(self, names: Iterable[str], default: int) -> set[int]:
+    def ports(self, names: Sequence[str], default: int) -> set[int]:
         """Return the ports on which some replaced services would listen."""
-        found: set[int] = set()
-        for service in (self._services[name] for name in names):
-            found |= {int(port) for _, port in _listeners(service)} or {default}
-        return found
+        found = {int(port) for name in names for _, port in _listeners(self._services[name])}
+        return found or ({default} if names else set())
 
     def isolated(self, network: str, gateway: str) -> Document:
         """Return the project with only the services that run, which find the replaced ones at `gateway`."""

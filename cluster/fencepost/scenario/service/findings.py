@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.scenario.language.program import Verify
-from fencepost.scenario.service import causes
+from fencepost.scenario.service import causes, chain_causes
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.result import Cause, Cell, Kind, ServiceFinding, Severity, counted
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
@@ -71,7 +71,9 @@ class Comparison:
         return [*self._lost(lost), *self._duplicated(), *self._reordered(), *self._phantoms(), *unknown]
 
     def _lost(self, lost: Sequence[TrackedInput]) -> Iterator[ServiceFinding]:
-        for cause, entries in _by_cause(lost, lambda e: causes.explain_loss(self._activity, self._tracker, e)):
+        for cause, entries in _by_cause(
+            lost, lambda e: chain_causes.explain_loss(self._verify, self._activity, self._tracker, e)
+        ):
             first = entries[0]
             commit = self._activity.commit_past(first.source, first.offsets[0]) if first.offsets else None
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
@@ -86,7 +88,7 @@ class Comparison:
 
     def _duplicated(self) -> Iterator[ServiceFinding]:
         repeated = [entry for entry in self._tracker.inputs if self._surplus(entry) > 0]
-        for cause, entries in _by_cause(repeated, lambda entry: causes.explain_duplicate(self._activity, entry)):
+        for cause, entries in _by_cause(repeated, lambda entry: chain_causes.explain_duplicate(self._activity, entry)):
             count, severity = sum(map(self._surplus, entries)), duplicate_severity(self._verify, cause)
             evidence = f"has {len(entries[0].outputs)} outputs"
             yield self._finding(
@@ -168,7 +170,9 @@ def crash_findings(verify: Verify, activity: Activity) -> Iterator[ServiceFindin
         evidence = f"{first.instance} exited with {describe_status(first.status)}"
         evidence += f": {first.last_line}" if first.last_line else "."
         summary = counted(len(crashes), "crash", "crashes")
-        yield ServiceFinding("crash", "warn", len(crashes), summary, causes.explain_crash(activity, time_us), evidence)
+        yield ServiceFinding(
+            "crash", "warn", len(crashes), summary, chain_causes.explain_crash(activity, time_us), evidence
+        )
 
 
 def describe_status(status: int) -> str:

@@ -26,14 +26,16 @@ from fencepost.lab.faults.injector import FaultInjector
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.plan import OperationAction, Plan
-from fencepost.scenario.language.program import REGISTRY
+from fencepost.scenario.language.program import REGISTRY, RESPONSES, Verify
 from fencepost.scenario.service import startup
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Control, Deployment
+from fencepost.scenario.service.feed import Feeder
 from fencepost.scenario.service.logs import limited_logs
 from fencepost.scenario.service.result import ServiceResult, Status
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.service.surroundings import start_registry
+from fencepost.scenario.service.tracker import TrackedInput
 from fencepost.scenario.service.traffic import Traffic
 from fencepost.scenario.service.verifier import TICK_S, Verifier
 
@@ -189,25 +191,31 @@ class Programs:
             await deployment.set_up(registry_url, self._resources)
             for proxy in deployment.surroundings.proxies.values():
                 self._faults.add_client(proxy.name, proxy)
-                self._faults.add_client(f"{proxy.name}-responses", proxy.responses)
+                self._faults.add_client(proxy.name + RESPONSES, proxy.responses)
             client_ids = partial(self._client_ids, name)
             self._faults.add_client(name, Control(deployment.instances, client_ids))
             for instance in deployment.instances:
                 self._faults.add_client(instance.name, Control([instance], client_ids))
+            self._activities[name].dependencies.update(program.proxy_names)
             if program.verify is not None:
-                traffic = await Traffic.create(
-                    program.verify, self._target, deployment, self._activities[name], self._seed
-                )
-                self._resources.push_async_callback(traffic.close)
-                self._verifiers[name] = Verifier(
-                    program.verify,
-                    self._target,
-                    deployment,
-                    activity=self._activities[name],
-                    steps=self._steps,
-                    traffic=traffic,
-                )
-                self._resources.push_async_callback(self._verifiers[name].probe.close)
+                self._verifiers[name] = await self._make_verifier(program.verify, deployment)
+
+    async def _make_verifier(self, verify: Verify, deployment: Deployment) -> Verifier:
+        async def submit(entry: TrackedInput) -> bool:
+            assert feeder is not None
+            return await feeder.submit(entry.record, traffic.records.placeholders(entry.number))
+
+        activity, target = self._activities[deployment.name], self._target
+        feeder = Feeder(verify.feed, deployment, lambda: bool(self._steps.faults())) if verify.feed else None
+        traffic = await Traffic.create(
+            verify, target, deployment, activity, self._seed, submit=submit if feeder else None
+        )
+        self._resources.push_async_callback(traffic.close)
+        verifier = Verifier(
+            verify, target, deployment, activity=activity, steps=self._steps, traffic=traffic, feeder=feeder
+        )
+        self._resources.push_async_callback(verifier.probe.close)
+        return verifier
 
     async def _supervise(self) -> None:
         for verifier in self._verifiers.values():

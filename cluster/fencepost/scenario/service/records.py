@@ -73,7 +73,7 @@ class _TopicFormat:
         self._encode = make_encoder(_serialization(encoding, registry_url), f"{topic}-value")
 
     def make(self, record_id: int, reference: int, n: int) -> ServiceRecord:
-        values = {"id": record_id, "uuid": f"00000000-0000-4000-8000-fff{record_id}", "ref": reference, "n": n}
+        values = _placeholders(record_id, reference, n)
         kind, _, name = self._location.partition(":")
         template = self.templates[n % len(self.templates)]
         text = fill(template, values)
@@ -136,17 +136,21 @@ class RecordFormat:
         record_id, position = self.first_id + number, number % self.round_size
         return self._topics[position].make(record_id, record_id - position, number % self.cycle // self.round_size)
 
-    def numbers(self, record: ServiceRecord, count: int) -> tuple[int, ...]:
-        """Return which of the first `count` inputs an output refers to."""
-        for text in self.id_texts(record):
+    def placeholders(self, number: int) -> dict[str, object]:
+        """Return the values that the templates of an input may use, for a service with a single source of input."""
+        return _placeholders(self.first_id + number, self.first_id + number, number % self.cycle)
+
+    def numbers(self, record: ServiceRecord, count: int, *, anywhere: bool = False) -> tuple[int, ...]:
+        """Return which of the first `count` inputs an output refers to. `anywhere` ignores the location of the ID."""
+        for text in self.id_texts(record, anywhere=anywhere):
             candidates = dict.fromkeys(int(found) - self.first_id for found in _ID.findall(text))
             if numbers := tuple(number for number in candidates if 0 <= number < count):
                 return numbers
         return ()
 
-    def id_texts(self, record: ServiceRecord) -> list[str]:
+    def id_texts(self, record: ServiceRecord, *, anywhere: bool = False) -> list[str]:
         """Return the parts of an output that may hold its ID, most likely first."""
-        kind, _, name = self._location.partition(":")
+        kind, _, name = ("auto" if anywhere else self._location).partition(":")
         if kind == "key":
             return [_text(record.key), *_integer(record.key)]
         if kind == "header":
@@ -179,6 +183,10 @@ def readable(content: bytes | None) -> str:
 def _integer(content: bytes | None) -> list[str]:
     """Return the number that some bytes would be as a Long or an Integer, if they have such a size."""
     return [str(int.from_bytes(content, signed=True))] if content and len(content) in _INTEGER_BYTES.values() else []
+
+
+def _placeholders(record_id: int, reference: int, n: int) -> dict[str, object]:
+    return {"id": record_id, "uuid": f"00000000-0000-4000-8000-fff{record_id}", "ref": reference, "n": n}
 
 
 def _serialization(encoding: Encoding, registry_url: str) -> Serialization:

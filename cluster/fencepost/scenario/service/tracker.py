@@ -34,6 +34,9 @@ class TrackedInput:
     outputs: list[ServiceRecord] = field(default_factory=list)
     output_us: int | None = None
     is_acknowledged: bool = False
+    acknowledged_us: int = 0
+    relayed: list[ServiceRecord] = field(default_factory=list)
+    """The records with its ID in topics between the parts of the service."""
 
     @property
     def source(self) -> TopicPartition:

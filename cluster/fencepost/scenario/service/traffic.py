@@ -12,7 +12,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
-from fencepost.lab.errors import LabError
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.tasks import cancel_on_exit
 from fencepost.scenario.language.program import Injection, Verify
 from fencepost.scenario.service import topics
@@ -164,6 +164,8 @@ class Traffic:
 
     async def inject(self) -> None:
         """Write the aborted, duplicate or malformed input that the scenario specifies."""
+        if self._submit is not None and self._verify.inject in ("aborted", "malformed"):
+            raise LabError(f"A feed cannot submit {self._verify.inject} input.", "Use an input topic.", USAGE)
         match self._verify.inject:
             case "aborted" if self.total is not None:  # the committed input must stay the same
                 await topics.write_aborted(self._target, [one.record for one in self.tracker.inputs[:_INJECTED]])
@@ -256,7 +258,8 @@ class Traffic:
         async for batch in self._batches():
             for entry in filter(None, map(self._inputs.get, batch)):
                 entry.sent_us = self._target.now_us()
-                entry.is_acknowledged |= await submit(entry)
+                if await submit(entry):
+                    entry.is_acknowledged, entry.acknowledged_us = True, self._target.now_us()
 
     def _written(self, record: ServiceRecord, partition: int, offset: int) -> None:
         if entry := self._inputs.get(record):
@@ -276,16 +279,21 @@ class Traffic:
         elif not numbers and (record.topic or record.value not in self._rows):
             self.unmatched_us.append(now_us)
 
+    def _relayed(self, record: ServiceRecord) -> None:
+        for number in self.records.numbers(record, len(self.tracker.inputs), anywhere=True):
+            self.tracker.inputs[number].relayed.append(record)
+
     async def _follow(self) -> None:
         """Read the output, including partitions that are added during the run."""
         followed: set[TopicPartition] = set()
         readers: list[asyncio.Task[None]] = []
         try:
             while True:
-                if added := set(self._partitions(self._verify.output)) - followed:
-                    followed |= added
-                    reading = topics.read(self._target, sorted(added), self._output, follow=True)
-                    readers.append(asyncio.create_task(reading))
+                for names, on_record in ((self._verify.output, self._output), (self._verify.via, self._relayed)):
+                    if added := set(self._partitions(names)) - followed:
+                        followed |= added
+                        reading = topics.read(self._target, sorted(added), on_record, follow=True)
+                        readers.append(asyncio.create_task(reading))
                 await asyncio.sleep(_POLL_S)
                 if any(reader.done() for reader in readers):
                     return

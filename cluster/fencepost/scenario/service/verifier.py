@@ -17,6 +17,7 @@ from fencepost.scenario.language.program import Capability, Verify
 from fencepost.scenario.service import aggregates, causes, pace, startup
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.deployment import Control, Deployment
+from fencepost.scenario.service.feed import Feeder
 from fencepost.scenario.service.findings import Comparison, crash_findings
 from fencepost.scenario.service.probe import CommitProbe
 from fencepost.scenario.service.producer_findings import producer_findings
@@ -66,6 +67,7 @@ class Verifier:
         activity: Activity,
         steps: StepProgress,
         traffic: Traffic,
+        feeder: Feeder | None = None,
     ) -> None:
         self.traffic = traffic
         attempts = 1 if verify.results is None else _STORE_PROBES
@@ -82,6 +84,8 @@ class Verifier:
         self._stall: ServiceFinding | None = None
         self._hangs: list[ServiceFinding] = []
         self._skipped = ""
+        self._feeder = feeder
+        self._feed_failure = ""
 
     def is_working(self) -> bool:
         """Whether the service has produced output for input that was sent after the latest step."""
@@ -148,7 +152,9 @@ class Verifier:
         if has_unknown_output and verify.output and (is_late or self.traffic.total is None):
             raise startup.unknown_output_error(self.traffic)
         error = None if activity.batches or activity.commits else startup.exit_error(deployment, activity)
-        if not activity.client_ids and self._target.sees_inside:
+        if is_late and self._feeder is not None:
+            error = error or self._feeder.failure
+        if not activity.client_ids and self._target.sees_inside and not deployment.program.compose:
             error = error or startup.address_error(verify, deployment, self._target.bootstrap, waited_s)
         error = error or startup.silence_error(
             verify, deployment, activity, self.traffic, waited_s=waited_s, is_late=is_late
@@ -179,6 +185,9 @@ class Verifier:
                 if await self._tick(len(self.traffic.progress_us)) > self._stall_timeout_s():
                     return False
             return True
+        if self._feeder is not None and not await self._await_feed(self._feeder, healed_us):
+            tracker.required = len(tracker.inputs)
+            return True
         await asyncio.wait_for(self.traffic.inject(), _READ_BACK_S)
         if self.traffic.total is None and verify.compare != "values":
             await self._send(self._last_inputs())
@@ -192,6 +201,15 @@ class Verifier:
         await self._send(self.traffic.total)
         await self._await_first_commit()
         return await self._await_values() and (self.traffic.has_only_values or await self._await_outputs(healed_us))
+
+    async def _await_feed(self, feeder: Feeder, healed_us: int) -> bool:
+        """Wait until the service accepts input again. Otherwise a service that rejects everything would pass."""
+        while not any(entry.is_acknowledged and entry.sent_us > healed_us for entry in self._tracker.inputs):
+            if await self._tick(None) > self._stall_timeout_s():
+                reason = f": {feeder.failure.cause}" if feeder.failure else ""
+                self._feed_failure = f"no input was accepted after the faults ended{reason}"
+                return False
+        return True
 
     def _last_inputs(self) -> int:
         """Return how many more inputs to send. The baseline needs two cycles, which are short for a slow service."""
@@ -429,6 +447,8 @@ class Verifier:
 
     def _missing_evidence(self, missing: MissingOutput) -> str:
         verify, outputs = self._verify, self._tracker.outputs
+        if self._feed_failure:
+            return self._feed_failure
         if missing.retry_topic:
             late = counted(len(missing.late), "record")
             return f"{late} without output may still be in {missing.retry_topic}; to wait longer, set --stall-timeout"
@@ -441,6 +461,8 @@ class Verifier:
                 f"nothing reached {unused[0]}, the first output topic. "
                 "If the service rejects the input, describe it with --template or --sample"
             )
+        if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
+            return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:
             return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
         if not verify.has_input and not all(any(self.traffic.records.id_texts(out)) for out in outputs):
@@ -469,8 +491,9 @@ class Verifier:
         activity = self._activity
         is_member = bool(activity.timed(GroupAssigned) or activity.timed(ConsumerAssigned))
         has: dict[Capability, object] = {
-            "input": self._verify.input,
-            "output": self._verify.output,
+            "input": self._verify.has_input,
+            "input-topic": self._verify.input,
+            "output": self._verify.output or self._verify.via,
             "group": is_member,
             "scale-out": is_member,
             "no-commits": not activity.commits,

@@ -24,6 +24,7 @@ def program_keys(settings: Settings) -> Document:
         "verify": {
             "input": next(iter([*inputs, *by_topic]), None),
             "inputs": by_topic,
+            "feed": {"run": values.get("feed"), "url": values.get("feed-url")},
             "templates": [*templates, *(read_samples(sample) if sample else ())],
             "yields": values.get("no-filter") and [1],
             **_encodings(values),

@@ -40,6 +40,7 @@ _SCHEDULE_KEYS = ("needs", "backlog", "keep-backlog", "inject", "yields", "rate"
 
 _LACKING: dict[Capability, str] = {
     "input": "the service has no input topic",
+    "input-topic": "the service has no input topic",
     "output": "the service has no output topic",
     "group": "the service joins no consumer group",
     "scale-out": "the service joins no consumer group",
@@ -78,10 +79,16 @@ class Schedule:
         """Whether it runs only on request, because it tests more than a delivery guarantee promises."""
         return self.verify.inject in ("duplicate", "malformed")
 
+    @property
+    def writes_input_topic(self) -> bool:
+        """Whether it adds records that only a topic can hold."""
+        return self.verify.inject in ("aborted", "malformed")
+
     def skip_reason(self, service: Service, profile: Profile) -> str:
         """Return why it does not apply to a service, or an empty string."""
         has = {*profile.capabilities, *(() if "{broker" in str(service.client) else ["bootstrap-list"])}
-        return next((_LACKING[need] for need in self.verify.needs if need not in has), "")
+        needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
+        return next((_LACKING[need] for need in needs if need not in has), "")
 
     def bind(self, service: Service, profile: Profile | None = None) -> Document:
         """Return the scenario for one service. `profile` is what the baseline found."""
@@ -99,7 +106,7 @@ class Schedule:
         document["clients"][SERVICE] = {**client, "instances": placeholder.get("instances", 1), "verify": verify}
 
         inputs = [verify["input"], *verify.get("inputs", ())] if "input" in verify else []
-        names = {"input": inputs, "output": verify.get("output", [])}
+        names = {"input": inputs, "output": [*verify.get("output", ()), *verify.get("via", ())]}
         topics = document["cluster"]["topics"]
         layouts = {role: topics.pop(role) for role in _ROLES}
         topics |= {name: copy.deepcopy(layouts[role]) for role in _ROLES for name in names[role]}

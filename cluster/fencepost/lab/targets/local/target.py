@@ -78,6 +78,7 @@ class LocalTarget:
     `kafka_port` is the first broker's port, or 0 for free ports, preferring `ports_before`. `listeners` replace it, and
     each further broker's ports are one higher. `addresses` are those of nodes that already listen. `zygote` is one
     that was started early, and `launcher` starts nodes in another way. `users_file` has names and passwords.
+    Brokers listen for clients on `kafka_host`, if that is not `host`.
     """
 
     kind = "local"
@@ -142,6 +143,10 @@ class LocalTarget:
         self._has_given_users = users_file is not None
         secured = replace(spec, properties={**self.access.broker_configs, **spec.properties})
         own_listeners = {broker.name: tuple(own) for broker, own in zip(spec.brokers, several, strict=True)}
+        if kafka_host and not listeners and kafka_host != host:
+            for broker in spec.brokers:
+                port = addresses[broker.name].kafka_port
+                own_listeners[broker.name] = (Listener(spec.protocol, port, spec.protocol, host=kafka_host),)
         self._configs = {
             config.name: replace(config, listeners=own_listeners.get(config.name, ()))
             for config in layout(secured, addresses, self.cluster_id)
