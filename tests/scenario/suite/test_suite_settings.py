@@ -101,3 +101,29 @@ def test_invalid_setting_is_reported_with_its_line(invoke, line, message):
 def test_help_has_a_section_for_each_group(invoke, capsys):
     invoke("--help")
     assert re.findall(r"^(\w.*):$", capsys.readouterr().out, re.MULTILINE) == [*GROUPS, "Other options"]
+
+
+def test_each_dependency_and_the_registry_add_schedules(invoke):
+    _, selected, _ = invoke("--registry --dependency cache=auto", MINIMAL + 'dependency: {db: "localhost:5432"}\n')
+    faults = ("{}-down", "{}-slow", "{}-lost-responses")
+    own = [fault.format(name) for name in ("db", "cache") for fault in (*faults, "sigkill-{}")]
+    assert selected[2:] == [*own, *(fault.format("registry") for fault in faults)]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "message"),
+    [
+        ("--dependency db=localhost", "--dependency: 'localhost' is not an address"),
+        ("--dependency dir=auto", "another placeholder"),
+        ("--dependency 'a: b=auto'", "--dependency: .*lower case"),
+        ("--feed true", "either input"),
+        ("--feed-url localhost/orders", "is not a request"),
+        ("--via invoices", "cannot be the input or the output"),
+        ("--compose compose.yaml", "--service"),
+        ("--compose compose.yaml --service app", "both a command and a Compose file"),
+    ],
+)
+def test_invalid_shape_is_a_usage_error(invoke, arguments, message):
+    with pytest.raises(LabError, match=message) as raised:
+        invoke(arguments, MINIMAL)
+    assert raised.value.exit_code == 2

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import re
+from collections.abc import Collection, Sequence
 from pathlib import Path
 
+from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
+from fencepost.scenario.language.field_types import IDENTIFIER
 from fencepost.scenario.language.program import REGISTRY
 from fencepost.scenario.suite.schedules import Schedule, parse_schedule
 
@@ -13,8 +16,11 @@ FOLDER = "dependencies"
 PLACEHOLDER = "dependency"
 
 
-def dependency_schedules(suite: Path, names: Iterable[str], *, has_registry: bool) -> list[Schedule]:
+def dependency_schedules(suite: Path, names: Collection[str], *, has_registry: bool) -> list[Schedule]:
     """Return the schedules in a suite's subdirectory that apply. Raises LabError."""
+    if invalid := [name for name in names if not re.fullmatch(IDENTIFIER, name)]:
+        cause = f"--dependency: the name {invalid[0]!r} must be in lower case, with dashes between words."
+        raise LabError(cause, "For example: db=localhost:5432", USAGE)
     schedules = [
         parse_schedule(path, read_text(path).replace(PLACEHOLDER, name))
         for name in names
