@@ -18,6 +18,8 @@ VARIABLES = {
     "FENCEPOST_URL": "Printed by `up --http`: the address of the HTTP API",
     "FENCEPOST_DIR": "Set for a [service under test](testing-a-service.md): its scratch directory",
     "FENCEPOST_INSTANCE": "Set for a service under test: its instance number",
+    "FENCEPOST_UNIQUE": "Set for a service under test: a name that no other schedule has",
+    "FENCEPOST_ID": "Set for a feed command: the input's ID",
     "FENCEPOST_ORDER": "Internal: the launch parameters of a node in a container",
     "KAFKA_HOME": "An unpacked Apache Kafka, for `--on kafka`",
     "NO_COLOR": "Disables colored output",

@@ -4,7 +4,7 @@
     relay      Publishes outbox rows to the topic `orders`, and then deletes them.
     billing    Stores one invoice for each order, and then commits its offset.
 
-A process that gets an error exits, and is restarted. MISTAKE selects one of the MISTAKES below.
+MISTAKE selects one of the MISTAKES below.
 """
 
 import json
@@ -19,6 +19,7 @@ from confluent_kafka import Consumer, KafkaException, Producer
 MISTAKES = ("respond-first", "delete-first", "auto-commit", "skip-on-error", "not-idempotent")
 MISTAKE = os.environ.get("MISTAKE")
 KAFKA = {"bootstrap.servers": os.environ["BOOTSTRAP_SERVERS"], "reconnect.backoff.max.ms": 1000}
+connections = []
 
 
 class Orders(BaseHTTPRequestHandler):
@@ -44,23 +45,37 @@ def api(port):
 
 def check_delivery(error, _message):
     if error:
-        raise KafkaException(error)
+        raise KafkaException(error)  # exit, so that the row is sent again
+
+
+def execute(statement, parameters=()):
+    """Run a statement until it succeeds, and return its rows. It may take effect more than once."""
+    while True:
+        try:
+            if not connections:
+                connections.append(psycopg.connect(autocommit=True))
+            cursor = connections[0].execute(statement, parameters)
+            return cursor.fetchall() if cursor.description else []
+        except psycopg.OperationalError as error:
+            print(f"The database failed: {error}")
+            connections.clear()
+            if MISTAKE == "skip-on-error":
+                return []
+            time.sleep(0.2)
 
 
 def relay():
     producer = Producer({**KAFKA, "client.id": "relay", "enable.idempotence": True})
-    database = psycopg.connect(autocommit=True)
     while True:
-        rows = database.execute("SELECT id, payload FROM outbox ORDER BY id LIMIT 100").fetchall()
+        rows = execute("SELECT id, payload FROM outbox ORDER BY id LIMIT 100")
         delete = ("DELETE FROM outbox WHERE id = ANY(%s)", [[row_id for row_id, _ in rows]])
-        if MISTAKE == "delete-first":
-            database.execute(*delete)
+        if rows and MISTAKE == "delete-first":
+            execute(*delete)
         for _, payload in rows:
             producer.produce("orders", payload, on_delivery=check_delivery)
-        if MISTAKE != "delete-first":
-            producer.flush()
-            database.execute(*delete)
-        producer.poll(0)
+        producer.flush()
+        if rows and MISTAKE != "delete-first":
+            execute(*delete)
         time.sleep(0.1)
 
 
@@ -82,16 +97,10 @@ def billing():
         insert = "INSERT INTO invoices (order_id) VALUES (%(id)s)"
     while True:
         orders = [json.loads(message.value()) for message in consumer.consume(100, 0.2) if not message.error()]
-        if not orders:
-            continue
-        try:
-            with psycopg.connect() as database:
-                database.cursor().executemany(insert, orders)
-        except psycopg.OperationalError as error:
-            if MISTAKE != "skip-on-error":
-                raise
-            print(f"Could not store {len(orders)} invoices: {error}")
-        if MISTAKE != "auto-commit":
+        for order in orders:
+            execute(insert, order)
+            time.sleep(0.05)  # send the invoice
+        if orders and MISTAKE != "auto-commit":
             try:
                 consumer.commit(asynchronous=False)
             except KafkaException as error:

@@ -17,9 +17,9 @@ clients:
   service:
     run: [python, service.py]
     dependencies: {dependency: auto}
-    verify: {input: input, output: output}
+    verify: {input: input, output: output, keep-backlog: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
-  - {id: down, after: started, kill: dependency}
+  - {id: down, after: started + 3s, kill: dependency}
   - {id: hit, after: down, when: hits(service) > 0, timeout: 90s}
   - {id: outage, after: hit + 8s, heal: down}

@@ -17,9 +17,9 @@ clients:
   service:
     run: [python, service.py]
     dependencies: {dependency: auto}
-    verify: {input: input, output: output}
+    verify: {input: input, output: output, keep-backlog: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
-  - {id: hold, after: started, pause: dependency}
+  - {id: hold, after: started + 3s, pause: dependency}
   - {id: hit, after: hold, when: hits(service) > 0, timeout: 90s}
   - {id: outage, after: hit + 8s, heal: hold}

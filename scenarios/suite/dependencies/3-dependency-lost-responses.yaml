@@ -17,9 +17,9 @@ clients:
   service:
     run: [python, service.py]
     dependencies: {dependency: auto}
-    verify: {input: input, output: output}
+    verify: {input: input, output: output, keep-backlog: true}
 steps:
   - {id: started, when: working(service), timeout: 10m}
-  - {id: lose, after: started, kill: dependency-responses}
+  - {id: lose, after: started + 3s, kill: dependency-responses}
   - {id: hit, after: lose, when: hits(service) > 0, timeout: 90s}
   - {id: enough, after: hit, when: hits(service) >= 12, timeout: 20s, heal: lose, optional: true}

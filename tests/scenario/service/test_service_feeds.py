@@ -38,7 +38,7 @@ def deploy(tmp_path, story, **keys):
 
 def submit(tmp_path, feed, times=1, *, has_faults=False):
     async def story(deployment):
-        feeder = Feeder(Feed.model_validate(feed), deployment, lambda: has_faults)
+        feeder = Feeder(Feed.model_validate(feed), deployment, lambda: asyncio.sleep(0, has_faults))
         return [await feeder.submit(RECORD, {"id": 123456789}) for _ in range(times)]
 
     return deploy(tmp_path, story)

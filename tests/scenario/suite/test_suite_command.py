@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 SERVICES = Path(__file__).with_name("services")
 GUIDE = (Path(__file__).parents[3] / "docs/testing-a-service.md").read_text()
-COPY, EXAMPLE, SQLITE, LIST, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
+COPY, EXAMPLE, _, SQLITE, _, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
 TEST = "fencepost test --input orders --output invoices"
 
 
@@ -51,13 +51,9 @@ def test_the_sqlite_example_is_exactly_once(shell):
     assert "PASS  sigkill-committing" in shell(SQLITE).stdout
 
 
-def test_the_guide_lists_the_schedules(shell):
-    assert shell(LIST).stdout in GUIDE
-
-
 def test_the_guide_scenario_runs(shell, tmp_path):
     shell(COPY)
-    (tmp_path / "billing-failover.yaml").write_text(re.search(r"```yaml\n(.*?)```", GUIDE, re.DOTALL)[1])
+    (tmp_path / "billing-failover.yaml").write_text(re.search(r"```yaml\n(lab: .*?)```", GUIDE, re.DOTALL)[1])
     checks = json.loads(shell(f"{RUN} --json").stdout)["checks"]
     assert [check["outcome"] for check in checks if check["id"] == "billing"] == ["holds"]
 

@@ -29,11 +29,9 @@ def explain_loss(verify: Verify, activity: Activity, tracker: InputTracker, entr
     end_us, last = tracker.overtaken_us(entry) or _NEVER_US, _last_seen(activity, entry)
     outages = _outages(activity)
     if not last.offsets and verify.feed and verify.feed.url:
-        for outage in outages:
-            if not outage.is_reachable and outage.start_us <= entry.sent_us <= entry.acknowledged_us <= outage.end_us:
-                text = (
-                    f"the service acknowledged these inputs while {outage.text}, so it cannot have stored them there."
-                )
+        for one in outages:
+            if not one.is_reachable and one.start_us <= entry.sent_us <= entry.acknowledged_us <= one.end_us:
+                text = f"the service acknowledged these inputs while {one.text}, so it cannot have stored them there."
                 return Cause("acknowledged-early", text, "respond only after the input is stored.")
     cause = causes.explain_loss(activity, tracker, last, end_us)
     commit = activity.commit_past(last.source, last.offsets[0]) if last.offsets else None

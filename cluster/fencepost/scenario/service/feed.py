@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import http.client
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import closing
 from dataclasses import replace
 from itertools import count
@@ -41,7 +41,7 @@ class _Failure(NamedTuple):
 class Feeder:
     """`failure` is the error of the latest submission, or None if that was acknowledged."""
 
-    def __init__(self, feed: Feed, deployment: Deployment, has_faults: Callable[[], bool]) -> None:
+    def __init__(self, feed: Feed, deployment: Deployment, has_faults: Callable[[], Awaitable[bool]]) -> None:
         self.failure: LabError | None = None
         self._has_succeeded = False
         self._feed = feed
@@ -62,7 +62,7 @@ class Feeder:
             if failure is None:
                 self._has_succeeded = True
                 return attempt == 1
-            if self._has_faults() or instance.state != "running":
+            if instance.state != "running" or await self._has_faults():
                 break
             if self._has_succeeded or failure.is_permanent:
                 raise failure.error

@@ -77,6 +77,8 @@ class Comparison:
             first = entries[0]
             commit = self._activity.commit_past(first.source, first.offsets[0]) if first.offsets else None
             proof = f"the service committed offset {commit.offset}" if commit else "later records were processed"
+            if not first.offsets and not first.relayed:  # only a wait can show that an outbox will not retry
+                proof += ". If the service retries after a long delay, raise --stall-timeout"
             summary, severity = f"{counted(len(entries), 'record')} lost", loss_severity(self._verify, cause)
             yield self._finding("lost", severity, summary, cause, entries, evidence=f"lacks output, but {proof}")
 

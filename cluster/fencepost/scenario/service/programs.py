@@ -206,7 +206,7 @@ class Programs:
             return await feeder.submit(entry.record, traffic.records.placeholders(entry.number))
 
         activity, target = self._activities[deployment.name], self._target
-        feeder = Feeder(verify.feed, deployment, lambda: bool(self._steps.faults())) if verify.feed else None
+        feeder = Feeder(verify.feed, deployment, self._has_faults) if verify.feed else None
         traffic = await Traffic.create(
             verify, target, deployment, activity, self._seed, submit=submit if feeder else None
         )
@@ -216,6 +216,11 @@ class Programs:
         )
         self._resources.push_async_callback(verifier.probe.close)
         return verifier
+
+    async def _has_faults(self) -> bool:
+        if not self._steps.faults():
+            await self._target.settle()  # a fault takes effect before its event arrives
+        return bool(self._steps.faults())
 
     async def _supervise(self) -> None:
         for verifier in self._verifiers.values():
