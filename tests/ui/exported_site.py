@@ -1,0 +1,52 @@
+"""Serves an exported site from a plain file server, and runs jobs in its simulator."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from threading import Thread
+from typing import Any
+
+from playwright.sync_api import Page, sync_playwright
+
+CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
+TIMEOUT_MS = 180_000
+
+_RUN_JOB = """async ([name, parameters, timeoutMs]) => {
+  const { startJob } = await import("app/backend.js");
+  return new Promise((resolve) =>
+    startJob(name, parameters, (message) => (message.end || message.error) && resolve(message), { timeoutMs }));
+}"""
+
+
+class _QuietHandler(SimpleHTTPRequestHandler):
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+@contextmanager
+def served(site: Path) -> Iterator[str]:
+    """Yield the site's URL. It has a path, as on GitHub Pages."""
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(_QuietHandler, directory=site.parent)) as server:
+        Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{server.server_port}/{site.name}/"
+        finally:
+            server.shutdown()
+
+
+@contextmanager
+def browser_page() -> Iterator[Page]:
+    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=CHROMIUM) as browser:
+        page = browser.new_context(viewport={"width": 1400, "height": 850}).new_page()
+        page.set_default_timeout(TIMEOUT_MS)
+        yield page
+
+
+def run_job(page: Page, name: str, arguments: dict[str, Any], timeout_ms: int = 0) -> dict[str, Any]:
+    """Return the last message of a job."""
+    return page.evaluate(_RUN_JOB, [name, arguments, timeout_ms])
