@@ -48,6 +48,7 @@ parity: $(READY) ## Send the same requests to Apache Kafka and Fencepost, and co
 bench: $(READY) ## BASELINE=/path/to/another/fencepost adds ratios against that installation
 	FENCEPOST_JAVA_TESTS=1 $(BIN)/python -m tests.bench
 	$(BIN)/python -m tests.bench.service_suite
+	$(BIN)/python -m tests.bench.browser
 	$(BIN)/python tests/mutants/explore_benchmark.py
 
 SEEDS ?= 10000

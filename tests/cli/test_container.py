@@ -84,7 +84,7 @@ def test_a_cluster_is_healthy_while_a_broker_runs(enter, ready_file, monkeypatch
     nodes = [{"roles": [role], "state": "running"} for role in ("broker", "controller")]
     monkeypatch.setattr(container_health, "cluster_names", lambda: ["default"])
     monkeypatch.setattr(container_health, "is_running", lambda _: True)
-    monkeypatch.setattr(container_health, "ask", lambda *_: {"nodes": nodes})
+    monkeypatch.setattr(container_health, "send_command", lambda *_: {"nodes": nodes})
     ready_file.touch()
     assert enter("health") == []
     nodes[0]["state"] = "killed"

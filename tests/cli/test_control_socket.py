@@ -11,14 +11,14 @@ import pytest
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import SOCKET_FILE, cluster_home
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.server import Supervisor, _request_in
 
 
 def request_error(home: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     monkeypatch.setenv("FENCEPOST_HOME", str(home))
     with pytest.raises(LabError) as raised:
-        ask("mine", "ps")
+        send_command("mine", "ps")
     return raised.value.cause
 
 

@@ -13,7 +13,7 @@ import pytest
 from command_line import COMMAND, SOON_S, Shell, eventually
 
 from fencepost.lab import LabError, numbered_cluster
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.server import Supervisor
 from fencepost.lab.targets.local.target import LocalTarget
 
@@ -111,7 +111,7 @@ def test_starting_cluster_holds_its_name_and_can_be_stopped(tmp_path: Path, monk
         await began.wait()
         with pytest.raises(LabError, match="A cluster called mine is running"):
             Supervisor("mine", one_node, data_directory=tmp_path / "other", kafka_port=0, trace=False)
-        await asyncio.to_thread(ask, "mine", "down")
+        await asyncio.to_thread(send_command, "mine", "down")
         return await running
 
     assert not asyncio.run(main()), "it was never ready"

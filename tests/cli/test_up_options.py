@@ -16,7 +16,7 @@ import pytest
 from confluent_kafka.admin import AdminClient
 
 from fencepost.lab.home import SOCKET_FILE, cluster_home
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
@@ -44,7 +44,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 def test_from_starts_the_cluster_of_a_scenario_and_runs_none_of_its_commands() -> None:
     ready = json.loads(subprocess.check_output([*UP, "--from", "mine.yaml", "--topic", "more:1:1", "--json"]))
     assert (len(ready["nodes"]), ready["profile"]) == (3, "fast")
-    partitions = [(row["topic"], len(row["replicas"])) for row in ask("t", "topic-describe")]
+    partitions = [(row["topic"], len(row["replicas"])) for row in send_command("t", "topic-describe")]
     assert partitions == [("more", 1), ("orders", 2), ("orders", 2)]
     assert not Path("ran").exists()
 
@@ -67,7 +67,7 @@ def test_the_cluster_survives_closed_output_and_its_socket_is_private() -> None:
     os.close(reader)
     with open(writer, "wb") as closed:
         subprocess.run([*UP, "-n", "1", "--combined"], stdout=closed, stderr=closed, umask=0, check=True)
-    assert [node["state"] for node in ask("t", "ps")["nodes"]] == ["running"]
+    assert [node["state"] for node in send_command("t", "ps")["nodes"]] == ["running"]
     assert stat.S_IMODE((cluster_home("t") / SOCKET_FILE).stat().st_mode) == 0o600
 
 

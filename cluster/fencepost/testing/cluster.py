@@ -25,7 +25,7 @@ from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.errors import LabError
 from fencepost.lab.faults.parsing import duration_us
 from fencepost.lab.faults.verbs import FaultVerbs, TopicKeys, scenario_keys, topic_keys
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 from fencepost.runtime.python_process import python_command, python_environment
 from fencepost.testing.expectations import CheckKeys, FaultMissed, expectations, verdict_error
@@ -50,12 +50,12 @@ class Fault:
 
     def heal(self) -> None:
         """Heal the fault, unless it has already ended."""
-        ask(self._cluster.name, "heal", what=self.id, if_active=True)
+        send_command(self._cluster.name, "heal", what=self.id, if_active=True)
 
     @property
     def hits(self) -> int | None:
         """The number of messages, requests or disk operations affected, or None if this verb does not count them."""
-        hits: int | None = ask(self._cluster.name, "fault", id=self.id)["hits"]
+        hits: int | None = send_command(self._cluster.name, "fault", id=self.id)["hits"]
         return hits
 
     def __enter__(self) -> Self:
@@ -127,7 +127,7 @@ class Cluster(FaultVerbs[Fault]):
         """Stop the cluster and delete its data. Does nothing if it is already closed."""
         if self.bootstrap:
             self.bootstrap = ""
-            await_process_end(ask(self.name, "down")["supervisor_pid"], _END_S)
+            await_process_end(send_command(self.name, "down")["supervisor_pid"], _END_S)
 
     def __enter__(self) -> Self:
         return self.open()
@@ -180,7 +180,7 @@ class Cluster(FaultVerbs[Fault]):
             "as_": as_,
         }
         self.was_faulted = True
-        fault = Fault(self, ask(self.name, "break", written=written))
+        fault = Fault(self, send_command(self.name, "break", written=written))
         if not optional:
             self._unchecked.append(fault.id)
         return fault
@@ -190,11 +190,11 @@ class Cluster(FaultVerbs[Fault]):
 
     def heal(self, what: str = "all") -> None:
         """Heal all faults, or one by its ID."""
-        ask(self.name, "heal", what=what)
+        send_command(self.name, "heal", what=what)
 
     def faults(self) -> tuple[Fault, ...]:
         """Return the active faults."""
-        return tuple(Fault(self, row) for row in ask(self.name, "faults"))
+        return tuple(Fault(self, row) for row in send_command(self.name, "faults"))
 
     def wait(self, condition: str, timeout: str = "30s", **names: Fault | str) -> None:
         """Wait until a condition of the scenario language is true, such as `isr(orders-0).size == 3`.
@@ -214,7 +214,7 @@ class Cluster(FaultVerbs[Fault]):
 
     def _evaluate(self, condition: str, timeout_s: float, names: Mapping[str, Fault | str]) -> Any:
         given = {name: (one,) if isinstance(one, str) else one.targets for name, one in names.items()}
-        return ask(self.name, "wait", condition=condition, timeout_s=timeout_s, bindings=given)
+        return send_command(self.name, "wait", condition=condition, timeout_s=timeout_s, bindings=given)
 
     def create_topic(
         self,
@@ -235,7 +235,7 @@ class Cluster(FaultVerbs[Fault]):
         configs = {key: config_text(value) for key, value in (config or {}).items()}
         factor = self._replicas if replication_factor is None else replication_factor
         topic = {"name": name, "partitions": partitions, "replication_factor": factor, "configs": configs}
-        ask(self.name, "topic-create", topic=topic)
+        send_command(self.name, "topic-create", topic=topic)
 
     def check(self, *statements: str, timeout: str = "30s", **keywords: Unpack[CheckKeys]) -> Mapping[str, Any]:
         """Assert invariants or conditions, such as `check("no-lost-acks")`, on what the brokers have observed.
@@ -245,7 +245,7 @@ class Cluster(FaultVerbs[Fault]):
         """
         __tracebackhide__ = True
         checks, timeout_s = expectations(statements, keywords), duration_us(timeout, "timeout") / US_PER_SECOND
-        result: Mapping[str, Any] = ask(self.name, "check", checks=checks, timeout_s=timeout_s)
+        result: Mapping[str, Any] = send_command(self.name, "check", checks=checks, timeout_s=timeout_s)
         self._unchecked = []
         error = verdict_error(result, result["text"])
         if error is not None:
@@ -261,29 +261,31 @@ class Cluster(FaultVerbs[Fault]):
         partition and an offset. `group` is needed if several groups consume the topic. Raises LabError.
         """
         event = processed_event(record, partition, offset, group)
-        ask(self.name, "processed", topic=event.topic, partition=event.partition, offset=event.offset, group=group)
+        send_command(
+            self.name, "processed", topic=event.topic, partition=event.partition, offset=event.offset, group=group
+        )
 
     def warn_of_misses(self) -> None:
         """Warn about faults since the last check that had no effect. Called at the end of a test or `with` block."""
         ids, self._unchecked = self._unchecked, []
-        for text in ask(self.name, "misses", ids=ids) if ids and self.bootstrap else ():
+        for text in send_command(self.name, "misses", ids=ids) if ids and self.bootstrap else ():
             warnings.warn(f"{text}. Pass optional=True if that is intended.", FaultMissed, stacklevel=3)
 
     def mark(self) -> None:
         """Begin a new test: later checks ignore earlier records and faults. The pytest fixtures call this."""
         self.was_faulted, self._unchecked = False, []
-        ask(self.name, "mark")
+        send_command(self.name, "mark")
 
     def report(self, path: str | Path) -> Path:
         """Write the HTML report to a file, and return its path."""
-        page, file = ask(self.name, "report"), Path(path)
+        page, file = send_command(self.name, "report"), Path(path)
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(page, encoding="utf-8")
         return file
 
     def account(self, last_s: float | None = None) -> str:
         """Return the faults, cluster events and log lines as text, since the mark or for the last `last_s` seconds."""
-        return str(ask(self.name, "account", last_s=last_s))
+        return str(send_command(self.name, "account", last_s=last_s))
 
 
 class AioCluster(FaultVerbs[PendingFault[Fault]]):

@@ -10,7 +10,7 @@ from typing import Any
 from fencepost.base.fault_catalogue import CATALOGUE, FaultKind
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import cluster_names
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, read_document
 from fencepost.scenario.course.chapters import chapters, positions
@@ -94,7 +94,7 @@ def _running(names: list[str]) -> list[dict[str, Any]]:
     found = []
     for name in filter(is_running, names):
         try:
-            known = ask(name, "ps")
+            known = send_command(name, "ps")
         except LabError:
             continue  # it has just stopped
         brokers = [

@@ -11,7 +11,7 @@ from fencepost.analysis.report.player import frame_messages
 from fencepost.base.trace.events import Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.home import TRACE_DIRECTORY, cluster_home
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.lab.supervisor.trace_segments import follow_segments
 from fencepost.lab.supervisor.trace_subscriptions import RENEW_EVERY_S
 from fencepost.ui.recordings import Recording
@@ -24,8 +24,8 @@ _LINGER_S = 10.0
 
 async def follow_cluster(name: str, recording: Recording) -> None:
     """Add frames to the recording while a browser is connected. Raises LabError if the cluster is not running."""
-    start = await asyncio.to_thread(ask, name, "watch")
-    known = await asyncio.to_thread(ask, name, "ps")
+    start = await asyncio.to_thread(send_command, name, "watch")
+    known = await asyncio.to_thread(send_command, name, "ps")
     recording.add({"head": {"name": name, "target": "live", "bootstrap": known["bootstrap"]}})
     batches = follow_segments(cluster_home(name) / TRACE_DIRECTORY, start["position"])
     frames = _LiveFrames(recording, next(batches), start["time_us"])
@@ -41,7 +41,7 @@ async def follow_cluster(name: str, recording: Recording) -> None:
         if now_s - followed_s > _LINGER_S:
             return
         if now_s - renewed_s > RENEW_EVERY_S:
-            await asyncio.to_thread(ask, name, "renew-watch")
+            await asyncio.to_thread(send_command, name, "renew-watch")
             renewed_s = now_s
         await asyncio.sleep(_POLL_S)
     recording.add({"end": {"verdict": "restarted"}})

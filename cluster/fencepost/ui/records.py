@@ -13,7 +13,7 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Topi
 
 from fencepost.base.own_clients import UI_CLIENT
 from fencepost.lab.errors import USAGE, LabError
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.tools.schemas.serialization import Serialization, make_decoder
 
 RECORDS_MAX = 100
@@ -138,7 +138,7 @@ def send_record(cluster: str, topic: str, key: str | None, value: str, headers: 
 
 
 def _client_config(cluster: str) -> dict[str, Any]:
-    known = ask(cluster, "ps")
+    known = send_command(cluster, "ps")
     path = Path(known["data_directory"]) / "security" / "librdkafka.properties"
     lines = path.read_text(encoding="utf-8").splitlines() if path.exists() else []
     security = dict(line.split("=", 1) for line in lines if "=" in line)

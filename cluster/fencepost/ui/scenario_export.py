@@ -11,7 +11,7 @@ import yaml
 from fencepost.analysis.report import RunResult
 from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.base.ids import TopicPartition
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.scenario import Document, Plan, ScenarioError
 from fencepost.scenario.language.document import read_value
 from fencepost.scenario.run.run_folder import resolved_document
@@ -50,12 +50,12 @@ def live_scenario(name: str, state: Mapping[str, Any], steps: Sequence[str] = ()
 
     `state` is the UI's state of the cluster, if it is being watched. Raises LabError and ScenarioError.
     """
-    known = ask(name, "ps")
+    known = send_command(name, "ps")
     brokers, controllers = (
         [node["name"] for node in known["nodes"] if role in node["roles"]] for role in ("broker", "controller")
     )
     racks = {broker: state.get(f"node/{broker}/rack") for broker in brokers}
-    faults = ask(name, "fault-history")
+    faults = send_command(name, "fault-history")
     history, last_ms = _given_steps(steps) if steps else _steps(faults)
     named = [one for fault in faults for one in (*fault["targets"], *fault["options"].get("clients", ()))]
     targeted = [one for one in named if one in state.get("clients", ())]
@@ -109,7 +109,7 @@ def _topics(name: str, state: Mapping[str, Any]) -> dict[str, Any]:
     placements: dict[str, dict[int, list[str]]] = {}
     for key in map(TopicPartition.parse, state.get("partitions", ())):
         placements.setdefault(key.topic, {})[key.partition] = state[f"partition/{key}/replicas"]
-    for row in () if state else ask(name, "topic-describe"):
+    for row in () if state else send_command(name, "topic-describe"):
         placements.setdefault(row["topic"], {})[row["partition"]] = [replica["node"] for replica in row["replicas"]]
     return {
         topic: {

@@ -36,7 +36,7 @@ from starlette.types import ASGIApp
 from fencepost.analysis.report.player import ASSETS, asset, pack, standalone_page
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 from fencepost.scenario import ScenarioError
 from fencepost.ui.downloads import NPM_PACKAGES, npm_files
 from fencepost.ui.guard import Guard
@@ -233,12 +233,12 @@ def _attachment(name: str) -> dict[str, str]:
 async def _break(request: Request) -> Response:
     given = _Fault.model_validate_json(await request.body())
     fault = fault_request(given.verb, given.targets, given.options or {}, clients=given.clients, lasts=given.lasts)
-    return JSONResponse(await asyncio.to_thread(ask, _cluster(request), "break", fault=fault))
+    return JSONResponse(await asyncio.to_thread(send_command, _cluster(request), "break", fault=fault))
 
 
 async def _heal(request: Request) -> Response:
     given = _Heal.model_validate_json(await request.body())
-    return JSONResponse(await asyncio.to_thread(ask, _cluster(request), "heal", what=given.id or "all"))
+    return JSONResponse(await asyncio.to_thread(send_command, _cluster(request), "heal", what=given.id or "all"))
 
 
 def _read_records(request: Request) -> Response:

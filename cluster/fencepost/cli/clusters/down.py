@@ -11,7 +11,7 @@ from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import cluster_home, last_data_directory, remove_cluster_home
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.supervisor.lifetime import await_process_end
 
 _WAIT_S = 45.0
@@ -33,7 +33,7 @@ def down(
     was_running = is_running(name)
     owns_data = True
     if was_running:
-        ended = ask(name, "down")
+        ended = send_command(name, "down")
         data = Path(ended["data_directory"])
         purge = purge or not ended["is_kept"]
         owns_data = ended.get("owns_data", True)  # a supervisor of an earlier release does not send it
@@ -41,7 +41,7 @@ def down(
             cause = f"Cluster {name} did not stop within {_WAIT_S:g} s."
             raise LabError(cause, "`fencepost ps` shows what still runs.")
     elif not purge or not directory.exists():
-        ask(name, "down")  # says that it is not running, and what is
+        send_command(name, "down")  # says that it is not running, and what is
     if purge:
         from fencepost.lab.targets.local.data_directory import remove_data  # slow to import
 

@@ -11,7 +11,7 @@ import typer
 from fencepost.cli.options import DEFAULT, NameOption
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.home import last_data_directory
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 
 _LOG_FILE = "node.log"
 _POLL_S = 0.2
@@ -47,10 +47,10 @@ def logs(
 def _files(name: str) -> dict[str, Path]:
     """Return each node's log file, even if the cluster is stopped."""
     if is_running(name):
-        return {node["name"]: Path(node["directory"]) / _LOG_FILE for node in ask(name, "ps")["nodes"]}
+        return {node["name"]: Path(node["directory"]) / _LOG_FILE for node in send_command(name, "ps")["nodes"]}
     found = {path.parent.name: path for path in sorted(last_data_directory(name).glob(f"*/{_LOG_FILE}"))}
     if not found:
-        ask(name, "ps")  # raises an error that lists the running clusters
+        send_command(name, "ps")  # raises an error that lists the running clusters
     return found
 
 

@@ -9,7 +9,7 @@ import typer
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab.home import kept_clusters, last_end, last_start
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 
 
 def register(app: typer.Typer) -> None:
@@ -21,7 +21,7 @@ def ps(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     """Show the nodes of a cluster and its bootstrap servers."""
     if not is_running(name):
         _show_stopped(besides=name)
-    status = ask(name, "ps", with_http=True)  # for a cluster that is not running, the error says why it ended
+    status = send_command(name, "ps", with_http=True)  # for a cluster that is not running, the error says why it ended
     if as_json:
         show_json(status)
         return

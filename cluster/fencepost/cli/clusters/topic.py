@@ -11,7 +11,7 @@ from fencepost.cli.command_list import FullHelpGroup
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption, properties
 from fencepost.cli.show import say, show_json, show_table
 from fencepost.lab import USAGE, LabError, TopicSpec
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 
 
 def register(app: typer.Typer) -> None:
@@ -36,7 +36,7 @@ def create(
 ) -> None:
     """Create a topic; return when every replica is in sync."""
     given = TopicSpec.parse(topic)
-    brokers = [node for node in ask(name, "ps")["nodes"] if "broker" in node["roles"]]
+    brokers = [node for node in send_command(name, "ps")["nodes"] if "broker" in node["roles"]]
     default = given.replication_factor if topic.count(":") == 2 else min(3, len(brokers))
     spec = TopicSpec(
         given.name,
@@ -44,7 +44,7 @@ def create(
         replication_factor or default,
         properties(config or [], "--config"),
     )
-    created = ask(name, "topic-create", topic=asdict(spec))
+    created = send_command(name, "topic-create", topic=asdict(spec))
     if as_json:
         show_json(created)
     else:
@@ -54,7 +54,7 @@ def create(
 def list_(name: NameOption = DEFAULT, as_json: JsonOption = False) -> None:
     """List the topics."""
     counts: dict[str, list[int]] = {}
-    for row in ask(name, "topic-describe"):
+    for row in send_command(name, "topic-describe"):
         counts.setdefault(row["topic"], []).append(len(row["replicas"]))
     topics = [
         {"topic": topic, "partitions": len(replicas), "replication_factor": max(replicas)}
@@ -73,7 +73,7 @@ def describe(
     as_json: JsonOption = False,
 ) -> None:
     """Show leader, epoch, ISR and ELR of each partition, and each replica's log end offset and high watermark."""
-    rows = [row for row in ask(name, "topic-describe") if topic in (None, row["topic"])]
+    rows = [row for row in send_command(name, "topic-describe") if topic in (None, row["topic"])]
     if topic is not None and not rows:
         raise LabError(f"There is no topic called {topic}.", "`fencepost topic ls` lists the topics.", USAGE)
     if as_json:
@@ -87,7 +87,7 @@ def remove(
     topic: Annotated[str, typer.Argument(help="Topic name.")], name: NameOption = DEFAULT, as_json: JsonOption = False
 ) -> None:
     """Remove a topic and all its records."""
-    removed = ask(name, "topic-rm", topic=topic)
+    removed = send_command(name, "topic-rm", topic=topic)
     if as_json:
         show_json(removed)
     else:

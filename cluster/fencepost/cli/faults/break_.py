@@ -15,7 +15,7 @@ from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.faults.parsing import fault_request
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 
 _HELP = {
     "nodes": "b1, leader(orders-0), followers(orders-0), brokers, ...",
@@ -125,7 +125,7 @@ def _break(kind: FaultKind, given: dict[str, Any]) -> None:
         as_=given.get("as_"),
         named=lambda name: f"--{name.removesuffix('s')}",
     )
-    row = ask(given["name"], "break", fault=fault)
+    row = send_command(given["name"], "break", fault=fault)
     if given["as_json"]:
         show_json(row)
         return

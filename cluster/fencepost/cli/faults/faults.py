@@ -13,7 +13,7 @@ from fencepost.base.fault_catalogue import BY_VERB, CATALOGUE
 from fencepost.base.trace.faults import FaultHits
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import say, show_json, show_table
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 
 
 def register(app: typer.Typer) -> None:
@@ -30,7 +30,7 @@ def faults(
     if catalogue:
         _show_catalogue(as_json)
         return
-    rows = ask(name, "faults")
+    rows = send_command(name, "faults")
     if as_json:
         show_json(rows)
     elif rows:
@@ -51,7 +51,7 @@ def warn_of_misses(rows: list[dict[str, Any]]) -> None:
 
 def say_that_nothing_is_broken(name: str) -> None:
     """Report that no fault is active, and list nodes that crashed or were killed without `fencepost break`."""
-    crashed = [node["name"] for node in ask(name, "ps")["nodes"] if node["state"] == "crashed"]
+    crashed = [node["name"] for node in send_command(name, "ps")["nodes"] if node["state"] == "crashed"]
     if crashed:
         say(f"No fault is active, but {', '.join(crashed)} exited unexpectedly.")
         say(f"Start again: fencepost break start {','.join(crashed)}")

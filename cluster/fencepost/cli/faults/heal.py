@@ -9,7 +9,7 @@ import typer
 from fencepost.cli.faults.faults import say_that_nothing_is_broken, warn_of_misses
 from fencepost.cli.options import DEFAULT, JsonOption, NameOption
 from fencepost.cli.show import show_json
-from fencepost.lab.supervisor.client import ask
+from fencepost.lab.supervisor.client import send_command
 
 
 def register(app: typer.Typer) -> None:
@@ -23,7 +23,7 @@ def heal(
     as_json: JsonOption = False,
 ) -> None:
     """Undo a fault: restore links, and start or resume the nodes that it took down."""
-    healed = ask(name, "heal", what=fault)
+    healed = send_command(name, "heal", what=fault)
     if as_json:
         show_json(healed)
     elif healed:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from fencepost.lab.errors import LabError
 from fencepost.lab.home import cluster_names
-from fencepost.lab.supervisor.client import ask, is_running
+from fencepost.lab.supervisor.client import is_running, send_command
 
 _UNHEALTHY = 1  # Docker reserves exit code 2
 _CONNECT_S = 5.0
@@ -28,4 +28,4 @@ def check_health(ready_file: Path) -> None:
 
 
 def _has_running_broker(name: str) -> bool:
-    return any("broker" in node["roles"] and node["state"] == "running" for node in ask(name, "ps")["nodes"])
+    return any("broker" in node["roles"] and node["state"] == "running" for node in send_command(name, "ps")["nodes"])

@@ -14,7 +14,7 @@ from fencepost.lab.home import SOCKET_FILE, cluster_home, cluster_names, last_en
 from fencepost.lab.platform_support import is_posix, require_posix
 
 
-def ask(name: str, command: str, **arguments: Any) -> Any:
+def send_command(name: str, command: str, **arguments: Any) -> Any:
     """Send a command and return its result. Raises LabError if it fails or the cluster is not running."""
     require_posix()
     directory = cluster_home(name)

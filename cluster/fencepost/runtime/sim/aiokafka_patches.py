@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import sys
 import time
 from collections.abc import Iterator
@@ -11,6 +12,7 @@ import aiokafka.admin
 import aiokafka.producer.message_accumulator as accumulator
 from aiokafka.coordinator.assignors.sticky.sticky_assignor import StickyPartitionAssignor
 
+from fencepost.base.security.scram import portable_pbkdf2
 from fencepost.runtime.sim.patches import Patch, stand_in
 from fencepost.runtime.sim.sorted_sets import SortedFrozenSet, SortedSet
 
@@ -28,6 +30,8 @@ def aiokafka_patches() -> Iterator[Patch]:
     yield aiokafka.AIOKafkaProducer, "_PRODUCER_CLIENT_ID_SEQUENCE", 0  # part of the default client.id
     yield StickyPartitionAssignor, "member_assignment", None  # class-level state would carry over to the next seed
     yield StickyPartitionAssignor, "generation", StickyPartitionAssignor.DEFAULT_GENERATION_ID
+    if not hasattr(hashlib, "pbkdf2_hmac"):  # in the browser; aiokafka needs it for SCRAM
+        yield hashlib, "pbkdf2_hmac", portable_pbkdf2
     for name, module in list(sys.modules.items()):
         if name.startswith("aiokafka."):
             yield module, "set", SortedSet
