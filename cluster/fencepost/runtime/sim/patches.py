@@ -82,8 +82,16 @@ def escape(message: str) -> Callable[..., NoReturn]:
     return reject
 
 
+class Randomness:
+    """The state of the `random` module and of `os.urandom` in one run. It is kept while the run is suspended."""
+
+    def __init__(self, seed: str) -> None:
+        self.module_state = Random(f"{seed}/global").getstate()
+        self.entropy = Random(f"{seed}/urandom")
+
+
 @contextmanager
-def simulated_environment(loop: SimLoop, seed: str) -> Iterator[None]:
+def simulated_environment(loop: SimLoop, randomness: Randomness) -> Iterator[None]:
     """Give this thread the loop's time and the seed's randomness, and restore everything afterwards.
 
     Automatic garbage collection is off, because it would run destructors at varying times. The loop collects instead.
@@ -93,12 +101,13 @@ def simulated_environment(loop: SimLoop, seed: str) -> Iterator[None]:
             undo.callback(gc.enable)
             gc.disable()
         undo.callback(random.setstate, random.getstate())
-        random.seed(f"{seed}/global")
+        random.setstate(randomness.module_state)
         _leave_running_loop(undo)
         undo.callback(setattr, _thread, "loop", _thread.loop)
-        _thread.loop, _thread.entropy = loop, Random(f"{seed}/urandom")
+        _thread.loop, _thread.entropy = loop, randomness.entropy
         _end_run_on_alarm(loop, undo)
         yield
+        randomness.module_state = random.getstate()
 
 
 def _leave_running_loop(undo: ExitStack) -> None:

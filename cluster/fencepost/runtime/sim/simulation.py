@@ -20,7 +20,7 @@ from fencepost.runtime.sim.errors import SimEscape, SimProcessFailed
 from fencepost.runtime.sim.loop import START_S, SimLoop
 from fencepost.runtime.sim.machines import Machine, Process
 from fencepost.runtime.sim.network import Latency, Network
-from fencepost.runtime.sim.patches import patched, simulated_environment
+from fencepost.runtime.sim.patches import Randomness, patched, simulated_environment
 from fencepost.runtime.sim.recording import SimTracer, StepRecorder, TraceRecorder
 from fencepost.runtime.sim.runtime import SimRuntime
 from fencepost.runtime.sim.tcp import connect, listen
@@ -189,7 +189,7 @@ def run_simulation(
     loop = SimLoop(Random(f"{seed}/loop"), steps, time_limit_s=virtual_time_limit_s, steps_limit=steps_limit)
     simulation = Simulation(seed, loop, steps, latency or Latency(), is_tracing=is_tracing)
     simulation.writeback_ms = writeback_ms
-    with _deterministic_aiokafka(), simulated_environment(loop, str(seed)):
+    with _deterministic_aiokafka(), simulated_environment(loop, Randomness(str(seed))):
         try:
             lab = simulation.machine(LAB).start()
             value = loop.run_until_complete(lab.spawn(_main(main, simulation), name="main"))
@@ -202,7 +202,7 @@ def run_simulation(
                 errors=tuple(simulation.errors),
             )
         finally:
-            _tear_down(simulation, steps)
+            tear_down(simulation, steps)
 
 
 @contextmanager
@@ -223,7 +223,7 @@ async def _main(main: Callable[[Simulation], Awaitable[_T]], simulation: Simulat
     return await main(simulation)
 
 
-def _tear_down(simulation: Simulation, steps: StepRecorder) -> None:
+def tear_down(simulation: Simulation, steps: StepRecorder) -> None:
     """Finish all tasks, including those of killed processes, without recording anything, and close the loop."""
     loop = simulation.loop
     steps.is_hashing = False
