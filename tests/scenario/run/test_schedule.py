@@ -69,7 +69,15 @@ def play(steps: str, script: Script, *, heal: bool = False, seed: int = 1) -> Pl
         words = Vocabulary(plan.cluster.node_names, ("p1",), {"orders": 1})
         planner = StepPlanner(words, [step.id for step in plan.steps], bindings)
         lab = Lab(
-            target, observer, faults, planner, lambda _check: None, bindings=bindings, seed=seed, duration_us=60_000_000
+            target,
+            observer,
+            faults,
+            planner,
+            lambda _check: None,
+            reconfigure=lambda _change: None,
+            bindings=bindings,
+            seed=seed,
+            duration_us=60_000_000,
         )
         playing = asyncio.create_task(Schedule(plan.steps, seed=1).play(lab))
         await script(target, simulation)

@@ -27,7 +27,20 @@ from fencepost.base.trace.events import Traced
 ASSETS = Path(str(files("fencepost") / "ui" / "frontend"))
 
 _FRAMES_PER_MESSAGE = 400
-_CLIENT_KEYS = ("produce", "consume", "transact", "to", "acks", "group", "share-group", "commit", "transactional-id")
+_CLIENT_KEYS = (
+    "produce",
+    "consume",
+    "transact",
+    "to",
+    "acks",
+    "group",
+    "share-group",
+    "commit",
+    "transactional-id",
+    "partition",
+    "rate",
+    "joins-later",
+)
 _CLIENT_CONFIGS = (
     "batch.size",
     "linger.ms",

@@ -11,6 +11,7 @@ from fencepost.client.producer.config import ProducerConfig
 from fencepost.scenario.language.field_types import (
     ConfigText,
     DurationUs,
+    Flag,
     OffsetUs,
     PerSecond,
     RecordSize,
@@ -24,6 +25,9 @@ ValueFormat = Literal["text", "json", "avro", "protobuf"]
 def _acks(given: object) -> object:
     """Accept the spellings of Kafka's own config: strings, and -1 for all."""
     return {"0": 0, "1": 1, "-1": "all", -1: "all"}.get(given, given) if isinstance(given, str | int) else given
+
+
+Acks = Annotated[Literal[0, 1, "all"], BeforeValidator(_acks)]
 
 
 def _keys(given: object) -> object:
@@ -48,11 +52,12 @@ class Client(Strict):
     )
     rack: ConfigText = ""
     starts: DurationUs = 0
+    joins_later: Flag = Field(default=False, description="Wait for a `start` step.")
     partition: int | None = Field(default=None, ge=0)
     config: dict[str, ConfigText] = Field(default_factory=dict)
 
     rate: PerSecond = 50.0
-    acks: Annotated[Literal[0, 1, "all"], BeforeValidator(_acks)] = "all"
+    acks: Acks = "all"
     count: int | None = Field(default=None, ge=1, description="Stop after this many records.")
     keys: Annotated[int | list[ConfigText], BeforeValidator(_keys)] | None = None
     values: list[ConfigText | None] = Field(default_factory=list, description="Used in turn; null is a tombstone.")

@@ -9,7 +9,7 @@ from pydantic import Field, model_validator
 from fencepost.lab.selectors import did_you_mean
 from fencepost.scenario.language.field_types import DurationUs, Flag, Strict, TextList
 
-View = Literal["cluster", "topic", "partition", "group", "transactions", "quorum", "metrics", "records"]
+View = Literal["overview", "cluster", "topic", "partition", "group", "transactions", "quorum", "metrics", "records"]
 
 
 class Production(Strict):

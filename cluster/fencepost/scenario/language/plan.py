@@ -14,6 +14,7 @@ from fencepost.scenario.language.document import Document, told_patch
 from fencepost.scenario.language.expressions import Expression
 from fencepost.scenario.language.field_types import VerdictWord
 from fencepost.scenario.language.program import Execution, Program
+from fencepost.scenario.language.reconfiguration import Reconfiguration
 from fencepost.scenario.language.schema import Client, Scenario
 
 
@@ -40,7 +41,7 @@ class OperationAction:
     operation: Operation
 
 
-Action = FaultAction | HealAction | OperationAction
+Action = FaultAction | HealAction | OperationAction | Reconfiguration
 
 
 @dataclass(frozen=True, slots=True)

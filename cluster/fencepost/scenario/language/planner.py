@@ -230,7 +230,7 @@ def step_planner(scenario: Scenario, spec: ClusterSpec) -> StepPlanner:
         spec.uses_tls,
         programs=tuple(scenario.programs),
     )
-    return StepPlanner(words, [step.id for step in scenario.steps], bound_names(scenario.steps))
+    return StepPlanner(words, [step.id for step in scenario.steps], bound_names(scenario.steps), scenario.clients)
 
 
 class _Planner:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.base.fault_catalogue import BY_VERB
@@ -15,6 +15,7 @@ from fencepost.lab.selectors import (
     SelectorError,
     did_you_mean,
 )
+from fencepost.scenario.language.client_schema import Client
 from fencepost.scenario.language.expressions import Expression, Vocabulary, parse_expression
 from fencepost.scenario.language.plan import (
     Action,
@@ -32,7 +33,14 @@ _MOMENT = re.compile(r"(?P<step>[a-z][a-z0-9-]*)(?P<end>\.end)?(?:\s*\+\s*(?P<pl
 class StepPlanner:
     """Plans the steps of one scenario. `step_ids` and `bound` are the IDs and `$names` that they may use."""
 
-    def __init__(self, vocabulary: Vocabulary, step_ids: Collection[str], bound: Collection[str]) -> None:
+    def __init__(
+        self,
+        vocabulary: Vocabulary,
+        step_ids: Collection[str],
+        bound: Collection[str],
+        workloads: Mapping[str, Client] | None = None,
+    ) -> None:
+        self._workloads = workloads or {}
         self.vocabulary = vocabulary
         self.step_ids = list(step_ids)
         self.bound = bound
@@ -64,6 +72,9 @@ class StepPlanner:
             if argument != "all" and argument not in self.step_ids:
                 raise ValueError(f"there is no step {argument!r}{did_you_mean(argument, (*self.step_ids, 'all'))}")
             return HealAction(argument)
+        if step.reconfigure is not None:
+            step.reconfigure.check(self._workloads, self.vocabulary.topics)
+            return step.reconfigure
         kind = BY_VERB[verb]
         words = self.vocabulary
         if kind.takes == "operation":

@@ -13,8 +13,9 @@ from fencepost.lab.faults.actions import join_selectors, name_sides
 from fencepost.lab.faults.options import check_option_names, check_settings, parse_option
 from fencepost.lab.operations.models import OPERATIONS, DeleteTopic
 from fencepost.scenario.language.field_types import DurationUs, Identifier, Strict, TextList
+from fencepost.scenario.language.reconfiguration import Reconfiguration
 
-ACTIONS = (*BY_VERB, "heal")
+ACTIONS = (*BY_VERB, "heal", "reconfigure")
 
 
 _WRITTEN_AS: Mapping[str, Any] = {"count": int, "words": str | list[str], "share": str | float}
@@ -49,6 +50,7 @@ class Step(Strict):
     when: str | None = None
     timeout: DurationUs = 30_000_000
     heal: str | None = None
+    reconfigure: Reconfiguration | None = None
     for_: DurationUs | None = None
     as_: Identifier | None = None
     optional: bool = Field(False, description="whether the run can pass if this step has no effect")

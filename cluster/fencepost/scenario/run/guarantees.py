@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from fencepost.analysis.checks import ClientSetting, Setting, TopicSetting
-from fencepost.analysis.model.setting import topic_setting
+from fencepost.analysis.model.setting import ACKS, topic_setting
 from fencepost.base.config.configs import Configs
 from fencepost.base.own_clients import READER
 from fencepost.lab import ClusterSpec
@@ -19,6 +19,7 @@ from fencepost.lab.operations.models import ConfigChange, Elect, Produce
 from fencepost.scenario.language.cluster_schema import PREFILL
 from fencepost.scenario.language.legacy import SWITCHES
 from fencepost.scenario.language.plan import OperationAction, Plan
+from fencepost.scenario.language.reconfiguration import Reconfiguration
 from fencepost.scenario.language.schema import Client
 
 
@@ -41,7 +42,7 @@ def setting_of(plan: Plan) -> Setting:
     spec = plan.cluster
     operations = {one.id: one.action.operation for one in plan.steps if isinstance(one.action, OperationAction)}
     clients = {READER: ClientSetting(isolation="read_committed")}
-    clients |= {name: _client(client) for name, client in plan.clients.items()}
+    clients |= {name: _client(_with_weakest_acks(name, plan)) for name in plan.clients}
     clients |= {
         name: ClientSetting(str(one.acks), idempotence=False)
         for name, one in operations.items()
@@ -81,6 +82,13 @@ def _weakest(settings: Sequence[TopicSetting]) -> TopicSetting:
         retention_bytes=min((one.retention_bytes for one in settings if one.retention_bytes is not None), default=None),
         delete_retention_ms=min(one.delete_retention_ms for one in settings),
     )
+
+
+def _with_weakest_acks(name: str, plan: Plan) -> Client:
+    client = plan.clients[name]
+    changes = [one.action for one in plan.steps if isinstance(one.action, Reconfiguration)]
+    versions = [client, *(change.applied_to(client) for change in changes if change.client == name)]
+    return min(versions, key=lambda one: ACKS.index(str(one.acks)))
 
 
 def _client(client: Client) -> ClientSetting:

@@ -53,6 +53,7 @@ from fencepost.lab.selectors import NothingSelected, did_you_mean
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.check_planner import plan_check
 from fencepost.scenario.language.plan import HealAction, OperationAction, PlannedCheck, PlannedStep
+from fencepost.scenario.language.reconfiguration import Reconfiguration
 from fencepost.scenario.language.schema import Check
 from fencepost.scenario.language.step_planner import StepPlanner
 from fencepost.scenario.language.steps import FullStep
@@ -101,6 +102,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         planner: StepPlanner,
         expect: Callable[[PlannedCheck, int], None],
         *,
+        reconfigure: Callable[[Reconfiguration], None],
         bindings: dict[str, tuple[str, ...]],
         seed: int,
         duration_us: int,
@@ -114,6 +116,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         self.faults = faults
         self._planner = planner
         self._expect = expect
+        self._reconfigure = reconfigure
         self._operator = Operator(target, faults)
         self._rejections: dict[str, Rejected] = {}
         self._hits: dict[str, Hits] = {}
@@ -352,6 +355,10 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
                 self._fire(step, fault_id, ())
                 await self.heal(healed)
                 return ()
+            case Reconfiguration() as change:
+                self._fire(step, fault_id, (change.client,))
+                self._reconfigure(change)
+                return (change.client,)
             case OperationAction(operation):
                 self._fire(step, fault_id, ())
                 await self._operate(step.id, fault_id, operation)

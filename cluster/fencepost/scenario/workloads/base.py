@@ -71,8 +71,9 @@ class Workload(CoroutineClient, ABC):
         return bool(self.problem) and (deadline_us is None or self.target.now_us() < deadline_us)
 
     async def idle(self, seconds: float) -> None:
-        """Sleep, but only briefly once the client is stopping."""
-        while seconds > RETRY_S and not (self.is_run_ending or self._is_stop_requested):
+        """Sleep, but only briefly once the client is stopping or has new settings."""
+        client = self.client
+        while seconds > RETRY_S and not (self.is_run_ending or self._is_stop_requested) and self.client is client:
             await asyncio.sleep(RETRY_S)
             seconds -= RETRY_S
         await asyncio.sleep(min(seconds, RETRY_S))

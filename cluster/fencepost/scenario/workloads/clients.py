@@ -7,6 +7,8 @@ from collections.abc import Mapping
 
 from fencepost.lab import Target
 from fencepost.scenario.language.client_schema import Client
+from fencepost.scenario.language.reconfiguration import Reconfiguration
+from fencepost.scenario.workloads.producers import Producer
 from fencepost.scenario.workloads.registry import kind_of
 
 
@@ -17,9 +19,16 @@ class Workloads:
         self.controls = {name: kind_of(client)(target, name, client, seed) for name, client in clients.items()}
 
     def start(self) -> None:
-        """Launch every client."""
+        """Launch every client that does not wait for a `start` step."""
         for workload in self.controls.values():
-            workload.launch()
+            if not workload.client.joins_later:
+                workload.launch()
+
+    def reconfigure(self, change: Reconfiguration) -> None:
+        """Change the settings of a producer."""
+        producer = self.controls[change.client]
+        assert isinstance(producer, Producer), "the planner has checked this"
+        producer.reconfigure(change.applied_to(producer.client))
 
     def stop_sending(self) -> None:
         """Let every client finish its outstanding work and begin nothing new."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -17,6 +18,9 @@ from fencepost.scenario.workloads.records import Outgoing, RecordSource
 
 _TICK_S = 0.002
 """At high rates, the records of one tick are sent together: a timer for each would cost more than the record."""
+
+_REPLACE_TIMEOUT_S = 1.0
+"""How long a producer with outdated `acks` may take to deliver its last records."""
 
 
 class Producer(Workload):
@@ -34,24 +38,36 @@ class Producer(Workload):
         """Accept producers without a transactional ID."""
         return client.produce is not None and not client.is_transactional
 
+    def reconfigure(self, client: Client) -> None:
+        """Use new settings. A Kafka producer's `acks` is fixed, so changing it replaces the producer."""
+        self.client = client
+        self._records.reconfigure(client)
+
     async def run(self) -> None:
         """Produce, and wait for the outcome of every record."""
-        producer = self.new_producer(self.client)
-        if await self.connect(producer):
-            await self._produce(producer)
+        acks, producer = self.client.acks, self.new_producer(self.client)
+        while await self.connect(producer):
+            await self._produce(producer, acks)
+            if self.client.acks != acks:
+                with suppress(TimeoutError):  # the records that are left have an unknown outcome
+                    await asyncio.wait_for(producer.stop(), _REPLACE_TIMEOUT_S)
+                acks, producer = self.client.acks, self.new_producer(self.client)
+                continue
             await producer.flush()
             while self.should_run and self.problem:
                 if not self.is_run_ending:
                     await asyncio.sleep(RETRY_S)
                 elif not await self._probe(producer):
                     break
+            break
         await producer.stop()
 
-    async def _produce(self, producer: Any) -> None:
+    async def _produce(self, producer: Any, acks: int | str) -> None:
         loop = asyncio.get_running_loop()
         due_s = loop.time()
-        per_tick = max(1, int(self.client.rate * _TICK_S))
-        while self._may_send():
+        while self._may_send() and self.client.acks == acks:
+            client = self.client
+            per_tick = max(1, int(client.rate * _TICK_S))
             for _ in range(per_tick):
                 await self._send_next(producer)
                 if not self._may_send():
@@ -59,6 +75,8 @@ class Producer(Workload):
             # The rate is a ceiling: a producer that was blocked does not catch up in a burst.
             due_s = max(due_s + per_tick / self.client.rate, loop.time())
             await self.idle(due_s - loop.time())
+            if self.client is not client:
+                due_s = loop.time()
 
     def _may_send(self) -> bool:
         return not (self.is_run_ending or self._is_stop_requested or self._records.is_exhausted)

@@ -52,6 +52,10 @@ class RecordSource:
         self._number = 0
         self._key_count = len(client.keys) if isinstance(client.keys, list) else client.keys or 0
 
+    def reconfigure(self, client: Client) -> None:
+        """Use new settings for the following records."""
+        self._client = client
+
     @property
     def is_exhausted(self) -> bool:
         """Whether the client's `count` has been reached."""

@@ -37,7 +37,9 @@ class AcksAllMeansCommitted(Invariant):
             return
         if isinstance(event, ProduceCompleted):
             client, offset, value = event.client, event.base_offset + event.count - 1, ""
-            applies = event.is_acknowledged and event.acks == -1 and client not in self.setting.clients
+            # A workload reports its own acknowledgements, but they do not say which `acks` it had at the time.
+            is_reported = client in self.setting.clients and self.setting.client(client).acks == "all"
+            applies = event.is_acknowledged and event.acks == -1 and not is_reported
         else:
             client, offset, value = traced.node, event.offset, event.value
             applies = self.setting.client(client).acks == "all"

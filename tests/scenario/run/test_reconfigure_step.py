@@ -1,0 +1,77 @@
+"""The `reconfigure` step, and clients that join later."""
+
+import pytest
+
+from fencepost.base.trace.clients import ProduceCompleted
+from fencepost.base.trace.events import RecordSent, StepFired
+from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation
+
+SCENARIO = """
+lab: v2
+name: changes
+duration: 4s
+cluster: {{brokers: 3, controllers: 1, topics: {{orders: {{partitions: 2, replication-factor: 3}}}}}}
+clients: {{p1: {{produce: orders, {keys}}}, r1: {{consume: orders}}}}
+steps: [{steps}]
+expect: [{{id: durable, finally: no-lost-acks}}]
+"""
+
+
+def plan_of(steps, keys="rate: 2/s"):
+    return make_plan(read_document(SCENARIO.format(steps=steps, keys=keys)))
+
+
+def split_at_step(run, kind, step="change"):
+    fired_us = next(one.time_us for one in run.trace if isinstance(one.event, StepFired) and one.event.step == step)
+    found = [one for one in run.trace if isinstance(one.event, kind) and getattr(one.event, "client", one.node) == "p1"]
+    return [one.event for one in found if one.time_us < fired_us], [
+        one.event for one in found if one.time_us >= fired_us
+    ]
+
+
+@pytest.mark.parametrize(("first", "then", "on_the_wire"), [("all", 1, (-1, 1)), (1, "all", (1, -1))])
+def test_new_acks_applies_to_later_records_only(first, then, on_the_wire):
+    plan = plan_of(f"{{id: change, at: 2s, reconfigure: {{client: p1, acks: {then}}}}}", f"rate: 2/s, acks: {first}")
+    run = run_in_simulation(plan, 1, "")
+    assert tuple({one.acks for one in part} for part in split_at_step(run, ProduceCompleted)) == tuple(
+        {one} for one in on_the_wire
+    )
+    assert run.result.verdict == "as-expected"
+
+
+def test_new_rate_and_partition_interrupt_a_long_wait():
+    plan = plan_of("{id: change, at: 2s, reconfigure: {client: p1, rate: 10/s, partition: 1}}", "rate: 1/m")
+    before, after = split_at_step(run_in_simulation(plan, 1, ""), RecordSent)
+    assert len(before) == 1 and 15 <= len(after) <= 20
+    assert {one.partition for one in after} == {1}
+
+
+def test_blocked_producer_is_replaced_without_waiting_for_its_records():
+    steps = (
+        """{id: stall, at: 0.8s, pause: b3}, {id: change, at: 2s, reconfigure: {client: p1, acks: 1, partition: 0}}"""
+    )
+    result = run_in_simulation(plan_of(steps), 1, "").result
+    assert result.unknown > 0 and result.verdict == "as-expected"
+
+
+def test_client_that_joins_later_waits_for_its_start_step():
+    run = run_in_simulation(plan_of("{id: change, at: 2s, start: p1}", "rate: 2/s, joins-later: true"), 1, "")
+    before, after = split_at_step(run, RecordSent)
+    assert (len(before), len(after)) == (0, 4)
+
+
+@pytest.mark.parametrize(
+    ("change", "keys", "message"),
+    [
+        ("client: p2, acks: 1", "", "no built-in client 'p2'"),
+        ("client: r1, acks: 1", "", "is for producers"),
+        ("client: p1", "", "needs acks, rate or partition"),
+        ("client: p1, partition: 2", "", "has 2 partitions"),
+        ("client: p1, rate: 5", "", "not a rate"),
+        ("client: p1, acks: 1", "config: {enable.idempotence: true}", "needs acks: all"),
+        ("client: p1, acks: 1", "library: aiokafka", "needs library: java"),
+    ],
+)
+def test_impossible_change_is_a_validation_error(change, keys, message):
+    with pytest.raises(ScenarioError, match=message):
+        plan_of(f"{{id: change, at: 1s, reconfigure: {{{change}}}}}", keys)
