@@ -41,4 +41,6 @@ JOBS = {
     "grade": Entry("fencepost.ui.grading:grade"),
 }
 
-SESSIONS: dict[str, Entry] = {}
+SESSIONS = {
+    "playground": Entry("fencepost.ui.playground.session:Playground"),
+}

@@ -10,6 +10,8 @@ import { readUrl } from "./app/url.js";
 import { cancelGrading } from "./course/exercise.js";
 import { loadLibrary } from "./course/progress.js";
 import { byId, patch } from "./draw/dom.js";
+import { playgroundScreen } from "./playground/screen.js";
+import { PlaygroundSession } from "./playground/session.js";
 
 /** The root font size at which one unit of a drawing is one pixel. */
 const BASE_FONT_PX = 14;
@@ -18,14 +20,18 @@ const BASE_FONT_PX = 14;
 const space = { width: 1000, height: 500, footer: 1000 };
 const loop = { frame: 0, timer: 0, last: 0, cost: 0 };
 
+function screen() {
+  if (session instanceof PlaygroundSession) return playgroundScreen(session, space);
+  return session ? runScreen(session, space) : homeScreen();
+}
+
 function draw() {
   const started = performance.now();
   clearTimeout(loop.timer);
   loop.timer = 0;
   session?.advance(loop.last ? started - loop.last : 0);
   loop.frame = 0;
-  for (const [id, content] of Object.entries(session ? runScreen(session, space) : homeScreen()))
-    patch(byId(id), content);
+  for (const [id, content] of Object.entries(screen())) patch(byId(id), content);
   const title = [session?.player.head.name, "Fencepost"].filter(Boolean).join(" · ");
   if (document.title !== title) document.title = title;
   loop.last = session?.playing ? started : 0;
@@ -47,7 +53,7 @@ function route() {
     session?.close();
     cancelGrading();
     patch(byId("guide"));
-    session = source && new Session(source, update);
+    session = source && new (source.playground ? PlaygroundSession : Session)(source, update);
     Object.assign(globalThis, { session }); // for tests and the browser's console
     if (!source || source.predict) loadLibrary().then(() => update());
   }

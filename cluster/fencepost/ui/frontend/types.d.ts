@@ -82,6 +82,7 @@ type Source = {
   predict?: string;
   answer?: string;
   grade?: string;
+  playground?: string;
   set?: string[];
   steps?: string[];
 };

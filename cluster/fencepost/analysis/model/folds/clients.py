@@ -3,6 +3,7 @@
     clients                 all names; an external client's name is its client ID
     client/p1/...           state, external, brokers, writes, reads, acks, isolation, error,
                             and the counters sent, acked, failed, unknown and read
+    route/orders-0/p1       the broker that last appended the client's records, or returned records to it
     position/orders-0/r1    the next offset that a consumer processes or, if it is external, fetches
 
 Built-in workloads report their own records. For any other client, the counters are what the brokers saw.
@@ -154,6 +155,7 @@ class ClientFold:
 
     def _on_appended(self, traced: Traced, event: clients.ProduceAppended) -> None:
         partition = f"{event.topic}-{event.partition}"
+        self._out.put(f"route/{partition}/{event.client}", traced.node)
         details: dict[str, Any] = {"client": event.client, "bytes": event.size_bytes, "value": event.value}
         if event.transactional_id:
             details["span"] = self._transactions.span_of(event)
@@ -198,6 +200,7 @@ class ClientFold:
 
     def _on_fetched(self, traced: Traced, event: clients.RecordsFetched) -> None:
         self._put(event.client, isolation="read_committed" if event.committed_only else "read_uncommitted")
+        self._out.put(f"route/{event.topic}-{event.partition}/{event.client}", traced.node)
         if self._out.is_external(event.client) and not self._out.is_hidden(event.client):
             self._put(event.client, read=self._cluster.observed_client(event.client).consumed)
             self._put_position(event.client, event, event.last_offset + 1)

@@ -7,7 +7,17 @@ import { engineChannel, preload } from "./engine.js";
 export const embedded = JSON.parse(document.getElementById("embedded")?.textContent ?? "null");
 export const token = new URLSearchParams(location.search).get("token") ?? "";
 
-const SINGLE = /** @type {const} */ (["run", "scenario", "variant", "seed", "cluster", "predict", "answer", "grade"]);
+const SINGLE = /** @type {const} */ ([
+  "run",
+  "scenario",
+  "variant",
+  "seed",
+  "cluster",
+  "predict",
+  "answer",
+  "grade",
+  "playground",
+]);
 
 /** @param {Source} source */
 export function toQuery(source, prefix = "", query = new URLSearchParams()) {
@@ -21,7 +31,7 @@ export function toQuery(source, prefix = "", query = new URLSearchParams()) {
 export function fromQuery(query, prefix = "") {
   /** @type {Source} */ const source = { set: query.getAll(`${prefix}set`), steps: query.getAll(`${prefix}then`) };
   for (const name of SINGLE) source[name] = query.get(prefix + name) ?? undefined;
-  return source.run || source.scenario || source.cluster ? source : null;
+  return source.run || source.scenario || source.cluster || source.playground ? source : null;
 }
 
 /** @param {unknown} error */
@@ -49,7 +59,7 @@ export async function download(path, name) {
 }
 
 /** @param {Blob} content @param {string} name */
-function saveFile(content, name) {
+export function saveFile(content, name) {
   const href = URL.createObjectURL(content);
   Object.assign(document.createElement("a"), { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), 60_000);

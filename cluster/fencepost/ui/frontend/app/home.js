@@ -5,7 +5,7 @@ import { course, courseOrder, entryOf, isDone, resultOf } from "../course/progre
 import { button, h } from "../draw/dom.js";
 import { Drawing } from "../draw/drawing.js";
 import { count } from "../format.js";
-import { embedded } from "./backend.js";
+import { canSimulate, embedded } from "./backend.js";
 import { openDialog, openHelp } from "./help.js";
 import { linkTo } from "./url.js";
 
@@ -81,10 +81,10 @@ function experimentEntrance(library) {
   d.text(224, 52, "3 records lost", "bold loss");
   return entrance(
     "Experiment",
-    "Inject a fault into a simulated cluster and compare two configurations.",
+    "Break a running cluster, step back, and share the result as a link.",
     d.svg(96, { "aria-hidden": "true" }),
-    h("a.outline", linkTo({ scenario: "standard-cluster" }), "New experiment"),
-    button("Browse scenarios", () => browseScenarios(library), "link"),
+    h("a.outline", linkTo({ playground: "new" }), "Open the playground"),
+    !embedded && button("Browse scenarios", () => browseScenarios(library), "link"),
   );
 }
 
@@ -214,7 +214,8 @@ export function homeScreen() {
         "div.columns",
         {},
         lessons.length > 0 && learnEntrance(next, done.length > 0),
-        !embedded && [experimentEntrance(library), clusterEntrance(library)],
+        canSimulate && experimentEntrance(library),
+        !embedded && clusterEntrance(library),
       ),
       h(
         "div.row.contents",

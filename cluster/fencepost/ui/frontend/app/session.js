@@ -26,6 +26,7 @@ export class Session {
   /** The playhead stays at the newest frame. */ following = true;
   speed = 0;
   /** @type {Label | null} */ notice = null;
+  /** The playground's controls. @type {import("../playground/editor.js").Editor | null} */ editor = null;
   #viewName = "";
   /** The focus, by kind of subject. @type {Record<string, string>} */ #focus = {};
   /** A position from the URL that has not been streamed yet. @type {{t: number, frame: number} | null} */ #wanted =
@@ -38,10 +39,10 @@ export class Session {
   constructor(source, update) {
     this.source = source;
     this.update = update;
-    this.#connect();
+    this.connect();
   }
 
-  #connect() {
+  connect() {
     this.#stop = watch(this.source, (message) => {
       if (message.head) this.player = new Player();
       if (message.head?.exercise) this.#openExercise(message.head);
@@ -49,7 +50,7 @@ export class Session {
       this.player.receive(message);
       if (this.player.isLive && this.following && this.player.frames.length > LIVE_FRAMES_MAX) {
         this.#stop();
-        this.#connect();
+        this.connect();
       }
       this.#catchUp();
       this.update(this.player.isComplete || isFirst || Boolean(message.moments));

@@ -98,13 +98,14 @@ function drawMarks(d, session, x) {
   }
 }
 
-/** @param {Scene[]} scenes @param {number} width @param {(t: number) => number} x */
-function drawTracks(scenes, width, x) {
+/** @param {Scene[]} scenes @param {number} width @param {(t: number) => number} x @param {number} end @param {string} marksName */
+function drawTracks(scenes, width, x, end, marksName) {
   const [{ session, player }] = scenes;
   const d = new Drawing(width);
   drawMarks(d, session, x);
+  d.text(0, 13, marksName, "tiny soft");
   let y = 20;
-  for (const { name, segments } of lanesOf(scenes)) {
+  for (const { name, segments } of marksName ? session.view.lanes(scenes[0]) : lanesOf(scenes)) {
     d.text(0, y + 11, shorten(name, x(0) / 6.2), "tiny soft");
     let drawn = 0;
     for (const { from, to, text, tone = "" } of segments) {
@@ -119,11 +120,11 @@ function drawTracks(scenes, width, x) {
   }
   y += 4;
   d.path(`M${x(0)} ${y}H${x(Infinity)}`, "link strong");
-  const span = (player.length - player.start) / SECOND;
+  const span = (end - player.start) / SECOND;
   const every = [0.5, 1, 2, 5, 10, 20, 60, 120, 600, 3600].find((step) => span / step < width / 90) ?? 86_400;
   for (
     let s = Math.ceil((player.start - player.zero) / SECOND / every) * every;
-    player.zero + s * SECOND <= player.length;
+    player.zero + s * SECOND <= end;
     s += every
   )
     d.label(x(player.zero + s * SECOND), y + 16, `${s} s`, "tiny soft", 0.5);
@@ -133,23 +134,27 @@ function drawTracks(scenes, width, x) {
 /** The tracks change only when the run grows or the view changes. @type {WeakMap<Player, ReturnType<typeof drawTracks> & {key: string}>} */
 const cache = new WeakMap();
 
-/** @param {Scene[]} scenes @param {number} width */
-function slider(scenes, width) {
+/**
+ * `end` may lie beyond the run. With a `marksName`, the marks stand for the faults, which then get no lane.
+ * @param {Scene[]} scenes @param {number} width
+ */
+export function slider(scenes, width, { end = scenes[0].player.length, marksName = "" } = {}) {
   const [{ session, player }] = scenes;
   const { start, length, zero, time } = player;
   const left = width < 600 ? 76 : 96;
   const extent = width - left - 6;
   /** @param {number} t */
-  const x = (t) => left + clamp((t - start) / Math.max(1, length - start), 0, 1) * extent;
+  const x = (t) => left + clamp((t - start) / Math.max(1, end - start), 0, 1) * extent;
   const key = JSON.stringify([
     width,
     session.view.name,
     session.changed,
+    marksName && session.marks.length,
     scenes.map((scene) => [scene.focus, scene.player.isComplete, Math.floor((2 * scene.player.length) / SECOND)]),
   ]);
   let tracks = cache.get(player);
   if (tracks?.key !== key) {
-    tracks = { key, ...drawTracks(scenes, width, x) };
+    tracks = { key, ...drawTracks(scenes, width, x, end, marksName) };
     cache.set(player, tracks);
   }
   /** @param {PointerEvent} event */
@@ -161,7 +166,7 @@ function slider(scenes, width) {
     const box = svg.getBoundingClientRect();
     session.pause();
     player.seek(
-      start + clamp((((event.clientX - box.left) / box.width) * width - left) / extent, 0, 1) * (length - start),
+      start + clamp((((event.clientX - box.left) / box.width) * width - left) / extent, 0, 1) * (end - start),
     );
     if (event.type === "pointerup") session.save();
     else session.update();

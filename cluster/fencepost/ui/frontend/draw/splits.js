@@ -2,7 +2,7 @@
 
 import { listed, naturalOrder, shorten } from "../format.js";
 import { sum } from "../model/arrays.js";
-import { faultsOf, names } from "../model/state.js";
+import { clientsOf, faultsOf, names } from "../model/state.js";
 import { textWidth } from "./drawing.js";
 
 /** @typedef {{sides: string[][], isIsolation: boolean}} Split */
@@ -14,8 +14,9 @@ const SPLITS_MAX = 3;
 const sideName = (index) => `side ${String.fromCharCode(65 + index)}`;
 
 /** The active splits, without Fencepost's own clients. Each isolated node is a side of its own. @param {Player} player @returns {Split[]} */
-export function splitsOf({ get, head }) {
-  const known = [...new Set([...names(get, "nodes"), ...Object.keys(head.clients ?? {}), ...names(get, "clients")])];
+export function splitsOf(player) {
+  const { get } = player;
+  const known = [...new Set([...names(get, "nodes"), ...clientsOf(player).map(({ name }) => name)])];
   return faultsOf(get)
     .filter(({ verb }) => verb === "partition" || verb === "isolate")
     .map(({ verb, targets, sides }) => {

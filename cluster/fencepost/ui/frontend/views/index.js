@@ -3,6 +3,7 @@
 import { clusterView } from "./cluster.js";
 import { groupView } from "./group.js";
 import { metricsView } from "./metrics.js";
+import { overviewView } from "./overview.js";
 import { partitionView } from "./partition.js";
 import { quorumView } from "./quorum.js";
 import { recordsView } from "./records.js";
@@ -10,6 +11,7 @@ import { topicView } from "./topic.js";
 import { transactionsView } from "./transactions.js";
 
 export const VIEWS = [
+  overviewView,
   clusterView,
   topicView,
   partitionView,

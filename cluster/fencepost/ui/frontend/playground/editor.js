@@ -1,0 +1,266 @@
+// The controls that the playground draws into the Overview. Each sits on the thing that it changes.
+
+import { h } from "../draw/dom.js";
+import { textWidth } from "../draw/drawing.js";
+import { count, listed } from "../format.js";
+import { clamp } from "../model/arrays.js";
+import { numberOf } from "../model/state.js";
+import { bottomOf, GAP } from "../views/overview-layout.js";
+import { openChoices } from "./menus.js";
+
+/** @typedef {import("../views/overview.js").Picture} Picture */
+/** @typedef {import("./menus.js").Choice} Choice */
+
+const HEIGHT = 26;
+const REPLICAS = 3;
+const ACKS = { 0: "no acknowledgement", 1: "the leader has it", all: "all in-sync replicas have it" };
+const SETTINGS = /** @type {Record<string, string>} */ ({ acks: "acks", rate: "rate", route: "partition" });
+
+/** @param {string} text */
+const strong = (text) => h("tspan.bold", {}, text);
+
+/** A rounded button. @param {Drawing} d @param {string} id @param {Box} box @param {Child} content @param {Props} props */
+function control(d, id, { x, y, width, height }, content, props, style = "") {
+  const shape = h("rect", { x, y, width, height, rx: width > 400 ? 7 : height / 2 });
+  const text = h("text.small.middle", { x: x + width / 2, y: y + height / 2 + 4 }, content);
+  d.add("top", "g", { id, class: `control ${style}`, role: "button", tabindex: 0, ...props }, shape, text);
+}
+
+export class Editor {
+  /** The row above which the line is being dragged. @type {number | null} */ #dragged = null;
+  #session;
+
+  /** @param {import("./session.js").PlaygroundSession} session */
+  constructor(session) {
+    this.#session = session;
+  }
+
+  /** A producer's settings at the playhead. @param {Client} client */
+  settingsOf({ name, workload }) {
+    const settings = { acks: workload.acks, rate: Number.parseFloat(workload.rate), partition: workload.partition };
+    const changes = this.#session.pastActions.filter((one) => one.verb in SETTINGS && one.arguments[0] === name);
+    return { ...settings, ...Object.fromEntries(changes.map((one) => [SETTINGS[one.verb], one.arguments[1]])) };
+  }
+
+  /** @param {string} part brokers, partitions, producers or consumers. */
+  canAdd(part) {
+    const { status, pastActions } = this.#session;
+    const added = pastActions.filter((one) => one.verb === "add" && one.arguments[0] === part).length;
+    return status !== null && status.setup[part] + added < status.limits[part][1];
+  }
+
+  /** Returns the y below the controls. @param {Picture} picture */
+  draw(picture) {
+    const { d, layout } = picture;
+    const { left, right, rowsBottom, side, producers } = layout;
+    for (const { producer, box } of producers) this.#drawProducer(picture, producer, box);
+    const last = producers.length - 1;
+    const isAboveLine = last + 1 === layout.splitRow;
+    const below = (isAboveLine ? layout.lineY(layout.splitRow) + 4 : bottomOf(producers.map(({ box }) => box))) + GAP;
+    this.#drawAdd(d, "Producer", { x: 1, y: below, width: 104, height: HEIGHT });
+    this.#drawTopic(picture);
+    this.#drawMoves(picture);
+    this.#drawAdd(d, "Broker", {
+      x: left,
+      y: Math.max(rowsBottom + GAP, layout.splitRow === layout.rows.length ? layout.lineY(layout.splitRow) + 17 : 0),
+      width: right - left,
+      height: HEIGHT,
+    });
+    this.#drawAdd(d, "Consumer", { x: side.panel.x, y: side.bottom + GAP, width: 112, height: HEIGHT });
+    this.#drawHandle(picture);
+    const lowest = layout.splitRow === layout.rows.length ? rowsBottom + HEIGHT + 4 : rowsBottom;
+    return lowest + (this.canAdd("brokers") ? GAP + HEIGHT : 0);
+  }
+
+  /** @param {Drawing} d @param {string} noun @param {Box} box */
+  #drawAdd(d, noun, box) {
+    const part = `${noun.toLowerCase()}s`;
+    const props = { "aria-label": `Add a ${noun.toLowerCase()}`, onclick: () => this.#session.act("add", part) };
+    if (this.canAdd(part)) control(d, `add-${part}`, box, `+ ${noun}`, props, "add");
+  }
+
+  /** A button that opens a menu of values. @param {Drawing} d @param {string} title @param {Box} box @param {Child} content @param {string} value @param {Choice[]} choices */
+  #drawChip(d, title, box, content, value, choices, style = "") {
+    const props = {
+      "aria-haspopup": "dialog",
+      "aria-label": `${title}: ${value}`,
+      onclick: (/** @type {MouseEvent} */ event) => openChoices(this.#session, event, title, choices),
+    };
+    control(d, title.replaceAll(/\W+/g, "-"), box, [content, " ▾"], props, style);
+  }
+
+  /** @param {Picture} picture @param {import("../views/overview-model.js").Producer} producer @param {Box} box */
+  #drawProducer({ d, overview }, { name, acks, rate, partition }, { x, y, width, height }) {
+    const pitch = (height - 8) / 3;
+    /** @param {number} row */
+    const slot = (row) => ({ x: x + 50, y: y + 4 + row * pitch, width: width - 59, height: pitch - 3 });
+    const target = partition === "all" ? "all" : `${overview.topic}-${partition}`;
+    const routes = [
+      { text: "All partitions", hint: "in turn", act: ["route", name, "all"] },
+      ...overview.partitions.map((one) => ({
+        text: one.name,
+        hint: "only",
+        act: ["route", name, String(numberOf(one.name))],
+      })),
+    ];
+    const wide = { ...slot(0), x: x + 38, width: width - 43 };
+    this.#drawChip(d, `${name} writes to`, wide, `writes to ${target}`, target, routes, "bare soft");
+    for (const [row, text] of ["acks", "rate"].entries())
+      d.text(x + 11, slot(row + 1).y + pitch / 2 + 3, text, "small soft");
+    const track = slot(1);
+    d.rect(track.x, track.y, track.width, track.height, "hollow outlined role", { rx: track.height / 2 });
+    for (const [i, [value, meaning]] of Object.entries(ACKS).entries()) {
+      const props = {
+        "aria-label": `${name} acks ${value}`,
+        "aria-description": meaning,
+        "aria-pressed": String(value === acks),
+        onclick: () => value !== acks && this.#session.act("acks", name, value),
+      };
+      const segment = { ...track, x: track.x + (i * track.width) / 3, width: track.width / 3 };
+      control(d, `acks-${name}-${value}`, segment, value, props, "bare");
+    }
+    /** @type {string[]} */ const rates = this.#session.status?.limits.rates ?? [];
+    const choices = rates.map((one) => ({ text: `${count(Number(one))}/s`, hint: "", act: ["rate", name, one] }));
+    const unit = ` record${rate === 1 ? "" : "s"}/s`;
+    this.#drawChip(d, `Rate of ${name}`, slot(2), [strong(String(rate)), unit], `${rate}${unit}`, choices);
+  }
+
+  /** @param {Picture} picture */
+  #drawTopic({ d, overview: { topic, partitions, configs }, layout: { left, right, settingsY, headingY } }) {
+    const isWrapped = headingY - settingsY > 30;
+    const unclean = configs["unclean.leader.election.enable"] === "true" ? "on" : "off";
+    const minIsr = String(partitions[0]?.minIsr ?? "");
+    let [x, y] = [right + GAP, settingsY - 18];
+    /** Places controls from right to left. @param {number} width */
+    const next = (width) => {
+      x -= width + GAP;
+      if (x < left && isWrapped) [x, y] = [right - width, y + 32];
+      return { x, y, width, height: HEIGHT - 1 };
+    };
+    const [add, election, size] = [this.canAdd("partitions") ? next(100) : null, next(160), next(168)];
+    const sizes = ["any leader accepts acks=all", "one replica may be missing", "no replica may be missing"];
+    const choices = sizes.map((hint, i) => ({ text: String(i + 1), hint, act: ["min-isr", String(i + 1)] }));
+    this.#drawChip(d, "min.insync.replicas", size, ["min.insync.replicas ", strong(minIsr)], minIsr, choices);
+    this.#drawChip(d, "Unclean leader election", election, ["unclean election ", strong(unclean)], unclean, [
+      { text: "Off", hint: "wait for a replica with all committed records", act: ["unclean", "off"] },
+      { text: "On", hint: "elect any replica, even if that loses records", act: ["unclean", "on"] },
+    ]);
+    if (add) this.#drawAdd(d, "Partition", add);
+    const facts = [
+      "Topic ",
+      strong(topic),
+      h("tspan.soft", { dx: 8 }, count(partitions[0]?.nodes.length ?? 0, "replica")),
+    ];
+    if (x - left > 150) d.layers.text.push(h("text.end", { x: x - 10, y: y + 18 }, facts));
+  }
+
+  /** A broker without a replica of a partition can take one over. @param {Picture} picture */
+  #drawMoves({ d, layout: { rows, columns } }) {
+    for (const { partition, x, width } of columns)
+      for (const row of rows) {
+        const { name, nodes } = partition;
+        if (nodes.includes(row.name)) continue;
+        const text = width > 120 ? "no replica here" : "none";
+        const box = { x: x - 10, y: row.y + row.height / 2 - 11, width: Math.min(112, width - 6), height: 22 };
+        if (nodes.length > REPLICAS) {
+          d.text(x, box.y + 15, text, "small soft");
+          continue; // a move is under way
+        }
+        const choices = nodes.map((from) => ({
+          text: `From ${from}`,
+          hint: `${row.name} copies the log, then ${from} deletes it`,
+          act: ["move", String(numberOf(name)), ...nodes.map((node) => (node === from ? row.name : node))],
+        }));
+
+        this.#drawChip(d, `Move a replica of ${name} to ${row.name}`, box, text, text, choices, "bare soft");
+      }
+  }
+
+  /** Puts the line below a number of rows, with their producers. @param {Picture} picture @param {number} rows */
+  #moveLine({ overview: { split, brokers, producers }, layout }, rows) {
+    if (rows === layout.splitRow) return;
+    const side = [...brokers.slice(0, rows), ...producers.slice(0, rows).map(({ name }) => name)];
+    if (rows) this.#session.act("split", ...side);
+    else if (split) this.#session.act("heal", split.id);
+  }
+
+  /** @param {Picture} picture @returns {Props} */
+  #dragHandlers(picture) {
+    const { d, layout } = picture;
+    const { splitRow, rows, lineY } = layout;
+    /** @param {PointerEvent} event */
+    const drag = (event) => {
+      const handle = /** @type {SVGElement} */ (event.currentTarget);
+      if (event.type === "pointerdown") handle.setPointerCapture(event.pointerId);
+      if (!handle.hasPointerCapture(event.pointerId)) return;
+      const box = /** @type {Element} */ (handle.ownerSVGElement).getBoundingClientRect();
+      const y = ((event.clientY - box.top) * d.width) / box.width;
+      const distances = Array.from({ length: rows.length + 1 }, (_, row) => Math.abs(lineY(row) - y));
+      const nearest = distances.indexOf(Math.min(...distances));
+      this.#dragged = event.type === "pointerup" ? null : nearest;
+      if (event.type === "pointerup") this.#moveLine(picture, nearest);
+      this.#session.update();
+    };
+    return {
+      onpointerdown: drag,
+      onpointermove: drag,
+      onpointerup: drag,
+      onpointercancel: () => {
+        this.#dragged = null;
+        this.#session.update();
+      },
+      onkeydown: (/** @type {KeyboardEvent} */ event) => {
+        const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+        if (!step) return;
+        event.preventDefault();
+        this.#moveLine(picture, clamp(splitRow + step, 0, rows.length));
+      },
+    };
+  }
+
+  /** The line that splits the network. Without a split, it rests above the first broker. @param {Picture} picture */
+  #drawHandle(picture) {
+    const { d, overview, layout } = picture;
+    const { split } = overview;
+    const { splitRow, left, right, isStacked } = layout;
+    const row = this.#dragged ?? splitRow;
+    const y = layout.lineY(row);
+    const [from, to] = [isStacked ? left : -10, right];
+    if (!splitRow || row !== splitRow) d.path(`M${from} ${y}H${to}`, `split-line ${row ? "" : "resting"}`, "links");
+    const side = listed(split?.sides[0] ?? []);
+    const [title, hint] = !split
+      ? ["Drag down", " to split the network"]
+      : ["Network split", splitRow ? "  drag to move" : `  ${side} cut off`];
+    const width = textWidth(title + hint, 11.5) + 40;
+    const x = (left + right - width - (split ? 58 : 0)) / 2;
+    const handle = h(
+      "g.control.handle.fault",
+      {
+        id: "split",
+        role: "slider",
+        tabindex: 0,
+        "aria-label": "Network split",
+        "aria-orientation": "vertical",
+        "aria-valuemin": -layout.rows.length,
+        "aria-valuemax": 0,
+        "aria-valuenow": -splitRow,
+        "aria-valuetext": split ? `${side} cut off` : "none; press the down arrow to split the network",
+        ...this.#dragHandlers(picture),
+      },
+      h("path.hit", { d: `M${from} ${y}H${to}` }),
+      h("rect", { x, y: y - 11, width, height: 22, rx: 11 }),
+      h("path.solid", { d: `M${x + 19} ${y - 8}l-6 9h4l-1 7l7 -10h-4Z` }),
+      h(
+        "text.small.middle",
+        { x: x + 8 + width / 2, y: y + 4 },
+        strong(title),
+        h("tspan", { dx: split ? 4 : 0 }, hint),
+      ),
+    );
+    // First in its layer, so that it stays the same element, and keeps the pointer, when other controls come and go.
+    d.layers.top.unshift(handle);
+    if (!split) return;
+    const props = { "aria-label": "Heal the network split", onclick: () => this.#session.act("heal", split.id) };
+    control(d, "heal-split", { x: x + width + 4, y: y - 11, width: 54, height: 22 }, strong("Heal"), props, "fault");
+  }
+}

@@ -1,0 +1,185 @@
+// The playground's header and footer, around the views of an ordinary run.
+
+import { embedded } from "../app/backend.js";
+import { dialog, openDialog } from "../app/help.js";
+import { runScreen } from "../app/run-screen.js";
+import { slider } from "../app/timeline.js";
+import { linkTo, queryOf } from "../app/url.js";
+import { button, byId, h, onSubmit } from "../draw/dom.js";
+import { capitalize, SECOND, seconds } from "../format.js";
+import { VIEWS } from "../views/index.js";
+
+/** @typedef {import("./session.js").PlaygroundSession} PlaygroundSession */
+/** @typedef {import("./session.js").Status} Status */
+
+const PARTS = ["brokers", "partitions", "producers", "consumers"];
+const SPEEDS = [0.1, 1, 10];
+/** The playground's clients have no transactions and no record contents. */
+const HIDDEN_VIEWS = ["transactions", "records"];
+
+/** @param {Status} status */
+const limitsText = ({ limits }) =>
+  `Limits: ${PARTS.map((part) => `${limits[part][1]} ${part}`).join(", ")}, ${limits.actions} actions and ${limits.duration / SECOND / 60} minutes.`;
+
+/** @param {Status | null} status */
+function openHelp(status) {
+  openDialog(
+    "Playground",
+    [
+      "Select a broker, controller or client to break or repair it. Drag the dashed line down to split the network: the brokers and producers above it reach only each other.",
+      "To lose records, set p1 to acks=1, drag the line below b1, and wait ten seconds. Then step back and try acks=all.",
+      "An action at an earlier moment replaces all later ones. Copy link shares the set-up, the seed and the actions, which replay exactly.",
+      "Keyboard: Tab reaches every control, and Enter activates it. ↑ and ↓ move the line of the split. Space pauses, ← and → step through events, and with Shift through your actions.",
+      "These are Fencepost’s real brokers in simulated time, with Kafka’s timeouts: a silent broker is fenced after 9 s, a request times out after 30 s, and a silent consumer leaves its group after 45 s. Clients refresh their metadata every 5 s instead of every 5 minutes.",
+      status && limitsText(status),
+    ].map((text) => h("p", {}, text)),
+  );
+}
+
+/** @param {PlaygroundSession} session @param {Status} status */
+function openSetup(session, status) {
+  const onsubmit = onSubmit((fields) => {
+    dialog().close();
+    session.startOver(Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, Number(value)])));
+  });
+  const inputs = [...PARTS, "seed"].map((name) => {
+    const [min, max] = status.limits[name];
+    const input = h("input", { type: "number", name, min, max, value: status.setup[name], required: true });
+    return h("label", {}, capitalize(name), input);
+  });
+  openDialog(
+    "Start over",
+    h("form.setup", { onsubmit }, inputs, h("button.primary", {}, "Start")),
+    h("p.soft", {}, `This discards your actions. ${limitsText(status)}`),
+  );
+}
+
+/** @param {PlaygroundSession} session */
+async function copyLink(session) {
+  const link = new URL(`?${queryOf(session.source)}#${session.fragment}`, location.href).href;
+  session.save();
+  try {
+    await navigator.clipboard.writeText(link);
+    session.announce("Link copied. It opens this run at this moment.");
+  } catch {
+    // The clipboard needs HTTPS and the user's permission.
+    openDialog("Copy this link", h("textarea", { readonly: true, rows: 4, "aria-label": "Link" }, link));
+  }
+}
+
+/** @param {PlaygroundSession} session */
+function header(session) {
+  const { status } = session;
+  const tabs = VIEWS.filter((view) => !HIDDEN_VIEWS.includes(view.name) || view === session.view);
+  const subjects = session.subjects();
+  /** @param {Event} event */
+  const onchange = (event) => session.show(session.view.name, /** @type {HTMLSelectElement} */ (event.target).value);
+  return [
+    h(
+      "div.title",
+      {},
+      h("a.brand", linkTo({}), "Fencepost"),
+      h("span", {}, "Playground"),
+      subjects.length > 1
+        ? h(
+            "select",
+            { id: "subject", "aria-label": session.view.subject, onchange },
+            subjects.map((value) => h("option", { value, selected: value === session.focus() }, value)),
+          )
+        : h("span.soft", {}, embedded ? "runs in this browser" : "runs on this computer"),
+    ),
+    h(
+      "nav",
+      { "aria-label": "Views" },
+      status &&
+        tabs.map((view) =>
+          button(view.title, () => session.show(view.name), "tab", { "aria-pressed": String(view === session.view) }),
+        ),
+    ),
+    h(
+      "div.actions.playground-actions",
+      {},
+      h("a", linkTo({}), "Lessons"),
+      button("Help", () => openHelp(status)),
+      status && button("Copy link", () => copyLink(session), "primary"),
+      session.player.error && h("a.primary", linkTo({ playground: "new" }), "Start over"),
+    ),
+  ];
+}
+
+/** @param {PlaygroundSession} session @param {Status} status */
+function hintOf(session, status) {
+  const { player, progress, playing, pastActions } = session;
+  const later = status.actions.length - pastActions.length;
+  if (progress !== null) return `Replaying from the start: ${Math.round(progress * 100)} %`;
+  if (session.isOver) return "The time is up. Step back or start over";
+  if (later) return `An action here replaces ${later === 1 ? "the later one" : `the ${later} later ones`}`;
+  if (!playing && player.frames[player.at]?.t === player.time) return player.frames[player.at].text;
+  return status.actions.length ? "Go back to any moment and try something else" : "Select a broker to break it";
+}
+
+/** @param {PlaygroundSession} session @param {Status} status @param {number} width */
+function footer(session, status, width) {
+  const { player, playing } = session;
+  const scene = {
+    session,
+    player,
+    get: player.get,
+    focus: session.focus(),
+    width,
+    height: 0,
+    narrow: false,
+    marker: null,
+    rate: session.rate,
+  };
+  /** @param {number} speed */
+  const speedButton = (speed) => {
+    const choose = () => {
+      session.speed = speed;
+      session.update();
+    };
+    return button(`${speed}×`, choose, "tab", { "aria-pressed": String(speed === session.speed) });
+  };
+  return [
+    h(
+      "div.controls.playground-controls",
+      {},
+      button("⇤", () => session.stepMark(-1), "", { title: "Previous action", "aria-label": "Previous action" }),
+      button("← Step back", () => session.stepEvent(-1)),
+      button(playing ? "Pause" : "Play", () => session.togglePlay(), "outline", { id: "play" }),
+      button("Step →", () => session.stepEvent(1)),
+      h("b", { id: "clock" }, `${seconds(session.elapsed, playing ? 1 : 3)} s`),
+      h("p.soft", { id: "step" }, hintOf(session, status)),
+      button("Start over", () => openSetup(session, status), "soft"),
+      button("Save as scenario", () => session.saveScenario(), "soft"),
+      h("div.speeds", { role: "group", "aria-label": "Speed" }, SPEEDS.map(speedButton)),
+    ),
+    slider([scene], width, { end: session.timelineEnd, marksName: "Your actions" }),
+  ];
+}
+
+/** Controls come and go while the cluster runs, which replaces the elements after them. */
+function keepFocus() {
+  const id = document.activeElement?.id;
+  if (id) queueMicrotask(() => document.activeElement === document.body && byId(id)?.focus({ preventScroll: true }));
+}
+
+/** @param {PlaygroundSession} session @param {{width: number, height: number, footer: number}} space */
+export function playgroundScreen(session, space) {
+  const { status, player, progress } = session;
+  keepFocus();
+  if (status)
+    return { ...runScreen(session, space), header: header(session), footer: footer(session, status, space.footer) };
+  const waiting = progress === null ? "Starting the cluster…" : `Replaying the link: ${Math.round(progress * 100)} %`;
+  const main = h(
+    "div.top",
+    {},
+    h(
+      "div",
+      { "aria-live": "polite" },
+      h(`h1.${player.error ? "loss" : ""}`, { id: "headline" }, player.error?.cause ?? waiting),
+      h("p.soft", { id: "detail" }, player.error?.remedy),
+    ),
+  );
+  return { header: header(session), main, guide: null, footer: null };
+}

@@ -1,0 +1,241 @@
+// A run that the simulator extends while it plays. ui/playground/session.py describes the requests.
+
+import { explain, openSession, saveFile } from "../app/backend.js";
+import { Session } from "../app/session.js";
+import { queryOf } from "../app/url.js";
+import { SECOND } from "../format.js";
+import { Player } from "../model/player.js";
+import { Editor } from "./editor.js";
+import { openFaultMenu } from "./menus.js";
+
+/**
+ * @typedef {object} Status
+ * @property {string} link
+ * @property {Record<string, number>} setup
+ * @property {{at: number, verb: string, arguments: string[], text: string}[]} actions
+ * @property {number} reached
+ * @property {number} target
+ * @property {string[]} rejections
+ * @property {Json} limits
+ */
+
+/** How far the simulator runs ahead of the playhead, in real time. An action takes effect at that point. */
+const LOOKAHEAD = 0.3 * SECOND;
+const FRAME_MS_MAX = 250;
+const NOTICE_MS = 8000;
+const WINDOW = 15 * SECOND;
+const FAULTS = ["kill", "power-off", "stop", "pause", "slow", "isolate", "split"];
+const HEALS = ["heal", "start", "resume"];
+
+export class PlaygroundSession extends Session {
+  /** @type {Status | null} */ status = null;
+  editor = new Editor(this);
+  speed = 1;
+  /** The share of a replay that is done, while one runs. @type {number | null} */ progress = null;
+  /** The playhead is at the end of what has been simulated, so an action continues the run. */
+  #isAtPresent = false;
+  /** A restarted run, which replaces the player once it has caught up. @type {Player | null} */ #restarted = null;
+  /** @type {Promise<unknown>} */ #queue = Promise.resolve();
+  #pending = 0;
+  #simulator = openSession("playground", {}, (message) => {
+    if (message.head) this.#restarted = new Player();
+    (this.#restarted ?? this.player).receive(message);
+  });
+
+  connect() {} // nothing is streamed: each request extends the run
+
+  close() {
+    this.#simulator.close();
+  }
+
+  /** @param {Source | null} _changed @param {URLSearchParams} fragment */
+  restore(_changed, fragment) {
+    const seconds = Number(fragment.get("t"));
+    const at = Number.isFinite(seconds) ? Math.round(Math.min(Math.max(0, seconds), 1e6) * SECOND) : 0;
+    super.restore(null, new URLSearchParams([...fragment, ["view", "overview"]].filter(([name]) => name !== "t")));
+    this.pause();
+    this.#enqueue(async () => {
+      await this.#simulate({ at });
+      this.player.seek(this.player.zero + at);
+      this.#isAtPresent = this.player.time === this.player.length;
+      this.playing = !at;
+    });
+  }
+
+  /** Runs requests one after another, and shows their errors. @param {() => Promise<void>} work */
+  #enqueue(work) {
+    this.#pending++;
+    this.#queue = this.#queue
+      .then(work)
+      .catch((error) => {
+        if (error.name === "AbortError") return;
+        this.playing = false;
+        if (this.status) this.notice = { text: explain(error), tone: "loss" };
+        else this.player.error = { cause: "The playground cannot open this link.", remedy: explain(error) };
+      })
+      .finally(() => {
+        this.#pending--;
+        this.progress = null;
+        this.update();
+      });
+  }
+
+  /** Sends a request, and repeats it until the simulation has reached its target. @param {Json} request */
+  async #simulate(request) {
+    const rejections = this.status?.rejections.length ?? Infinity;
+    /** @type {Status} */ let status = await this.#simulator.send({ link: this.source.playground, ...request });
+    while (status.reached < status.target) {
+      this.progress = status.reached / status.target;
+      this.update();
+      status = await this.#simulator.send({ link: status.link, at: status.target });
+    }
+    this.status = status;
+    if (this.#restarted) {
+      this.#restarted.seek(this.#restarted.zero + this.elapsed);
+      [this.player, this.#restarted] = [this.#restarted, null];
+    }
+    if (status.rejections.length > rejections) this.notice = { text: status.rejections.at(-1) ?? "", tone: "loss" };
+    if (status.link !== this.source.playground) {
+      this.source = { playground: status.link };
+      history.replaceState(null, "", `?${queryOf(this.source)}${location.hash}`);
+    }
+    if (this.#isAtPresent && !this.playing) this.player.seek(this.player.length);
+  }
+
+  /** The playhead's time since the clients started. */
+  get elapsed() {
+    return Math.max(0, Math.round(this.player.time - this.player.zero));
+  }
+
+  /** The actions up to the playhead. */
+  get pastActions() {
+    return this.status?.actions.filter((action) => action.at <= this.elapsed + 1) ?? [];
+  }
+
+  get isOver() {
+    return this.elapsed >= (this.status?.limits.duration ?? Infinity);
+  }
+
+  /** The end of the timeline, which grows in steps so that its marks stand still. */
+  get timelineEnd() {
+    const { zero, length } = this.player;
+    return (
+      zero +
+      Math.min(this.status?.limits.duration ?? WINDOW, Math.max(2, Math.floor((length - zero) / WINDOW) + 1) * WINDOW)
+    );
+  }
+
+  /** Performs an action at the playhead. Later actions are dropped. @param {string[]} act The verb and its arguments. */
+  act(...act) {
+    // An action comes before all else at its instant, so it is placed just after the frame that is shown.
+    const [chosenAt, wasAtPresent] = [this.elapsed + 2, this.#isAtPresent];
+    this.#isAtPresent = true; // for an action that follows before this one is done
+    this.notice = null;
+    this.#enqueue(async () => {
+      await this.#simulate({ at: wasAtPresent ? this.status?.reached : chosenAt, act });
+      this.player.seek(this.player.length);
+      this.save();
+    });
+  }
+
+  /** @param {Record<string, number>} setup */
+  startOver(setup) {
+    this.notice = null;
+    this.#enqueue(async () => {
+      await this.#simulate({ at: 0, setup });
+      this.seek(this.player.zero);
+      this.playing = true;
+    });
+  }
+
+  /** Downloads the actions up to the playhead as a scenario. */
+  saveScenario() {
+    this.seek(this.player.time);
+    const at = this.elapsed + 1;
+    this.notice = { text: "Running the scenario once to record its outcome…" };
+    this.#enqueue(async () => {
+      const { scenario } = await this.#simulator.send({ link: this.source.playground, at, save: true });
+      saveFile(new Blob([scenario]), "playground.yaml");
+      this.announce("Saved. Run it with: fencepost run playground.yaml");
+    });
+  }
+
+  /** Shows a notice for a few seconds. @param {string} text */
+  announce(text) {
+    const notice = { text };
+    this.notice = notice;
+    this.update();
+    setTimeout(() => {
+      if (this.notice === notice) this.notice = null;
+      this.update();
+    }, NOTICE_MS);
+  }
+
+  get isChangeable() {
+    return false; // by a comparison
+  }
+
+  /** @param {string} target @returns {Props} */
+  target(target) {
+    if (target.includes(" -> ")) return { "data-target": target };
+    return {
+      "data-target": target,
+      role: "button",
+      tabindex: 0,
+      "aria-haspopup": "dialog",
+      "aria-label": `Break or repair ${target}`,
+      onclick: (/** @type {MouseEvent} */ event) => openFaultMenu(this, target, event),
+    };
+  }
+
+  /** The user's actions. @returns {Mark[]} */
+  get marks() {
+    const { player } = this;
+    return (this.status?.actions ?? []).flatMap(({ at, verb, text }) => {
+      const t = player.zero + at;
+      const kind = FAULTS.includes(verb) ? "fault" : HEALS.includes(verb) ? "heal" : "step";
+      return t > player.length ? [] : { index: player.indexAt(t + 2), t, kind, text, subject: "", node: "" };
+    });
+  }
+
+  pause() {
+    super.pause();
+    this.#isAtPresent = false;
+  }
+
+  togglePlay() {
+    this.playing = !this.playing && !this.isOver;
+    if (this.#isAtPresent) this.player.seek(this.player.length);
+    this.save();
+  }
+
+  follow() {
+    this.player.seek(this.player.length);
+    this.#isAtPresent = true;
+    this.save();
+  }
+
+  /** @param {number} milliseconds */
+  advance(milliseconds) {
+    const { player, status } = this;
+    if (!this.playing || !status || this.progress !== null) return;
+    player.seek(player.time + Math.min(milliseconds, FRAME_MS_MAX) * 1000 * this.rate);
+    const ahead = LOOKAHEAD * this.rate;
+    if (this.isOver) this.togglePlay();
+    else if (!this.#pending && player.length - player.time < ahead / 2) {
+      this.#isAtPresent = true;
+      this.#enqueue(() => this.#simulate({ at: Math.ceil((this.elapsed + ahead) / 1000) * 1000 }));
+    }
+  }
+
+  /** @param {number} direction */
+  stepEvent(direction) {
+    this.pause();
+    this.#enqueue(async () => {
+      const hasNext = this.player.frames.findLastIndex((frame) => frame.text) > this.player.at;
+      if (direction > 0 && !hasNext) await this.#simulate({ at: (this.status?.reached ?? 0) + SECOND });
+      super.stepEvent(direction);
+      if (this.player.time < this.player.zero) this.seek(this.player.zero);
+    });
+  }
+}

@@ -1,0 +1,141 @@
+// The Overview's headline: the most urgent fact about a topic. Loss and unavailability come first.
+
+import { are, count, listed } from "../format.js";
+import { sum } from "../model/arrays.js";
+import { doomedCount, isStaleLeader, lostCount } from "./overview-model.js";
+
+/** @typedef {import("./overview-model.js").Overview} Overview */
+/** @typedef {(overview: Overview, partition: Partition) => Headline | undefined} Rule */
+
+/** @type {Rule} */
+function doomedRecords({ producers, isCutOff, isBlocked }, partition) {
+  const replica = partition.replicas.find((one) => isStaleLeader(partition, one) && doomedCount(partition, one));
+  if (!replica?.divergent) return undefined;
+  const { node, divergent } = replica;
+  const { name, elected } = partition;
+  const writers = producers
+    .filter((one) => one.up && one.acks === "1" && one.isAcknowledged && !isBlocked(one.name, node))
+    .filter((one) => one.targets.some((target) => target.partition === name && target.broker === node))
+    .map((one) => `${one.name}’s`);
+  const state = isCutOff(node) ? "is cut off" : "is no longer the leader";
+  const records = doomedCount(partition, replica);
+  const offsets = divergent.end - divergent.first > 1 ? `offsets ${divergent.first} to` : "offset";
+  return {
+    text: writers.length
+      ? `${node} ${state} but still acknowledges ${listed(writers)} writes: ${count(records)} will be lost.`
+      : `${node} ${state}, and ${count(records)} that it acknowledged will be lost.`,
+    detail: `The controllers made ${elected} the leader of ${name}. When ${node} learns of that, it will discard ${offsets} ${divergent.end - 1} and copy ${elected}’s log.`,
+    tone: "loss",
+  };
+}
+
+/** @type {Rule} */
+function unavailable({ downState }, { leader, headline }) {
+  return !leader || downState(leader) ? headline : undefined;
+}
+
+/** The ISR members other than the leader that cannot fetch from it. @param {Pick<Overview, "downState" | "isBlocked">} network @param {Pick<Partition, "isr" | "leader">} partition */
+export const unreachable = ({ downState, isBlocked }, { isr, leader }) =>
+  isr.filter((node) => leader && node !== leader && (downState(node) || isBlocked(node, leader)));
+
+/** @param {Overview} overview */
+const availableControllers = ({ controllers, isCutOff, downState }) =>
+  controllers.filter((name) => !isCutOff(name) && !downState(name));
+/** @param {Overview} overview */
+const hasMajority = (overview) => 2 * availableControllers(overview).length > overview.controllers.length;
+
+/** @type {Rule} */
+function cutOffLeader(overview, { name, leader, isr, log }) {
+  const { isCutOff, downState, active } = overview;
+  if (!leader || !isCutOff(leader)) return undefined;
+  const alone = log.unreplicated?.acked;
+  const successors = isr.filter((node) => !isCutOff(node) && !downState(node));
+  const outlook = !hasMajority(overview)
+    ? "No leader can be elected without a majority of the controllers."
+    : !active || isCutOff(active) || downState(active)
+      ? "The other controllers have to elect an active one before they can replace it."
+      : successors.length
+        ? `When its session expires, the controllers will elect ${successors.join(" or ")}.`
+        : "No other in-sync replica could take over.";
+  return {
+    text: alone
+      ? `${leader} is cut off, with ${count(alone, "acknowledged record")} that no other replica has.`
+      : `${leader} is cut off from the controllers, but is still the leader of ${name}.`,
+    detail: `${leader}’s heartbeats do not arrive. ${outlook}`,
+    tone: "loss",
+  };
+}
+
+/** @type {Rule} */
+function underMinIsr(_, { name, leader, isr, minIsr }) {
+  if (isr.length >= minIsr) return undefined;
+  return {
+    text: `${name} rejects acks=all writes: ${count(isr.length, "replica")} in sync, min.insync.replicas is ${minIsr}.`,
+    detail: `${leader} still leads and accepts acks=1 writes, but commits nothing until more replicas are in sync.`,
+    tone: "loss",
+  };
+}
+
+/** @type {Rule} */
+function stalled(overview, partition) {
+  const absent = unreachable(overview, partition);
+  if (!absent.length) return undefined;
+  const state = (absent.length === 1 && overview.downState(absent[0])) || `out of ${partition.leader}’s reach`;
+  return {
+    text: `acks=all writes to ${partition.name} wait for ${listed(absent)}, which ${are(absent.length)} ${state === "killed" ? "down" : state}.`,
+    detail: `A record is committed only when every in-sync replica has it, so nothing is committed until ${overview.active ? "the ISR shrinks" : "a controller is active and shrinks the ISR"}.`,
+  };
+}
+
+/** @param {Overview} overview @returns {Headline | undefined} */
+function noController(overview) {
+  const { active, controllers } = overview;
+  const available = availableControllers(overview);
+  const hasQuorum = hasMajority(overview);
+  if (!controllers.length || (hasQuorum && active && available.includes(active))) return undefined;
+  return {
+    text: hasQuorum
+      ? "The controllers have to elect a new active controller."
+      : `Only ${available.length} of ${count(controllers.length, "controller")} ${are(available.length)} available: there is no majority.`,
+    detail:
+      "Partitions keep their leaders and continue to work. Without an active controller, no leader or ISR can change.",
+    tone: hasQuorum ? "" : "loss",
+  };
+}
+
+/** @param {Overview} overview @returns {Headline} */
+function working({ topic, brokers, controllers, producers, consumers, partitions, troubleOf }) {
+  const everyone = [...brokers, ...controllers, ...[...producers, ...consumers].map((client) => client.name)];
+  const troubled = [...Map.groupBy(new Set(everyone), troubleOf)].flatMap(([trouble, names]) =>
+    trouble ? `${listed(names)} ${are(names.length)} ${trouble === "killed" ? "down" : trouble}` : [],
+  );
+  const lagging = partitions.find(({ isr, nodes }) => isr.length < nodes.length);
+  const blocked = producers.find((producer) => producer.up && producer.waiting);
+  const detail = blocked
+    ? `${blocked.name} has waited more than a second for the acknowledgement of ${count(blocked.waiting)}.`
+    : lagging
+      ? `A record of ${lagging.name} is committed when ${listed(lagging.isr)} ${lagging.isr.length > 1 ? "have" : "has"} it.`
+      : "A record is committed when every in-sync replica has it. Only then can consumers read it.";
+  if (troubled.length) return { text: `${listed(troubled, 3)}, but every partition of ${topic} has a leader.`, detail };
+  if (lagging) {
+    const behind = lagging.nodes.filter((node) => !lagging.isr.includes(node));
+    return { text: `${listed(behind)} ${are(behind.length)} not in sync with the leader of ${lagging.name}.`, detail };
+  }
+  return { text: `Every partition of ${topic} has a leader, and all replicas are in sync.`, detail };
+}
+
+/** @param {Overview} overview @returns {Headline} */
+export function overviewHeadline(overview) {
+  const { partitions } = overview;
+  /** @param {Rule[]} rules */
+  const firstOf = (...rules) => rules.flatMap((rule) => partitions.flatMap((one) => rule(overview, one) ?? []))[0];
+  const doomed = firstOf(doomedRecords);
+  if (doomed) return doomed;
+  const lost = sum(partitions.map(lostCount));
+  const loss = `${count(lost, "acknowledged record")} ${are(lost)} lost.`;
+  const urgent = firstOf(unavailable, cutOffLeader, underMinIsr, stalled) ?? noController(overview);
+  if (urgent) return lost ? { ...urgent, detail: `${urgent.detail} ${loss}` } : urgent;
+  const worst = partitions.find(lostCount) ?? partitions.find((one) => one.headline.tone);
+  if (worst && lost > lostCount(worst)) return { ...worst.headline, text: loss };
+  return worst?.headline ?? working(overview);
+}

@@ -1,0 +1,132 @@
+// Where the Overview puts things. Producers are on the left, brokers are rows, partitions are columns, and controllers
+// and consumers are on the right. A narrow picture stacks these parts instead.
+
+import { clamp } from "../model/arrays.js";
+
+/** @typedef {ReturnType<typeof layoutOf>} Layout */
+
+export const GAP = 8;
+const STACKED_BELOW = 800;
+/** The room for the line of a network split, and for a "+" button. */
+const SPLIT = 26;
+const BUTTON = 34;
+const HEADING = 40;
+const COLUMN_MIN = 150;
+const NAME_WIDTH = 76;
+const PRODUCER_HEIGHT = 84;
+const CONSUMER_HEIGHT = 52;
+const CONTROLLER_WIDTH = 56;
+
+/**
+ * How many rows are above the line of a split. 0 if no line separates the sides: each box is then outlined instead.
+ * @param {import("./overview-model.js").Overview} overview
+ */
+function rowsAboveSplit({ split, brokers, producers, controllers, consumers }) {
+  const side = split?.sides.length === 2 && split.sides.find((one) => one.includes(brokers[0]));
+  if (!side) return 0;
+  const rows = brokers.filter((name) => side.includes(name)).length;
+  const above = [...brokers.slice(0, rows), ...producers.slice(0, rows).map(({ name }) => name)];
+  const below = [...controllers, ...[...producers.slice(rows), ...consumers].map(({ name }) => name)];
+  return above.every((name) => side.includes(name)) && !below.some((name) => side.includes(name)) ? rows : 0;
+}
+
+/** Boxes that fill rows from left to right. @param {number} number @param {Box} first @param {number} perRow @returns {Box[]} */
+const grid = (number, first, perRow) =>
+  Array.from({ length: number }, (_, i) => ({
+    ...first,
+    x: first.x + (i % perRow) * (first.width + GAP),
+    y: first.y + Math.floor(i / perRow) * (first.height + GAP),
+  }));
+
+/** @param {Box[]} boxes @param {number} otherwise */
+export const bottomOf = (boxes, otherwise = 0) => Math.max(otherwise, ...boxes.map((box) => box.y + box.height));
+
+/** The controllers, and below them each group of consumers. @param {import("./overview-model.js").Overview} overview @param {Box} area */
+function sideOf({ controllers, consumers }, { x, y, width }) {
+  const perRow = Math.floor(width / CONTROLLER_WIDTH);
+  const pitch = width / Math.min(perRow, Math.max(1, controllers.length));
+  const panel = { x, y, width, height: 14 + 62 * Math.ceil(controllers.length / perRow) };
+  let top = y + panel.height;
+  const columns = Math.max(1, Math.floor(width / 170));
+  const groups = [...Map.groupBy(consumers, (one) => one.group)].map(([name, members]) => {
+    const first = { x: x + GAP, y: top + HEADING + GAP, width: (width - GAP) / columns - GAP, height: CONSUMER_HEIGHT };
+    const boxes = grid(members.length, first, columns);
+    const box = { x, y: top + HEADING, width, height: bottomOf(boxes) + GAP - top - HEADING };
+    top = bottomOf([box]);
+    return { name, box, members: members.map((consumer, i) => ({ consumer, box: boxes[i] })) };
+  });
+  return {
+    panel,
+    groups,
+    bottom: top,
+    controllers: controllers.map((name, i) => ({
+      name,
+      x: x + ((i % perRow) + 0.5) * pitch,
+      y: y + 30 + 62 * Math.floor(i / perRow),
+    })),
+  };
+}
+
+/** @param {import("./overview-model.js").Overview} overview @param {Scene} scene */
+export function layoutOf(overview, { session, width, height }) {
+  const { brokers, producers, partitions } = overview;
+  const isEditable = Boolean(session.editor);
+  const isStacked = width < STACKED_BELOW;
+  /** A panel of a comparison has room for the brokers only. */
+  const isCompact = isStacked && Boolean(session.other);
+  const [side, gutter] = width < 1150 ? [168, 44] : [184, 64];
+  const button = isEditable ? BUTTON : 0;
+  const perRow = Math.max(1, Math.floor(width / 172));
+  const card = { x: 1, y: 28, width: (width - 2 + GAP) / perRow - GAP, height: PRODUCER_HEIGHT };
+  const stacked = grid(producers.length, card, perRow);
+  const titleY = isStacked && !isCompact ? bottomOf(stacked, 20) + button + 26 : 18;
+  const left = isStacked ? 1 : side + gutter;
+  const rowWidth = width - 2 * left;
+  /** The topic's settings get a line of their own where the title's line is too short. */
+  const settingsY = rowWidth < (isEditable ? 720 : 520) ? titleY + 28 : titleY;
+  const headingY = settingsY + (isEditable && rowWidth < 480 ? 58 : 26);
+  const splitRow = isStacked ? 0 : rowsAboveSplit(overview);
+  const splitGap = isEditable || splitRow ? SPLIT : 0;
+  const top = headingY + 10;
+  const canGrow = session.editor?.canAdd("brokers");
+  const pitch = clamp((height - top - splitGap - (canGrow ? BUTTON : 0)) / brokers.length, 76, 112);
+  /** @param {number} row */
+  const rowY = (row) => top + row * pitch + (row >= splitRow ? splitGap : 0);
+  const rows = brokers.map((name, i) => ({ name, x: left, y: rowY(i), width: rowWidth, height: pitch - GAP }));
+  const room = rowWidth - NAME_WIDTH;
+  const fitting = Math.max(1, Math.floor(room / (isEditable ? COLUMN_MIN / 2 : COLUMN_MIN)));
+  const urgent = partitions.toSorted((a, b) => Number(!a.headline.tone) - Number(!b.headline.tone)).slice(0, fitting);
+  const shown = partitions.filter((one) => urgent.includes(one));
+  const rowsBottom = bottomOf(rows, top);
+  return {
+    isStacked,
+    isCompact,
+    isEditable,
+    titleY,
+    settingsY,
+    headingY,
+    splitRow,
+    rows,
+    rowsBottom,
+    left,
+    right: left + rowWidth,
+    gutter,
+    /** The y of the line that has a number of rows above it. @param {number} row */
+    lineY: (row) => rowY(row) - (GAP + (row === splitRow ? splitGap : 0)) / 2,
+    columns: shown.map((partition, i) => ({
+      partition,
+      x: left + NAME_WIDTH + (i * room) / shown.length,
+      width: room / shown.length,
+    })),
+    producers: producers.map((producer, i) => ({
+      producer,
+      box: isStacked ? stacked[i] : { x: 1, y: rowY(i), width: side, height: Math.min(PRODUCER_HEIGHT, pitch - GAP) },
+    })),
+    side: sideOf(
+      overview,
+      isStacked
+        ? { x: 1, y: rowsBottom + button + 56, width: width - 2, height: 0 }
+        : { x: width - side - 1, y: 54, width: side, height: 0 },
+    ),
+  };
+}

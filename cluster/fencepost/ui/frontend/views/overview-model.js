@@ -1,0 +1,153 @@
+// What the Overview shows of one topic at one instant: its partitions, the nodes and clients, and who is cut off.
+
+import { SECOND } from "../format.js";
+import { sum } from "../model/arrays.js";
+import {
+  blockingFault,
+  clientsOf,
+  faultsOf,
+  isRunning,
+  nodesWith,
+  numberOf,
+  partitionOf,
+  partitionsOf,
+} from "../model/state.js";
+
+/** @typedef {ReturnType<typeof overviewOf>} Overview */
+/** @typedef {Overview["producers"][number]} Producer */
+/** @typedef {Overview["consumers"][number]} Consumer */
+
+const RECENT = 3 * SECOND;
+
+/** @param {Partition} partition */
+export const lostCount = (partition) => sum(partition.lost.map((range) => range.records));
+
+/** Whether a replica's record was acknowledged, but is not on the leader. @param {Partition} partition @param {number} offset @param {number} epoch */
+export const isLost = ({ lost }, offset, epoch) =>
+  lost.some((range) => range.epoch === epoch && range.first <= offset && offset < range.end);
+
+/** How many lost records a replica still has. @param {Partition} partition @param {Replica} replica */
+export function doomedCount({ lost }, { divergent, epochs, end }) {
+  if (!divergent) return 0;
+  return sum(
+    lost.map((range) => {
+      const run = epochs.findIndex(({ epoch }) => epoch === range.epoch);
+      if (run < 0) return 0;
+      const last = Math.min(range.end, epochs[run + 1]?.first ?? end);
+      return Math.max(0, last - Math.max(range.first, divergent.first, epochs[run].first));
+    }),
+  );
+}
+
+/** @param {Partition} partition @param {Replica} replica */
+export const isStaleLeader = ({ elected }, { node, role, up }) => up && role === "leader" && node !== elected;
+
+/**
+ * The broker that a client uses for a partition. Only records reveal that, so after an election this is the new leader,
+ * unless the client can still reach a broker that acts as the old one.
+ * @param {Player} player @param {string} client @param {Partition} partition @returns {string | null}
+ */
+function brokerOf(player, client, partition) {
+  const route = player.change(`route/${partition.name}/${client}`);
+  const replica = partition.replicas.find((one) => one.node === route?.value);
+  if (!route || !replica) return partition.elected;
+  const isCurrent = route.index > (player.change(`partition/${partition.name}/elected`)?.index ?? 0);
+  const isMisled = isStaleLeader(partition, replica) && !blockingFault(faultsOf(player.get), client, replica.node);
+  return isCurrent || isMisled ? replica.node : partition.elected;
+}
+
+/** @param {Player} player @param {Client} client @param {Partition[]} partitions @param {Json} settings */
+function producerOf(player, client, partitions, settings) {
+  const { name, external, sent, acked, failed, unknown } = client;
+  const { acks = client.acks, partition = "all", rate } = settings;
+  /** @param {Partition} one @returns {string | undefined} */
+  const route = (one) => player.get(`route/${one.name}/${name}`);
+  const targets = partitions.filter((one) =>
+    external ? route(one) : partition === "all" || numberOf(one.name) === Number(partition),
+  );
+
+  const sentEarlier = player.change(`client/${name}/sent`, player.indexAt(player.time - SECOND))?.value ?? 0;
+  const waiting = external ? 0 : Math.max(0, Math.min(sent, sentEarlier) - acked - failed - unknown);
+  return {
+    ...client,
+    acks: String(acks),
+    partition: String(partition),
+    /** Records per second: as configured in the playground, and measured elsewhere. */
+    rate: Number(rate ?? player.rate(`client/${name}/sent`)),
+    targets: targets.map((one) => ({
+      partition: one.name,
+      broker: (waiting && route(one)) || brokerOf(player, name, one),
+    })),
+    /** Records that have had no outcome for more than a second. */
+    waiting,
+    isAcknowledged: player.time - (player.change(`client/${name}/acked`)?.t ?? -Infinity) < RECENT,
+  };
+}
+
+/** @param {Player} player @param {Client} client @param {Partition[]} partitions */
+function consumerOf(player, client, partitions) {
+  const { get } = player;
+  const { name, group, workload } = client;
+  const sources = partitions.flatMap((one) => {
+    /** @type {number | undefined} */ const position = get(`position/${one.name}/${name}`) ?? undefined;
+    const isAssigned = group
+      ? get(`owner/${one.name}/${group}`)?.client === name
+      : position !== undefined ||
+        (!client.external && (workload.partition ?? numberOf(one.name)) === numberOf(one.name));
+
+    return isAssigned ? [{ partition: one.name, position, broker: brokerOf(player, name, one) }] : [];
+  });
+  return { ...client, sources };
+}
+
+/** The effects of the injected faults at one instant. @param {Get} get */
+export function networkOf(get) {
+  const controllers = nodesWith(get, "controller");
+  const faults = faultsOf(get);
+  /** @param {string} a @param {string} b */
+  const isBlocked = (a, b) => Boolean(blockingFault(faults, a, b));
+  /** Whether the network keeps it from a majority of the controllers. @param {string} name */
+  const isCutOff = (name) =>
+    controllers.length > 0 && 2 * controllers.filter((one) => isBlocked(name, one)).length >= controllers.length;
+  /** @param {string} name */
+  const slowFault = (name) =>
+    faults.find(({ verb, sides: [from = []] }) => verb === "slow" && from.length === 1 && from[0] === name);
+  /** Why a node or client is not running; empty if it is. @param {string} name @returns {string} */
+  const downState = (name) => {
+    const state = get(`node/${name}/state`) ?? get(`client/${name}/state`);
+    return isRunning(state) ? "" : state.replace("-", " ");
+  };
+  return {
+    controllers,
+    faults,
+    isBlocked,
+    isCutOff,
+    slowFault,
+    downState,
+    split: faults.findLast((fault) => fault.verb === "partition"),
+    /** The fault that affects a node or client, in a word or two. @param {string} name */
+    troubleOf: (name) => downState(name) || (isCutOff(name) ? "cut off" : slowFault(name) ? "slow" : ""),
+  };
+}
+
+/** @param {Scene} scene */
+export function overviewOf({ session, player, get, focus: topic }) {
+  const partitions = partitionsOf(get, topic).map((name) => partitionOf(get, name));
+  const clients = clientsOf(player);
+  /** @param {Client} client */
+  const settingsOf = (client) => session.editor?.settingsOf(client) ?? { partition: client.workload.partition };
+  return {
+    ...networkOf(get),
+    topic,
+    partitions,
+    brokers: nodesWith(get, "broker"),
+    /** @type {string | null} */ active: get("controller") ?? null,
+    /** @type {Record<string, string>} */ configs: get(`topic/${topic}/configs`) ?? {},
+    producers: clients
+      .filter((client) => client.writes.includes(topic))
+      .map((client) => producerOf(player, client, partitions, settingsOf(client))),
+    consumers: clients
+      .filter((client) => client.reads.includes(topic))
+      .map((client) => consumerOf(player, client, partitions)),
+  };
+}

@@ -1,0 +1,300 @@
+// The Overview: producers, brokers with the replicas of one topic, controllers and consumers in one picture.
+// In the playground, the session's editor draws controls where this view otherwise writes settings.
+
+import { crossPath, epochStyle, textWidth } from "../draw/drawing.js";
+import { count, listed, number, shorten } from "../format.js";
+import { clamp } from "../model/arrays.js";
+import { assignmentOf, partitionNames, partitionsOf, topicOf } from "../model/state.js";
+import { overviewHeadline, unreachable } from "./overview-headline.js";
+import { bottomOf, layoutOf } from "./overview-layout.js";
+import { drawColumn, fitted } from "./overview-logs.js";
+import { networkOf, overviewOf } from "./overview-model.js";
+
+/** @typedef {import("./overview-model.js").Overview} Overview */
+/** @typedef {import("./overview-layout.js").Layout} Layout */
+/** @typedef {{d: Drawing, scene: Scene, overview: Overview, layout: Layout}} Picture */
+
+const LANES_MAX = 4;
+
+/** @param {string[]} partitions @param {Overview} overview */
+export const partitionsText = (partitions, overview) =>
+  partitions.length === 1
+    ? partitions[0]
+    : partitions.length === overview.partitions.length
+      ? "all partitions"
+      : count(partitions.length, "partition");
+
+/** The properties that open the faults of a node or client. @param {Picture} picture @param {string} name */
+const targetOf = ({ scene }, name, kind = "") => ({ id: `target-${kind}${name}`, ...scene.session.target(name) });
+
+/** @param {Picture} picture @param {string} name @param {Box} box */
+function drawClientBox(picture, name, { x, y, width, height }, characters = 9) {
+  const { d, overview } = picture;
+  const trouble = overview.troubleOf(name);
+  const style = trouble && !isAboveLine(picture, name) ? "faulted" : "frame";
+  d.rect(x, y, width, height, `target ${style}`, { rx: 7, ...targetOf(picture, name, `${x}-`) }, "back");
+  d.text(x + 11, y + (height < 78 ? 18 : 21), shorten(name, characters), "bold inert");
+  d.anchors.set(name, { x: x + width / 2, y });
+  return trouble;
+}
+
+/** Whether the line of a split is all that affects a node or client. @param {Picture} picture @param {string} name */
+const isAboveLine = ({ overview, layout }, name) =>
+  layout.splitRow > 0 &&
+  !overview.downState(name) &&
+  Boolean(overview.split?.sides.find((side) => side.includes(name))?.includes(overview.brokers[0]));
+
+/** @param {Picture} picture @param {string} client @param {string} broker @param {Point} from @param {Point} to */
+function drawArrow({ d, overview }, client, broker, from, to) {
+  const isBlocked = overview.isBlocked(client, broker) || Boolean(overview.downState(broker));
+  const isSlow = overview.slowFault(client) || overview.slowFault(broker);
+  d.curve(from, { x: to.x - 8, y: to.y }, isBlocked ? "blocked" : isSlow ? "degraded" : "flow");
+  if (isBlocked) d.path(crossPath(to.x - 8, to.y, 4), "cross fault");
+  else d.path(`M${to.x - 1} ${to.y}l-9 -5v10Z`, `solid ${isSlow ? "fault" : ""}`);
+}
+
+/** The distinct rows of some brokers. @param {Layout} layout @param {{broker: string | null}[]} links */
+const rowsOf = ({ rows, isStacked }, links) =>
+  isStacked ? [] : rows.filter((row) => links.some(({ broker }) => broker === row.name));
+
+/** Where an arrow meets a row: level with the client if it can be, and otherwise on the side that faces it. @param {Box} row @param {number} y */
+const portY = (row, y) => clamp(y, row.y + 20, row.y + row.height - 20);
+
+/** @param {Picture} picture */
+function drawProducers(picture) {
+  const { d, scene, overview, layout } = picture;
+  d.text(0, 18, "Producers", "heading");
+  if (!layout.producers.length) d.text(0, 42, "none", "small soft");
+  for (const { producer, box } of layout.producers) {
+    const { name, targets, waiting, up } = producer;
+    const { x, y, width, height } = box;
+    const trouble = drawClientBox(picture, name, box, scene.session.editor ? 4 : 19);
+    const middle = y + height / 2;
+    for (const row of up ? rowsOf(layout, targets) : [])
+      drawArrow(picture, name, row.name, { x: x + width, y: middle }, { x: row.x, y: portY(row, middle) });
+    const status =
+      overview.downState(name) || (waiting ? `${number(waiting)} waiting` : isAboveLine(picture, name) ? "" : trouble);
+    if (scene.session.editor) {
+      if (!layout.isStacked)
+        d.text(x + width + 4, y + 14, shorten(status, layout.gutter / 5.4), `tiny halo ${trouble ? "fault" : "loss"}`);
+      continue;
+    }
+    const names = targets.map((target) => target.partition);
+    d.text(x + 11, y + height * 0.46, `acks=${producer.acks}, ${count(Math.round(producer.rate))}/s`, "small inert");
+    d.text(
+      x + 11,
+      y + height * 0.67,
+      shorten(`writes to ${names.length ? partitionsText(names, overview) : overview.topic}`, width / 6.8),
+      "small soft inert",
+    );
+    d.text(x + 11, y + height * 0.88, status, `small bold inert ${trouble ? "fault" : "loss"}`);
+  }
+}
+
+/** Returns the styles of the records that it drew. @param {Picture} picture */
+function drawBrokers(picture) {
+  const { d, scene, overview, layout } = picture;
+  const { topic, partitions } = overview;
+  d.text(layout.left, layout.titleY, "Brokers", "heading");
+  if (!scene.session.editor && partitions.length) {
+    const { length } = layout.columns;
+    const facts = [
+      `Topic ${shorten(topic, 24)}`,
+      length < partitions.length
+        ? `${length} of ${partitions.length} partitions`
+        : count(partitions[0].nodes.length, "replica"),
+      `min.insync.replicas ${partitions[0].minIsr}`,
+    ];
+    d.text(layout.right, layout.settingsY, facts.join(" · "), "small soft end");
+  }
+  for (const { name, x, y, width, height } of layout.rows) {
+    const trouble = overview.troubleOf(name);
+    const { onclick } = scene.session.target(name);
+    const style = isAboveLine(picture, name) ? "hollow outlined thin" : trouble ? "faulted" : "wash";
+    d.rect(x, y, width, height, `${style} ${onclick ? "target" : ""}`, { rx: 7, onclick }, "back");
+    const look = overview.downState(name) ? "down" : trouble === "cut off" ? "" : "leads";
+    const isFenced = scene.get(`node/${name}/fenced`);
+    const caption = trouble || (isFenced ? "fenced" : "");
+    d.node({ x: x + 33, y: y + height / 2 - (caption ? 7 : 0) }, 18, name, look, targetOf(picture, name));
+    d.text(
+      x + 34,
+      y + height / 2 + 27,
+      caption,
+      `${caption.length > 8 ? "tiny" : "small bold"} middle ${trouble ? "fault" : "soft"}`,
+    );
+  }
+  return layout.columns.flatMap((column) => drawColumn(d, overview, layout, column));
+}
+
+/** @param {Picture} picture */
+function drawControllers(picture) {
+  const { d, scene, overview, layout } = picture;
+  const { panel, controllers } = layout.side;
+  const { active, brokers, isCutOff, downState } = overview;
+  if (!controllers.length) return;
+  const silent = brokers.filter((name) => isCutOff(name) || downState(name));
+  const status = !active
+    ? ["none is active"]
+    : silent.length
+      ? [`no heartbeat from ${listed(silent).replace(" and ", " or ")}`, `no heartbeat from ${silent.length} brokers`]
+      : ["they elect partition leaders"];
+  d.text(panel.x, panel.y - 36, "Controllers", "heading");
+  d.text(panel.x, panel.y - 12, fitted(panel.width + 10, ...status), `small ${active ? "soft" : "loss"}`);
+  d.panel(panel.x, panel.y, panel.width, panel.height);
+  for (const { name, x, y } of controllers) {
+    const trouble = overview.troubleOf(name);
+    const role =
+      name === active ? "active" : scene.get(`controller/${name}/role`) === "candidate" ? "candidate" : "standby";
+    d.node(
+      { x, y },
+      18,
+      name,
+      downState(name) ? "down" : name === active ? "leads" : "",
+      targetOf(picture, name, "controller-"),
+    );
+    const style = trouble ? "bold fault" : name === active ? "bold" : "soft";
+    d.text(x, y + 35, trouble.replace("powered ", "") || role, `small middle ${style}`);
+  }
+}
+
+/** @param {Picture} picture */
+function drawConsumers(picture) {
+  const { d, overview, layout } = picture;
+  for (const { name: group, box: panel, members } of layout.side.groups) {
+    d.text(panel.x, panel.y - 9, group ? `Group ${shorten(group, 15)}` : "Consumers", "heading");
+    d.panel(panel.x, panel.y, panel.width, panel.height);
+    for (const { consumer, box } of members) {
+      const { name, sources, up, external } = consumer;
+      const { x, y, width, height } = box;
+      const names = sources.map((source) => source.partition);
+      const reads = names.length ? partitionsText(names, overview) : "no partition";
+      const trouble = drawClientBox(picture, name, box, (width - 20) / 8.5);
+      const room = width - 30 - textWidth(name);
+      d.text(
+        x + width - 9,
+        y + 18,
+        fitted(room, names.length ? `reads ${reads}` : reads, reads, ""),
+        "small soft end inert",
+      );
+      const isRebalancing = up && picture.scene.get(`group/${group}/state`) !== "Stable" && group;
+      const positions = sources.flatMap((source) => source.position ?? []);
+      const status = positions.length
+        ? `${external ? "fetches" : "position"} ${positions.join(", ")}`
+        : names.length
+          ? "waits for records"
+          : isRebalancing
+            ? "joins the group"
+            : "";
+      if (positions.length) d.path(`M${x + 17} ${y + 31}l6 10h-12Z`, "solid");
+      const free = width - 38 - (trouble ? textWidth(trouble, 13) + 6 : 0);
+      d.text(x + (positions.length ? 29 : 11), y + 41, shorten(status, free / 6.2), "small inert");
+      d.text(x + width - 9, y + 41, trouble, "small bold fault end inert");
+      const middle = y + height / 2;
+      for (const row of up ? rowsOf(layout, sources) : [])
+        drawArrow(picture, name, row.name, { x: row.x + row.width, y: portY(row, middle) }, { x, y: middle });
+    }
+  }
+}
+
+/** @param {Picture} picture */
+function drawSplit({ d, scene, layout }) {
+  if (!layout.splitRow) return;
+  const top = layout.rows[0].y - 7;
+  const [x, y] = [layout.right + layout.gutter * 0.4, layout.lineY(layout.splitRow)];
+  const line = `M-10 ${y}H${x - 20}q20 0 20 -20V${top}`;
+  d.layers.back.unshift({ tag: "path", props: { d: `${line}H-10Z`, class: "split-side" }, children: [] });
+  d.path(line, "split-line");
+  const crossing = layout.side.panel.y + 30;
+  if (crossing < y - 20 && crossing > top) {
+    d.path(`M${layout.right} ${crossing}H${layout.side.panel.x}`, "link blocked", "links");
+    d.path(crossPath(x, crossing, 5), "cross fault");
+  }
+  if (!scene.session.editor)
+    d.text((layout.left + layout.right) / 2, y + 4, "Network split", "small bold fault middle halo");
+}
+
+/** The legend for the records in the picture. Returns the y below it. @param {Picture} picture @param {string[]} styles @param {number} free */
+function drawLegend({ d, scene, overview, layout }, styles, free) {
+  const drawn = new Set([...new Set(styles)].flatMap((style) => style.split(" ")));
+  const all = overview.partitions.flatMap(({ replicas }) => replicas.flatMap((replica) => replica.epochs));
+  const newest = [...new Set(all.map((run) => run.epoch))].sort((a, b) => a - b).slice(-6);
+  const epochs = newest.filter((epoch) => drawn.has(epochStyle(epoch))).slice(-4);
+  const lines = [
+    ...[epochs.slice(0, 2), epochs.slice(2)].map((pair) => pair.map((epoch) => [`epoch ${epoch}`, epochStyle(epoch)])),
+    [["above the high watermark", `${epochStyle(epochs.at(-1) ?? 0)} open`]],
+    drawn.has("danger")
+      ? [[drawn.has("at-risk") ? "acknowledged, at risk" : "acknowledged, will be lost", "danger"]]
+      : [],
+  ].filter((line) => line.length);
+  const { x } = layout.side.panel;
+  const top = Math.max(
+    free + 10,
+    layout.isStacked ? 0 : Math.min(layout.rowsBottom + 30, scene.height) - lines.length * 22,
+  );
+  for (const [row, line] of lines.entries())
+    for (const [i, [text, style]] of line.entries()) {
+      d.rect(x + 1 + i * 88, top + row * 22, 11, 14, `sample ${style}`);
+      d.text(x + 19 + i * 88, top + row * 22 + 11, text, "small soft");
+    }
+  return top + lines.length * 22 - 6;
+}
+
+/** @param {Scene} scene @param {string} name @returns {Lane} */
+function partitionLane({ player }, name) {
+  const keys = ["leader", "isr", "min-isr", "lost", "headline"].map((key) => `partition/${name}/${key}`);
+  return {
+    name,
+    segments: player.segments([...keys, "faults"], (get) => {
+      const { leader, isr, minIsr, nodes } = assignmentOf(get, name);
+      if (!nodes.length) return null;
+      if (!leader) return { text: "no leader", tone: "loss" };
+      const network = networkOf(get);
+      if (network.downState(leader)) return { text: `leader ${leader} is paused`, tone: "loss" };
+      if (network.isCutOff(leader)) return { text: `leader ${leader} is cut off`, tone: "loss" };
+      const stale = nodes.find(
+        (node) => node !== leader && get(`replica/${name}/${node}/role`) === "leader" && network.isCutOff(node),
+      );
+      if (stale) return { text: `${leader} elected, ${stale} still acts as leader`, tone: "loss" };
+      if (isr.length < minIsr) return { text: `${leader} leads, too few in sync`, tone: "loss" };
+      const absent = unreachable(network, { isr, leader });
+      if (absent.length) return { text: `acks=all writes wait for ${listed(absent)}`, tone: "open" };
+      return { text: `${leader} leads, ${isr.length} in sync` };
+    }),
+  };
+}
+
+/** @type {View} */
+export const overviewView = {
+  name: "overview",
+  title: "Overview",
+  subject: "topic",
+  subjects: (player, internal) => [...new Set(partitionNames(player.latest, internal).map(topicOf))],
+  empty: { text: "There is no topic yet.", detail: "The overview shows the producers, replicas and consumers of one." },
+  render(d, scene) {
+    const overview = overviewOf(scene);
+    const layout = layoutOf(overview, scene);
+    const picture = { d, scene, overview, layout };
+    if (!layout.isCompact) drawProducers(picture);
+    const styles = drawBrokers(picture);
+    const headline = overview.partitions.length
+      ? overviewHeadline(overview)
+      : { text: `${scene.focus} does not exist at this time.`, detail: "" };
+    if (layout.isCompact) return { height: layout.rowsBottom + 2, headline };
+    drawControllers(picture);
+    drawConsumers(picture);
+    drawSplit(picture);
+    const { editor } = scene.session;
+    const edited = editor?.draw(picture) ?? 0;
+    const legend = drawLegend(picture, styles, layout.side.bottom + (editor?.canAdd("consumers") ? 34 : 0));
+    const boxes = layout.producers.map(({ box }) => box);
+    return {
+      height: Math.max(bottomOf(boxes), layout.rowsBottom, legend, edited) + 2,
+      headline,
+    };
+  },
+  lanes: (scene) =>
+    partitionsOf(scene.player.latest, scene.focus)
+      .slice(0, LANES_MAX)
+      .map((name) => partitionLane(scene, name)),
+  shows: (mark, focus) => topicOf(mark.subject) === focus && ["election", "cut", "loss"].includes(mark.kind),
+};

@@ -1,0 +1,1 @@
+"""The playground: a simulated cluster that keeps running while the user acts on it."""

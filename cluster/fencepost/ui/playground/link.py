@@ -1,0 +1,60 @@
+"""The text that a playground link carries. It consists of fixed words and numbers, so it cannot contain code.
+
+    v1.s1.b3.t2.p2.w2_4000000.acks.p1.1_9000000.split.b1.p1_1c291ca3
+
+The first field has the format's version, the seed, and the numbers of brokers, partitions, producers and consumers.
+Each action follows with its time in microseconds. The last field is a CRC-32 of the rest, because a truncated link
+would otherwise replay a different experiment without warning.
+"""
+
+from __future__ import annotations
+
+import re
+import zlib
+
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.ui.playground.experiment import Action, Experiment, Setup
+
+NEW = "new"
+"""The link of the default set-up."""
+
+_VERSION = re.compile(r"v([0-9]+)\.")
+_SETUP = re.compile(r"v1\.s{0}\.b{0}\.t{0}\.p{0}\.w{0}".format("([0-9]{1,18})"))
+_ACTION = re.compile(r"([0-9]{1,18})\.([a-z-]+)((?:\.[a-z0-9-]+)*)")
+
+
+def encode_link(experiment: Experiment) -> str:
+    """Return the link of an experiment."""
+    setup = experiment.setup
+    fields = [f"v1.s{setup.seed}.b{setup.brokers}.t{setup.partitions}.p{setup.producers}.w{setup.consumers}"]
+    fields += [".".join((str(action.at_us), action.verb, *action.arguments)) for action in experiment.actions]
+    text = "_".join(fields)
+    return f"{text}_{_checksum(text)}"
+
+
+def decode_link(link: str) -> Experiment:
+    """Return the experiment of a link. Raises LabError if it is damaged or exceeds a limit."""
+    if link == NEW:
+        return Experiment(Setup())
+    if (version := _VERSION.match(link)) and version[1] != "1":
+        raise LabError("This link is from a newer version of Fencepost.", "Open it with that version.", USAGE)
+    text, _, checksum = link.rpartition("_")
+    first, *rest = text.split("_")
+    setup, actions = _SETUP.fullmatch(first), [found for field in rest if (found := _ACTION.fullmatch(field))]
+    if setup is None or len(actions) < len(rest):
+        raise _damaged()
+    experiment = Experiment(
+        Setup(*map(int, setup.groups())),
+        [Action(int(found[1]), found[2], tuple(found[3].split(".")[1:])) for found in actions],
+    )
+    if checksum != _checksum(text):  # checked last: an exceeded limit is the more useful message
+        raise _damaged()
+    return experiment
+
+
+def _checksum(text: str) -> str:
+    return f"{zlib.crc32(text.encode()):08x}"
+
+
+def _damaged() -> LabError:
+    return LabError("This link is damaged or incomplete.", "Copy the whole link again, or start over.", USAGE)

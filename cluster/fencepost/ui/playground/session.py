@@ -1,0 +1,136 @@
+"""Serves one playground page, in a process or a web worker of its own.
+
+Every request names its experiment by `link`, and a time `at` in microseconds since the clients started:
+
+    {"link", "at"}                         simulate up to that time
+    {"link", "at", "act": [verb, ...]}     add an action at that time, and drop those after it
+    {"link", "at", "save": true}           return the scenario of the experiment up to that time
+    {"link", "at", "setup": {...}}         start over with another set-up
+
+The run continues if the experiment has the same past. Otherwise it begins again with a new `head` message, which is how
+the user steps back. Frames follow (see `analysis.report.player`), and the result is the experiment's status.
+One request simulates at most `SLICE_US`, so the page repeats it until the status has reached the time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict
+from typing import Any
+
+from pydantic import Field, ValidationError
+
+from fencepost.analysis.model import Frames
+from fencepost.analysis.report.player import frame_messages, head_of
+from fencepost.base.trace.events import Traced
+from fencepost.base.units import US_PER_SECOND
+from fencepost.lab.errors import USAGE, LabError
+from fencepost.lab.strict_models import Strict
+from fencepost.scenario import make_plan, run_in_simulation
+from fencepost.ui.job_table import Emit
+from fencepost.ui.playground.experiment import (
+    ACTION_GAP_US,
+    ACTIONS_MAX,
+    DURATION_MAX_US,
+    RATES,
+    SEED_MAX,
+    SIZES,
+    Action,
+    Experiment,
+    Setup,
+)
+from fencepost.ui.playground.link import decode_link, encode_link
+from fencepost.ui.playground.stepped_run import SteppedRun
+from fencepost.ui.scenario_export import scenario_text
+
+SLICE_US = 10 * US_PER_SECOND
+_EFFECT_US = 20_000
+"""How far the run continues after an action, so that a paused page shows its immediate effect."""
+
+_LIMITS = {**SIZES, "seed": (0, SEED_MAX), "actions": ACTIONS_MAX, "duration": DURATION_MAX_US, "rates": RATES}
+
+
+class _Request(Strict):
+    link: str
+    at: int = Field(ge=0)
+    act: list[str] | None = Field(None, min_length=1)
+    save: bool = False
+    setup: Setup | None = None
+
+
+class Playground:
+    """A session of `job_table`. A caller that outlives it must call `close`."""
+
+    def __init__(self, _arguments: Mapping[str, Any], _emit: Emit) -> None:
+        self._run: SteppedRun | None = None
+        self._frames = Frames()
+        self._events: list[Traced] = []
+
+    def handle(self, request: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
+        """Process one request. Raises LabError for an invalid one, which leaves the run as it was."""
+        try:
+            given = _Request.model_validate(request)
+        except ValidationError as error:
+            raise LabError("The playground received an invalid request.", "Reload the page.", USAGE) from error
+        experiment = decode_link(given.link) if given.setup is None else Experiment(given.setup)
+        target_us = min(given.at, DURATION_MAX_US)
+        if given.save:
+            self.close()  # another simulation would collect this one's garbage, and so run its destructors
+            return {"scenario": saved_scenario(experiment, target_us)}
+        if given.act is not None:
+            experiment = experiment.with_action(Action(target_us, given.act[0], tuple(given.act[1:])))
+            target_us = min(experiment.actions[-1].at_us + _EFFECT_US, DURATION_MAX_US)
+        if given.setup is not None:
+            self.close()
+        return self._advance(experiment, target_us, emit)
+
+    def close(self) -> None:
+        """End the simulation. A later request starts it again."""
+        if self._run is not None:
+            self._run.close()
+            self._run = None
+        self._events.clear()
+
+    def _advance(self, experiment: Experiment, target_us: int, emit: Emit) -> dict[str, Any]:
+        run = self._run
+        if run is None or not run.can_continue_as(experiment):
+            run = self._restart(experiment, emit)
+        try:
+            run.advance(experiment.steps, min(target_us, run.now_us + SLICE_US))
+        except BaseException:
+            self.close()
+            raise
+        for message in frame_messages(self._frames.steps(self._events)):
+            emit(message)
+        emit({"now": run.began_us + run.now_us})
+        self._events.clear()
+        actions = [
+            {"at": one.at_us, "verb": one.verb, "arguments": one.arguments, "text": label}
+            for one, label in zip(experiment.actions, experiment.labels, strict=True)
+        ]
+        return {
+            "link": encode_link(experiment),
+            "setup": asdict(experiment.setup),
+            "actions": actions,
+            "reached": run.now_us,
+            "target": target_us,
+            "rejections": list(run.rejections.values()),
+            "limits": _LIMITS,
+        }
+
+    def _restart(self, experiment: Experiment, emit: Emit) -> SteppedRun:
+        self.close()
+        head = head_of(experiment.open_document(), variant=None, seed=experiment.setup.seed, target="sim")
+        self._frames = Frames(head["clients"])
+        self._run = SteppedRun(experiment, self._events.append)
+        emit({"head": head})
+        return self._run
+
+
+def saved_scenario(experiment: Experiment, time_us: int) -> str:
+    """Return the YAML of an experiment up to a time. It is run once, so that its checks expect what happened."""
+    document = experiment.until(time_us).document(time_us + ACTION_GAP_US)
+    document["expect"] = [{"id": "durable", "finally": "no-lost-acks"}]
+    result = run_in_simulation(make_plan(document), experiment.setup.seed, "").result
+    document["expect"].append({"id": "same-loss", "finally": f"lost == {result.lost}"})
+    return scenario_text(make_plan(document), result)
