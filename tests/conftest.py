@@ -37,6 +37,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 ALLOWED_SKIPS = {
     "tests/lab/targets/docker/": "needs a Docker engine and the image",
+    "tests/scenario/suite/test_compose_project.py": "needs a Docker engine and two images",
     "tests/parity/test_scenarios.py": "takes over an hour; `make parity` runs it",
     "tests/parity/test_parity.py::test_every_": "needs all parity cases; `make parity` runs them",
 }

@@ -40,7 +40,7 @@ class Orders(BaseHTTPRequestHandler):
 
 
 def api(port):
-    ThreadingHTTPServer(("127.0.0.1", int(port)), Orders).serve_forever()
+    ThreadingHTTPServer((os.environ.get("API_HOST", "127.0.0.1"), int(port)), Orders).serve_forever()
 
 
 def check_delivery(error, _message):

@@ -103,7 +103,7 @@ class ComposeModel:
             aliases = {"aliases": self.host_names(name)}
             service["networks"] = dict.fromkeys(service.get("networks") or ["default"], aliases) | {NETWORK: {}}
         for mount in service.get("volumes", ()):
-            if mount["type"] == "bind" and _is_empty(Path(mount["source"])):
+            if mount["type"] == "bind" and _is_empty(Path(mount["source"].replace("$$", "$"))):
                 source = re.sub(r"\W+", "-", f"host{mount['source']}")
                 volumes[source] = {}
                 mount.pop("bind", None)

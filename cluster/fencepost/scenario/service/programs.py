@@ -69,7 +69,7 @@ class Programs:
         self._target = target
         self._faults = faults
         self._seed = seed
-        self._steps = StepProgress(plan.steps)
+        self._steps = StepProgress(plan.steps, (name for each in plan.programs.values() for name in each.proxy_names))
         self._own_clients = {
             INPUT_WRITER,
             OUTPUT_READER,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from fencepost.base.fault_catalogue import BY_VERB
@@ -26,9 +26,10 @@ class InjectedFault(NamedTuple):
 
 
 class StepProgress:
-    """Tracks which steps have fired and ended."""
+    """Tracks which steps have fired and ended. A fault of one of the `dependencies` is not an outage of Kafka."""
 
-    def __init__(self, steps: Sequence[PlannedStep]) -> None:
+    def __init__(self, steps: Sequence[PlannedStep], dependencies: Iterable[str] = ()) -> None:
+        self._dependencies = set(dependencies)
         self._steps = {step.id: step for step in steps}
         self._fired: dict[str, tuple[int, StepFired]] = {}
         self._ended: dict[str, tuple[int, str]] = {}
@@ -95,10 +96,11 @@ class StepProgress:
                 label = f"{step.verb} {', '.join(settings.get('apis') or fired.targets)}"
                 label += f" with {settings['error']}" if "error" in settings else ""
                 end_us = self._ended[name][0] if name in self._ended else None
+                is_outage = outage is not None and outage.action == HealAction(name)
                 found.append(
                     InjectedFault(
                         label,
-                        outage is not None and outage.action == HealAction(name),
+                        is_outage and self._dependencies.isdisjoint(fired.targets),
                         start_us,
                         end_us if BY_VERB[step.verb].is_lasting else start_us,
                     )
