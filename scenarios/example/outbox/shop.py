@@ -99,7 +99,6 @@ def billing():
         orders = [json.loads(message.value()) for message in consumer.consume(100, 0.2) if not message.error()]
         for order in orders:
             execute(insert, order)
-            time.sleep(0.05)  # send the invoice
         if orders and MISTAKE != "auto-commit":
             try:
                 consumer.commit(asynchronous=False)
