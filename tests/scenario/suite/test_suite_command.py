@@ -13,7 +13,7 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
 SERVICES = Path(__file__).with_name("services")
 GUIDE = (Path(__file__).parents[3] / "docs/testing-a-service.md").read_text()
-COPY, EXAMPLE, _, SQLITE, _, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
+COPY, EXAMPLE, _, SQLITE, RUN = re.findall(r"^\$ (.*)", GUIDE, re.MULTILINE)
 TEST = "fencepost test --input orders --output invoices"
 
 
