@@ -4,7 +4,7 @@
     pause: db            Requests and responses are held until the fault ends.
     kill: db-responses   The dependency handles a request, and the connection is reset in place of the response.
 
-The proxy knows no protocol, so it cannot identify which response confirms a write. It passes 0, 1, 2, ... responses between
+The proxy knows no protocol, so it cannot know which response confirms a write. It passes 0, 1, 2, ... responses between
 two that it drops, which moves the loss through the steps of a handshake and a transaction.
 """
 
