@@ -74,3 +74,32 @@ def test_input_that_cannot_be_checked_is_a_usage_error(keys):
 
 def test_ids_left_by_an_earlier_run_are_avoided():
     assert choose_first_id(0, [f"order-{FIRST + 5}"]) == choose_first_id(1) != FIRST
+
+
+def test_each_input_topic_has_its_own_format_and_can_refer_to_the_first():
+    payments = {"templates": ["pay {ref}", "refund {ref}"], "key": "{ref}", "key-format": "long"}
+    records = format_of(inputs={"payments": payments})
+    assert [(each.topic, each.key, each.value) for each in map(records.make, (2, 3))] == [
+        ("in", b"%d" % (FIRST + 2), b'{"id": %d}' % (FIRST + 2)),
+        ("payments", (FIRST + 2).to_bytes(8), b"refund %d" % (FIRST + 2)),
+    ]
+
+
+@pytest.mark.parametrize("key_format", ["long", "int"])
+@pytest.mark.parametrize("location", ["auto", "key"])
+def test_id_is_found_in_a_binary_key(key_format, location):
+    records = format_of(id=location, **{"key-format": key_format})
+    assert records.numbers(ServiceRecord(records.make(7).key, b"done"), 10) == (7,)
+
+
+def test_text_key_in_a_numeric_format_is_a_usage_error():
+    with pytest.raises(LabError, match="not a valid long"):
+        format_of(key="order-{id}", **{"key-format": "long"})
+
+
+def test_shorter_cycle_keeps_the_inputs_that_were_made():
+    records = format_of(templates=["a {id} {n}", "b {id} {n}"])
+    made = [records.make(number) for number in range(15)]
+    records.shorten_cycle(15)
+    assert [records.make(number) for number in range(15)] == made
+    assert records.make(17).value == b"b %d 1" % (FIRST + 17)

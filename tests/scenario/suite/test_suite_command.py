@@ -3,11 +3,13 @@
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from tests.clients.java_tools import java_command
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough, pytest.mark.timeout(900)]
 
@@ -107,6 +109,31 @@ def test_a_service_that_keeps_its_own_offsets_is_killed_too(shell):
     options = "--input orders --results 'cat {dir}/orders' --guarantee exactly-once --only sigkill-working"
     done = shell(f'fencepost test --json {options} -- python "$SERVICES/checkpointer.py"', 1)
     assert ("duplicated", "reprocessed") in causes(done, "sigkill-working")
+
+
+def test_background_commit_ahead_of_a_database_write_is_caught(shell):
+    options = "--input orders --results 'cat {dir}/rows' --only sigkill-after-commit --stall-timeout 20s"
+    done = shell(f'fencepost test --json {options} -- python "$SERVICES/auto_committer.py"', 1)
+    assert causes(done, "sigkill-after-commit") == {("lost", "commit-before-write")}
+
+
+def test_two_inputs_with_long_keys_are_joined(shell):
+    options = "--input payments --key '{ref}' --key-format long --template 'payments=paid {ref}' --only sigkill-working"
+    done = shell(f'{TEST} --json {options} -- python "$SERVICES/joiner.py" {{broker}}')
+    assert json.loads(done.stdout)["schedules"][0]["profile"]["yields"] == [1, 0]
+
+
+@pytest.mark.java
+@pytest.mark.parametrize(
+    ("guarantee", "found"), [("at_least_once", {("value", "reprocessed")}), ("exactly_once_v2", set())]
+)
+def test_kafka_streams_count_is_right_only_with_exactly_once(shell, guarantee, found):
+    java = shlex.join(java_command("kafka-streams", ("kafka-streams",), "4.2.0"))
+    options = "--input orders --output counts --key '{n}' --key-format long --only sigkill-committing"
+    done = shell(
+        f'fencepost test --json {options} -- {java} "$SERVICES/CountOrders.java" {guarantee}', int(bool(found))
+    )
+    assert causes(done, "sigkill-committing") == found
 
 
 def test_output_only_in_secondary_topic_is_inconclusive(shell):

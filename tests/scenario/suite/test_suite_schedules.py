@@ -1,5 +1,6 @@
 """Schedules are bound to a service, options are checked, and reports keep the verdict and the user's text."""
 
+from pathlib import Path
 from xml.etree import ElementTree
 
 import pytest
@@ -12,9 +13,10 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.service.result import Cause, Profile, ServiceFinding, ServiceResult
+from fencepost.scenario.service.result import Aggregates, Cause, Profile, ServiceFinding, ServiceResult
 from fencepost.scenario.service.startup import foreign_address
 from fencepost.scenario.service.steps import StepProgress
+from fencepost.scenario.suite.naming import service_name
 from fencepost.scenario.suite.options import make_service, read_samples
 from fencepost.scenario.suite.report import Outcome, SuiteReport
 from fencepost.scenario.suite.runner import choose_jobs
@@ -215,3 +217,60 @@ def test_reports_agree_and_escape_text(result, exit_code, tag):
     assert ElementTree.fromstring(report.to_junit()).find(".//testcase[@name='fault']")[0].tag == tag
     assert "<img" not in report.to_html()
     assert "\x1b" not in "".join(outcomes[1].lines())
+
+
+def test_summary_says_what_was_not_tried():
+    def report(*results):
+        outcomes = [Outcome(f"s{number}", "", result) for number, result in enumerate([ServiceResult(), *results])]
+        return SuiteReport("app", Verify(output=["out"]), [], [], outcomes, 1.0, ["other"])
+
+    unkilled = report(ServiceResult(), ServiceResult(skipped="no group"))
+    assert unkilled.footer(Path())[:2] == [
+        "2 of 2 schedules passed, 1 skipped, but the service was never killed.",
+        "Not tried: s2 (skipped); other (not selected).",
+    ]
+    assert unkilled.omissions in unkilled.to_html()
+    assert report(ServiceResult(was_killed=True)).headline == "2 of 2 schedules passed."
+
+
+def test_producer_is_killed_and_a_single_address_is_not_taken_down(suite):
+    service, profile = service_of(output=["out"]), Profile(capabilities=("output", "no-commits"))
+    applicable = {name for name, each in suite.items() if not each.skip_reason(service, profile)}
+    assert {"sigkill-writing", "sigkill-after-write", "sigkill-working", "bootstrap-down"} <= applicable
+    single = make_service({"run": ["app", "{broker}"], "verify": {"output": ["out"]}}, [])
+    assert "one broker" in suite["bootstrap-down"].skip_reason(single, profile)
+
+
+def test_steps_wait_for_a_rare_commit(suite):
+    document = suite["sigkill-writing"].bind(service_of(input="in", output=["out"]), Profile(commit_interval_s=60))
+    steps = {step.id: step for step in make_plan(document).steps}
+    assert (steps["next-commit"].after.plus_us, steps["hit"].timeout_us) == (61_000_000, 210_000_000)
+
+
+def test_final_values_reach_the_other_schedules_unchanged(suite):
+    values = {"key ${x} in out": "{id} $y", "row": "007"}
+    profile = Profile(aggregates=Aggregates(100_069_200, 600, values, is_all_output=True))
+    document = suite["long-pause"].bind(service_of(input="in", output=["out"]), profile)
+    verify = make_plan(document).programs["service"].verify
+    assert (verify.compare, verify.learned.inputs, verify.learned.final_values) == ("values", 600, values)
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        (["python3", "-u", "billing.py"], "billing"),
+        (["python", "-m", "billing.main"], "billing"),
+        (["faststream", "run", "billing.app:app"], "billing"),
+        (["java", "-jar", "target/payment-service-1.0-SNAPSHOT.jar"], "payment-service"),
+        (["java", "-Xmx1g", "-cp", "libs/kafka.jar", "com.shop.WordCount"], "WordCount"),
+        (["node", "stock/dist/index.js"], "stock"),
+        (["node", "dist/main.js"], "shop"),
+        (["sh", "-c", "cd x && exec python relay.py"], "relay"),
+        (["go", "run", "./cmd/mailer"], "mailer"),
+        (["./mvnw", "spring-boot:run"], "shop"),
+        (["npm", "start"], "shop"),
+        (["/opt/bin/mailer", "--port", "80"], "mailer"),
+    ],
+)
+def test_report_is_named_after_the_service_and_not_the_interpreter(command, name):
+    assert service_name(command, Path("/srv/shop")) == name

@@ -50,6 +50,19 @@ def test_file_and_flags_give_the_same_service(invoke, tmp_path):
     assert from_file == from_flags
 
 
+def test_each_input_topic_can_have_its_own_records(invoke, tmp_path):
+    (tmp_path / "stock.txt").write_text("left {id}")
+    text = MINIMAL + "inputs: {payments: {key: '{ref}', key-format: long, format: json}, stock: {sample: stock.txt}}"
+    service, _, _ = invoke("--input orders,refunds --template refunds=x={id} --template x={id}", text)
+    assert service.client["verify"]["templates"] == ["x={id}"]
+    assert service.client["verify"]["inputs"] == {
+        "orders": {},
+        "refunds": {"templates": ["x={id}"]},
+        "payments": {"key": "{ref}", "key-format": "long", "encoding": {"format": "json"}},
+        "stock": {"templates": ["left {id}"]},
+    }
+
+
 def test_flags_override_the_file_and_merge_pairs(invoke):
     text = MINIMAL + "strict: true\nenv: {A: 1, B: 2}\nonly: leader-loss\n"
     service, selected, rerun = invoke("--output paid --no-strict --env B=3 --only baseline -- other", text)

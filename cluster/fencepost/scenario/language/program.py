@@ -145,6 +145,11 @@ class Verify(Strict):
         return [] if self.input is None else list(dict.fromkeys([self.input, *self.inputs]))
 
     @property
+    def is_baseline(self) -> bool:
+        """Whether this is a run without faults, in which the program's normal behavior can be measured."""
+        return self.backlog or self.yields == "learn"
+
+    @property
     def has_input(self) -> bool:
         """Whether Fencepost gives the program its input."""
         return self.input is not None or self.feed is not None

@@ -101,7 +101,7 @@ class Traffic:
     @property
     def pace(self) -> Pace:
         """How fast the service works without faults."""
-        if not self._verify.backlog:  # only the baseline has one
+        if not self._verify.is_baseline:
             return learned_pace(self._verify)
         return measure_pace(self.tracker, self._activity, self.unmatched_us)
 

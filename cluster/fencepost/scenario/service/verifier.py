@@ -167,7 +167,7 @@ class Verifier:
         verify = self._verify
         has_id_location = (verify.output_id or verify.id) != "auto"
         is_allowed = verify.compare == "values" or (verify.compare == "auto" and not has_id_location)
-        return is_allowed and verify.input is not None and verify.backlog and self.traffic.total is None
+        return is_allowed and verify.input is not None and verify.is_baseline and self.traffic.total is None
 
     def _has_keyed_output(self) -> bool:
         return any(output.key is not None or not output.topic for output in self._tracker.unmatched)
@@ -214,7 +214,7 @@ class Verifier:
     def _last_inputs(self) -> int:
         """Return how many more inputs to send. The baseline needs two cycles, which are short for a slow service."""
         measured, records, sent = self.traffic.pace, self.traffic.records, len(self._tracker.inputs)
-        if self._verify.yields != "learn":
+        if not self._verify.is_baseline:
             return measured.inputs_in(_FINAL_S, WORKING_RECORDS, _FINAL_RECORDS)
         records.shorten_cycle(measured.inputs_in(_CYCLE_S, sent, records.cycle))
         return max(2 * records.cycle - sent, WORKING_RECORDS)
@@ -242,7 +242,7 @@ class Verifier:
     async def _await_first_commit(self) -> None:
         """In the baseline, wait for a record's second output, or the service's first commit."""
         tracker = self._tracker
-        while self._verify.yields == "learn" or (self._verify.backlog and self.traffic.total):
+        while self._verify.is_baseline:
             outputs = sum(len(entry.outputs) for entry in tracker.inputs[: tracker.required])
             may_commit = self._activity.groups and not self._activity.commits
             timeout_s = pace.first_commit_timeout_s(self._verify) if may_commit else 1.0
@@ -441,6 +441,9 @@ class Verifier:
             return "Fencepost could not write the same input as in the baseline"
         if not self._final_values() and not learned.final_values:
             return "the service has no final values to compare"
+        is_guessed = self._verify.compare == "auto" and self._verify.output and self.traffic.has_only_values
+        if is_guessed and not aggregates.has_updates(self._tracker.unmatched):  # a duplicate would go unnoticed
+            return f"the output carries no input's ID, and no key was updated. {startup.ID_HINT}"
         if aggregates.final_values(self.traffic.earlier_results, self.traffic.records) == learned.final_values:
             return "the results had the baseline's values before the service started; keep its data in {dir}"
         return ""
@@ -469,7 +472,7 @@ class Verifier:
             return "some output has nothing where its ID should be; check --id"
         if self.traffic.total is not None and (doubt := self._value_doubt()):
             return doubt
-        if verify.compare == "values" and not verify.backlog and verify.learned.final_values is None:
+        if verify.compare == "values" and not verify.is_baseline and verify.learned.final_values is None:
             return "there is no baseline whose final values could be compared"
         if verify.ordered and (doubt := self._comparison.order_doubt()):
             return doubt
