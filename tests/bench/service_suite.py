@@ -1,4 +1,7 @@
-"""Time `fencepost test` on the correct sample service. The target is two minutes on two idle cores."""
+"""Time `fencepost test` on the correct sample service. The target is two minutes on two idle cores.
+
+With the `fencepost` command of a release as the argument, the target is to be no slower than that one.
+"""
 
 import json
 import os
@@ -8,19 +11,28 @@ import tempfile
 from pathlib import Path
 
 TARGET_S = 120
+NOISE = 1.05
 SERVICE = Path(__file__).parents[1] / "scenario/suite/services/copier.py"
 
 
-def main() -> int:
-    """Print the suite's duration. Return 1 if it fails or misses the target."""
-    print(f"{os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}")
+def measure(label: str, fencepost: list[str]) -> float:
+    """Run the suite, and print and return its duration. Raises CalledProcessError unless it passes."""
     with tempfile.TemporaryDirectory() as directory:
         options = ["--input", "orders", "--output", "invoices", "--strict", "--json", "--report", directory]
-        command = [sys.executable, "-m", "fencepost", "test", *options, "--", sys.executable, str(SERVICE)]
+        command = [*fencepost, "test", *options, "--", sys.executable, str(SERVICE)]
         report = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
-    count = sum(schedule["status"] == "pass" for schedule in report["schedules"])
-    print(f"{count} schedules in {report['wall_s']:.0f} s (target: {TARGET_S} s)")
-    return int(report["wall_s"] > TARGET_S)
+    passed_s = [schedule["duration_s"] for schedule in report["schedules"] if schedule["status"] == "pass"]
+    totals = f"{len(passed_s)} schedules in {report['wall_s']:.0f} s, {sum(passed_s):.0f} s if added up"
+    print(f"{label}: {totals}; {os.cpu_count()} cores, load average {os.getloadavg()[0]:.1f}", flush=True)
+    return report["wall_s"]
+
+
+def main() -> int:
+    """Return 1 if the suite misses its target."""
+    wall_s = measure("this version", [sys.executable, "-m", "fencepost"])
+    target_s = NOISE * measure("release", sys.argv[1:]) if sys.argv[1:] else TARGET_S
+    print(f"{wall_s / target_s:.2f} times the target of {target_s:.0f} s")
+    return int(wall_s > target_s)
 
 
 if __name__ == "__main__":
