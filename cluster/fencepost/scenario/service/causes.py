@@ -95,7 +95,7 @@ def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput,
     if writes and writes[0].acks == 0:
         text = f'client "{shown(writes[0].client)}" produces with acks=0, so it cannot notice a write that fails.'
         return Cause("acks", text, f"set {setting(activity, 'acks')}.")
-    if entry.offsets and (cause := _explain_commit(activity, entry, end_us)):
+    if entry.offsets and (cause := _explain_commit(activity, entry, end_us, is_joined=tracker.round_size > 1)):
         return cause
     if not entry.offsets and any(start_us <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
         return explain_unsent()
@@ -118,7 +118,7 @@ def _explain_skip(activity: Activity, entry: TrackedInput) -> Cause:
     return Cause("offset-reset", f"{text} It never fetched these records.", f"set {setting(activity, 'earliest')}.")
 
 
-def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int) -> Cause | None:
+def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int, *, is_joined: bool) -> Cause | None:
     """Explain a commit that covered an input although an abort or an exit kept its output from being stored."""
     commit, deliveries_us = activity.commit_past(entry.source, entry.offsets[0]), _deliveries_us(activity, entry)
     if commit is None:
@@ -136,6 +136,8 @@ def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int) -> Cau
         return Cause("commit-on-shutdown", text, "on shutdown, flush first, and commit only if that succeeded.")
     text = "the service committed their offsets although their output was not stored, and then its process ended."
     fix = "wait until each write is confirmed before you commit, or before the handler returns."
+    if is_joined:
+        fix += " In a join, store a record that waits for its match before you commit it."
     if _commits_periodically(activity, entry):
         fix += f" If its commits are automatic, set {setting(activity, 'manual-commit')}."
     return Cause("commit-before-write", text, fix)
@@ -232,7 +234,9 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float) -> C
     cursors = [cursor for key in list(activity.ledger.reads.cursors) for cursor in activity.cursors(key)]
     if surplus > 0 and any(cursor.redeliveries for cursor in cursors):
         text = "the values are too high. The service fetched input again that its state already included."
-        fix = "store state and offsets in one transaction; in Kafka Streams, set processing.guarantee=exactly_once_v2."
+        fix = "store the state and the offsets in one transaction."
+        if any(batch.event.topic.endswith("-changelog") for batch in activity.batches):
+            fix += " In Kafka Streams, set processing.guarantee=exactly_once_v2."
         return Cause("reprocessed", text, fix)
     if surplus < 0 and (lost := activity.lost_batches()):
         return explain_lost_batch(activity, lost[0])

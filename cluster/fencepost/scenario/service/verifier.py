@@ -1,31 +1,23 @@
-"""Follow one service through a run: wait for as long as it makes progress, stop it, and assemble its result."""
+"""Follow one service through a run: wait for as long as it makes progress, and then stop it."""
 
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
-from dataclasses import replace
-
-import psutil
 
 from fencepost.base.trace.clients import RecordsFetched, RequestFailed
-from fencepost.base.trace.groups import ConsumerAssigned, GroupAssigned, JoinRequested, TxnOffsetCommitted
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab import Target
-from fencepost.scenario.language.program import Capability, Verify
+from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service import aggregates, causes, pace, startup
 from fencepost.scenario.service.activity import Activity
+from fencepost.scenario.service.assessment import Assessment, Ending
 from fencepost.scenario.service.deployment import Control, Deployment
 from fencepost.scenario.service.feed import Feeder
-from fencepost.scenario.service.findings import Comparison, crash_findings
 from fencepost.scenario.service.probe import CommitProbe
-from fencepost.scenario.service.producer_findings import producer_findings
-from fencepost.scenario.service.result import Aggregates, Profile, ServiceFinding, ServiceResult, Span, counted
+from fencepost.scenario.service.result import ServiceFinding, ServiceResult
 from fencepost.scenario.service.steps import StepProgress
-from fencepost.scenario.service.tracker import learn_yields
 from fencepost.scenario.service.traffic import Traffic
-from fencepost.scenario.service.verdict import MissingOutput, lost_or_late
 
 TICK_S = 0.2
 WORKING_RECORDS = 3
@@ -78,8 +70,7 @@ class Verifier:
         self._activity = activity
         self._steps = steps
         self._tracker = traffic.tracker
-        self._comparison = Comparison(verify, traffic.tracker, activity)
-        self._began_us = target.now_us()
+        self._assessment = Assessment(verify, target, deployment, activity=activity, steps=steps, traffic=traffic)
         self._timer = _IdleTimer()
         self._stall: ServiceFinding | None = None
         self._hangs: list[ServiceFinding] = []
@@ -90,7 +81,7 @@ class Verifier:
     def is_working(self) -> bool:
         """Whether the service has produced output for input that was sent after the latest step."""
         needed = 1 if self.traffic.has_only_values else WORKING_RECORDS
-        return len(self._fresh_outputs_us(self._activity.changed_us)) >= needed
+        return len(self._assessment.fresh_outputs_us(self._activity.changed_us)) >= needed
 
     def watch(self) -> bool:
         """Return whether the schedule should end now. Raises LabError if the service does not start."""
@@ -105,7 +96,7 @@ class Verifier:
             self.probe.start()
         is_awaited = self._steps.is_waiting_for(f"working({self._deployment.name})")
         if self._idle_s(len(outputs_us)) > self._stall_timeout_s() and is_awaited:
-            if self._verify.has_input and not self._has_waiting_input():
+            if self._verify.has_input and not self._assessment.has_waiting_input():
                 return True  # the input could not be written, so the waiting step makes the run inconclusive
             active = [fault.label for fault in faults if fault.end_us is None]
             self._stall = self._stall_finding(during="; ".join(active))
@@ -125,7 +116,7 @@ class Verifier:
                 stall: ServiceFinding | None = self._stall
             else:
                 stall = None if await self._catch_up(healed_us) else self._stall_finding()
-            profile, ended_us, self.traffic.is_feeding = self._profile(), self._target.now_us(), False
+            profile, ended_us, self.traffic.is_feeding = self._assessment.profile(), self._target.now_us(), False
             await Control(self._deployment.instances).stop()
             await self._target.settle()
             await asyncio.wait_for(self.traffic.read_back(), _READ_BACK_S)
@@ -134,8 +125,8 @@ class Verifier:
                 inconclusive="Fencepost's own clients could not write the input or read it back in time"
             )
         await self._target.settle()
-        findings, missing = self._findings(stall, healed_us, ended_us)
-        return self._result(findings, missing, profile)
+        ending = Ending(healed_us, ended_us, self._timer.since_us, stall, self._stall, self._hangs, self._feed_failure)
+        return self._assessment.result(ending, profile)
 
     # --- waiting -----------------------------------------------------------------------------------
 
@@ -181,7 +172,7 @@ class Verifier:
         """Wait until every input up to now, and a few more, is accounted for. Return False on a timeout."""
         verify, tracker = self._verify, self._tracker
         if not verify.has_input:
-            while len(self._fresh_outputs_us(healed_us)) < WORKING_RECORDS:
+            while len(self._assessment.fresh_outputs_us(healed_us)) < WORKING_RECORDS:
                 if await self._tick(len(self.traffic.progress_us)) > self._stall_timeout_s():
                     return False
             return True
@@ -227,13 +218,13 @@ class Verifier:
                 await self._tick(None)
 
     async def _await_outputs(self, healed_us: int) -> bool:
-        while missing := [entry for entry in self._comparison.checked() if self._tracker.lacks_output(entry)]:
+        while missing := self._assessment.without_output():
             idle_s = await self._tick(len(missing))
             is_quiet = idle_s > pace.quiet_timeout_s(self._verify, self.traffic.pace)
             # A later output is weaker evidence than a commit, so without commits the wait is the full one.
             has_commits = self._activity.commits and self._verify.input is not None
-            has_moved_on = is_quiet and has_commits and self._fresh_outputs_us(healed_us)
-            if has_moved_on and not self._missing(healed_us, self._target.now_us()).late:
+            has_moved_on = is_quiet and has_commits and self._assessment.fresh_outputs_us(healed_us)
+            if has_moved_on and not self._assessment.missing(healed_us, self._target.now_us()).late:
                 break
             if idle_s > self._stall_timeout_s():
                 return False
@@ -251,25 +242,18 @@ class Verifier:
 
     async def _await_values(self) -> bool:
         """Wait until the service has consumed all input, and then until its values are as expected or a timeout."""
-        while not self._is_drained():
+        while not self._assessment.is_drained():
             commits = sum(map(len, self._activity.commits.values()))
             if await self._tick((commits, len(self._activity.timed(RecordsFetched)))) > self._stall_timeout_s():
-                return False
+                # A service that commits after a number of records never commits the last ones.
+                return self._assessment.is_drained(needs_commit=False)
         # Without commits, the service may still be working on what it has fetched.
         is_traced = bool(self._activity.commits)
-        while self._final_values() != self._verify.learned.final_values:
+        while self._assessment.final_values() != self._verify.learned.final_values:
             progress = None if is_traced else min(len(self.traffic.unmatched_us), 10 * self._tracker.required)
             if await self._tick(progress) > pace.quiet_timeout_s(self._verify, self.traffic.pace):
                 break
         return True
-
-    def _is_drained(self) -> bool:
-        activity, now_us = self._activity, self._target.now_us()
-        commits = activity.commits or self._verify.learned.commit_interval
-        consumed = activity.commit_past if commits else activity.deliveries
-        last = {entry.source: entry.offsets[-1] for entry in self._tracker.inputs if entry.offsets}
-        has_read = not self._target.sees_inside or all(consumed(*position) for position in last.items())
-        return has_read and not activity.unconsumed_topic(now_us, now_us)
 
     async def _tick(self, progress: object) -> float:
         await asyncio.sleep(TICK_S)
@@ -295,32 +279,7 @@ class Verifier:
         return self._timer.tick(state, self._target.now_us())
 
     def _stall_timeout_s(self) -> float:
-        return pace.stall_timeout_s(self._verify, self.traffic.pace, self._activity, self._start_s())
-
-    def _start_s(self) -> float:
-        times_us = self.traffic.output_times_us or [time_us for time_us, _, _ in self._activity.timed(JoinRequested)]
-        return self._seconds(times_us[0]) if times_us else self._verify.start_timeout / US_PER_SECOND
-
-    def _has_waiting_input(self) -> bool:
-        if self.traffic.has_only_values:
-            return not self._is_drained()
-        given = [entry for entry in self._tracker.inputs if entry.copies and self._tracker.expected(entry.number)]
-        return bool(given) and given[-1].output_us is None
-
-    def _fresh_outputs_us(self, since_us: int) -> list[int]:
-        fresh = [entry for entry in self._tracker.inputs if entry.sent_us > since_us]
-        if self.traffic.has_only_values:
-            read = (self._activity.deliveries(entry.source, entry.offsets[0]) for entry in fresh if entry.offsets)
-            if (runs := next(filter(None, read), None)) is None and self._target.sees_inside:
-                return []
-            read_us = max(since_us, runs[0].time_us if runs else 0)
-            return [time_us for time_us in self.traffic.unmatched_us if time_us > read_us]
-        if self._verify.has_input:
-            return [entry.output_us for entry in fresh if entry.output_us]
-        batches = self._activity.batches
-        if self._target.sees_inside and not (batches and batches[-1].appended_us > since_us):
-            return []  # the reader is only catching up with older output
-        return [time_us for time_us in self.traffic.progress_us if time_us > since_us]
+        return pace.stall_timeout_s(self._verify, self.traffic.pace, self._activity, self._assessment.start_s())
 
     def _scale_out_obstacle(self) -> str:
         """Return why the program, as it is configured, cannot run twice."""
@@ -338,8 +297,6 @@ class Verifier:
                 return f"a second instance cannot start on this machine: {exits[-1].last_line}"
         return ""
 
-    # --- the result --------------------------------------------------------------------------------
-
     def _stall_finding(self, during: str = "") -> ServiceFinding:
         now_us, since_us = self._target.now_us(), self._timer.since_us
         is_down = not self._target.is_running(self._target.spec.brokers[0].name)
@@ -350,171 +307,3 @@ class Verifier:
                 "stall", "warn", 1, "stalled until the fault ended", cause, f"{evidence} during: {during}."
             )
         return ServiceFinding("stall", "fail", 1, "stalled", cause, f"{evidence} with no fault active.")
-
-    def _missing(self, healed_us: int, ended_us: int, stalled_us: int | None = None) -> MissingOutput:
-        return lost_or_late(
-            self._tracker,
-            self._activity,
-            self._comparison.checked(),
-            healed_us=healed_us,
-            ended_us=ended_us,
-            stalled_us=stalled_us,
-        )
-
-    def _final_values(self) -> dict[str, str]:
-        return aggregates.final_values(self._tracker.unmatched, self.traffic.records)
-
-    def _findings(
-        self, stall: ServiceFinding | None, healed_us: int, ended_us: int
-    ) -> tuple[list[ServiceFinding], MissingOutput]:
-        verify, tracker, records = self._verify, self._tracker, self.traffic.records
-        found: list[ServiceFinding] = []
-        missing, stalled_us = MissingOutput(), None if stall is None else self._timer.since_us
-        if not verify.has_input:
-            until_us = 0 if stall else healed_us
-            found += producer_findings(
-                verify, tracker.outputs, self._activity, lambda out: "".join(records.id_texts(out)), until_us
-            )
-        elif not self.traffic.has_only_values:
-            missing = self._missing(healed_us, ended_us, stalled_us)
-            if verify.yields == "learn" and not missing.retry_topic and any(counts := self._comparison.output_counts()):
-                tracker.yields = learn_yields(counts, records.cycle)
-                missing = self._missing(healed_us, ended_us, stalled_us)
-            found += self._comparison.findings(missing.lost, expects_aggregates=self.traffic.total is not None)
-            if stall is not None and missing.stalled:
-                stall = replace(stall, summary=f"stalled with {counted(len(missing.stalled), 'record')} waiting")
-            elif self._fresh_outputs_us(healed_us) and (self.traffic.total is None or self._is_drained()):
-                stall = None  # the wait was for records that are lost, filtered or in a retry topic
-        if self.traffic.total is not None and stall is None and not self._value_doubt():
-            found += aggregates.value_findings(verify, self._final_values(), self._activity)
-        found += [*filter(None, [stall or self._stall]), *self._hangs, *crash_findings(verify, self._activity)]
-        if verify.strict:
-            found = [replace(each, severity="fail") if each.severity == "warn" else each for each in found]
-        return sorted(found, key=lambda each: ("fail", "warn", "allowed").index(each.severity)), missing
-
-    def _result(self, findings: list[ServiceFinding], missing: MissingOutput, profile: Profile) -> ServiceResult:
-        traffic, tracker, now_us = self.traffic, self._tracker, self._target.now_us()
-        checked, is_matched = self._comparison.checked(), self._verify.has_input and not traffic.has_only_values
-        if self._activity.commits:  # its first commit may have been on shutdown
-            capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
-            profile = replace(profile, capabilities=(*capabilities, "commits"))
-        measured = traffic.pace
-        return ServiceResult(
-            findings=tuple(findings),
-            inconclusive=self._missing_evidence(missing),
-            inputs=sum(entry.copies for entry in checked) if self._verify.has_input else None,
-            outputs=sum(len(entry.outputs) for entry in checked) if is_matched else len(tracker.outputs),
-            filtered=sum(not tracker.expected(entry.number) for entry in checked),
-            recovery_s=self._recovery_s(),
-            faults=tuple(
-                Span(label, self._seconds(start_us), self._seconds(end_us or now_us), is_outage)
-                for label, is_outage, start_us, end_us in self._steps.faults()
-            ),
-            output_times_s=tuple(dict.fromkeys(map(self._seconds, traffic.output_times_us))),
-            crash_times_s=tuple(self._seconds(time_us) for time_us, _ in self._activity.exits()),
-            duration_s=self._seconds(now_us),
-            log_tail=tuple(self._deployment.instances[0].log_tail()),
-            profile=replace(
-                profile,
-                yields=tuple(tracker.yields),
-                unused_outputs=self._unused_outputs(),
-                cycle=traffic.records.cycle,
-                record_s=measured.record_s,
-                output_delay_s=measured.delay_s,
-                commit_interval_s=measured.commit_interval_s,
-                aggregates=None
-                if traffic.total is None
-                else Aggregates(tracker.first_id, traffic.total, self._final_values(), traffic.has_only_values),
-            ),
-            was_killed=self._activity.was_killed(),
-        )
-
-    def _unused_outputs(self) -> tuple[str, ...]:
-        used = {output.topic for output in self._tracker.outputs}
-        return tuple(topic for topic in self._verify.output if topic not in used)
-
-    def _value_doubt(self) -> str:
-        """Return why the final values cannot be compared with the baseline's, or an empty string."""
-        learned, inputs = self._verify.learned, self._tracker.inputs
-        is_repeated = any(len(entry.offsets) > 1 and entry.injection is None for entry in inputs)
-        if is_repeated or sum(bool(entry.offsets) for entry in inputs) != (self.traffic.total or 0) - learned.omitted:
-            return "Fencepost could not write the same input as in the baseline"
-        if not self._final_values() and not learned.final_values:
-            return "the service has no final values to compare"
-        is_guessed = self._verify.compare == "auto" and self._verify.output and self.traffic.has_only_values
-        if is_guessed and not aggregates.has_updates(self._tracker.unmatched):  # a duplicate would go unnoticed
-            return f"the output carries no input's ID, and no key was updated. {startup.ID_HINT}"
-        if aggregates.final_values(self.traffic.earlier_results, self.traffic.records) == learned.final_values:
-            return "the results had the baseline's values before the service started; keep its data in {dir}"
-        return ""
-
-    def _missing_evidence(self, missing: MissingOutput) -> str:
-        verify, outputs = self._verify, self._tracker.outputs
-        if self._feed_failure:
-            return self._feed_failure
-        if missing.retry_topic:
-            late = counted(len(missing.late), "record")
-            return f"{late} without output may still be in {missing.retry_topic}; to wait longer, set --stall-timeout"
-        if missing.late:
-            return f"{counted(len(missing.late), 'record')} without output may be late or lost"
-        if not outputs or (verify.has_input and not self.traffic.has_only_values and not self._tracker.has_matches):
-            return "the service has no output to check"
-        if (unused := self._unused_outputs()) and unused[0] == verify.output[0] and verify.backlog:
-            return (  # for example, every input went to a dead-letter topic
-                f"nothing reached {unused[0]}, the first output topic. "
-                "If the service rejects the input, describe it with --template or --sample"
-            )
-        if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
-            return f"the service wrote nothing to {unused_via[0]}; check --via"
-        if not verify.has_input and not self._activity.batches:
-            return "a producer-only service is checked by the brokers' trace, which shows none of its writes"
-        if not verify.has_input and not all(any(self.traffic.records.id_texts(out)) for out in outputs):
-            return "some output has nothing where its ID should be; check --id"
-        if self.traffic.total is not None and (doubt := self._value_doubt()):
-            return doubt
-        if verify.compare == "values" and not verify.is_baseline and verify.learned.final_values is None:
-            return "there is no baseline whose final values could be compared"
-        if verify.ordered and (doubt := self._comparison.order_doubt()):
-            return doubt
-        return self._steps.shortfall(actions_only=self._stall is not None)  # a stall explains an unmet condition
-
-    def _recovery_s(self) -> float | None:
-        """Return the longest time from a fault's start or end until the service was processing new input again."""
-        changes_us = sorted(
-            {t for fault in self._steps.faults() for t in (fault.start_us, fault.end_us) if t is not None}
-        )
-        delays_us = []
-        for change_us, next_us in zip(changes_us, [*changes_us[1:], self._target.now_us()], strict=False):
-            resumed_us = min(self._fresh_outputs_us(change_us), default=next_us)
-            if resumed_us < next_us:
-                delays_us.append(resumed_us - change_us)
-        return round(max(delays_us) / US_PER_SECOND, 1) if delays_us else None
-
-    def _profile(self) -> Profile:
-        activity = self._activity
-        is_member = bool(activity.timed(GroupAssigned) or activity.timed(ConsumerAssigned))
-        has: dict[Capability, object] = {
-            "input": self._verify.has_input,
-            "input-topic": self._verify.input,
-            "output": self._verify.output or self._verify.via,
-            "group": is_member,
-            "scale-out": is_member,
-            "no-commits": not activity.commits,
-            "transactional-commits": activity.timed(TxnOffsetCommitted),
-            "transactions": activity.is_transactional(),
-        }
-        memory_bytes = 0
-        for process in self._deployment.processes():
-            with suppress(psutil.Error):
-                memory_bytes += process.memory_info().rss
-        return Profile(
-            client_ids=tuple(sorted(activity.client_ids)),
-            groups=tuple(sorted(activity.groups)),
-            capabilities=tuple(name for name, present in has.items() if present),
-            shared_resources=tuple(self._deployment.shared_resources()),
-            start_s=self._start_s(),
-            memory_bytes=memory_bytes,
-        )
-
-    def _seconds(self, time_us: int) -> float:
-        return round(max(0, time_us - self._began_us) / US_PER_SECOND, 1)
