@@ -18,7 +18,7 @@ from fencepost.scenario.service.startup import foreign_address
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.suite.naming import service_name
 from fencepost.scenario.suite.options import make_service, read_samples
-from fencepost.scenario.suite.report import Outcome, SuiteReport
+from fencepost.scenario.suite.report import ScheduleOutcome, SuiteReport
 from fencepost.scenario.suite.runner import choose_jobs
 from fencepost.scenario.suite.schedules import STANDARD_SUITE, load_suite, select
 
@@ -164,7 +164,9 @@ def test_output_fits_80_columns(suite, capsys, monkeypatch):
     text = "word " * 40
     screen = _Screen(list(suite), as_json=False)
     screen.show(
-        Outcome("baseline", "", ServiceResult((ServiceFinding("lost", "fail", 1, text, Cause("", text, text), text),)))
+        ScheduleOutcome(
+            "baseline", "", ServiceResult((ServiceFinding("lost", "fail", 1, text, Cause("", text, text), text),))
+        )
     )
     screen.note(text)
     screen.running(list(suite))
@@ -211,7 +213,7 @@ def finding(severity):
     ],
 )
 def test_reports_agree_and_escape_text(result, exit_code, tag):
-    outcomes = [Outcome("baseline", "", ServiceResult()), Outcome("fault", TEXT, result)]
+    outcomes = [ScheduleOutcome("baseline", "", ServiceResult()), ScheduleOutcome("fault", TEXT, result)]
     report = SuiteReport("app", Verify(output=["out"]), [], [TEXT], outcomes, 1.0)
     assert report.to_json()["exit_code"] == exit_code
     assert ElementTree.fromstring(report.to_junit()).find(".//testcase[@name='fault']")[0].tag == tag
@@ -221,7 +223,9 @@ def test_reports_agree_and_escape_text(result, exit_code, tag):
 
 def test_summary_says_what_was_not_tried():
     def report(*results):
-        outcomes = [Outcome(f"s{number}", "", result) for number, result in enumerate([ServiceResult(), *results])]
+        outcomes = [
+            ScheduleOutcome(f"s{number}", "", result) for number, result in enumerate([ServiceResult(), *results])
+        ]
         return SuiteReport("app", Verify(output=["out"]), [], [], outcomes, 1.0, ["other"])
 
     unkilled = report(ServiceResult(), ServiceResult(skipped="no group"))

@@ -23,8 +23,8 @@ from fencepost.cli.show import fitted, say, show_json, show_lines, show_table
 from fencepost.lab.errors import USAGE, LabError
 
 if TYPE_CHECKING:
-    from fencepost.scenario.suite.report import Outcome
-    from fencepost.scenario.suite.schedules import Schedule, Service
+    from fencepost.scenario.suite.report import ScheduleOutcome
+    from fencepost.scenario.suite.schedules import FaultSchedule, ServiceUnderTest
 
 _USAGE = "fencepost test --input orders --output invoices -- python billing.py"
 _COLORS = {"fail": "red", "warn": "yellow", "inconclusive": "yellow", "pass": "green"}
@@ -119,8 +119,8 @@ def test(
 
 
 def _run(
-    service: Service,
-    selected: Sequence[Schedule],
+    service: ServiceUnderTest,
+    selected: Sequence[FaultSchedule],
     options: Sequence[str],
     *,
     unselected: Sequence[str],
@@ -130,7 +130,7 @@ def _run(
 ) -> int:
     from fencepost.scenario.language.program import Verify
     from fencepost.scenario.service.result import ServiceResult, counted
-    from fencepost.scenario.suite.report import Outcome, SuiteReport
+    from fencepost.scenario.suite.report import ScheduleOutcome, SuiteReport
     from fencepost.scenario.suite.runner import SuiteRunner
 
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -140,7 +140,7 @@ def _run(
     screen = _Screen([schedule.name for schedule in selected], as_json=as_json)
     say(fitted(f"Testing {service.name} for {verify.guarantee} delivery with {counted(len(selected), 'schedule')}."))
     unfinished = ServiceResult(inconclusive="the test ended before this schedule did")
-    outcomes = {each.name: Outcome(each.name, each.description, unfinished) for each in selected}
+    outcomes = {each.name: ScheduleOutcome(each.name, each.description, unfinished) for each in selected}
     try:
         with closing(SuiteRunner(service, directory, screen).run(selected, jobs)) as running:
             for outcome in running:
@@ -148,7 +148,7 @@ def _run(
                 screen.show(outcome)
     except LabError as error:
         first = selected[0]
-        outcomes[first.name] = Outcome(first.name, first.description, ServiceResult(inconclusive=str(error)))
+        outcomes[first.name] = ScheduleOutcome(first.name, first.description, ServiceResult(inconclusive=str(error)))
         raise
     finally:  # an earlier test's green report must not survive an error or an interrupt
         screen.clear()
@@ -183,7 +183,7 @@ class _Screen:
     def elapsed_s(self) -> float:
         return time.monotonic() - self._began_s
 
-    def show(self, outcome: Outcome) -> None:
+    def show(self, outcome: ScheduleOutcome) -> None:
         self.clear()
         self._done += 1
         width = max(map(len, self._names))
@@ -213,7 +213,7 @@ class _Screen:
             typer.echo("\r\033[K", err=True, nl=False)
 
 
-def _list(schedules: Sequence[Schedule], *, as_json: bool) -> None:
+def _list(schedules: Sequence[FaultSchedule], *, as_json: bool) -> None:
     if as_json:
         show_json([{"name": s.name, "description": s.description, "on_request": s.is_on_request} for s in schedules])
     else:

@@ -10,13 +10,13 @@ from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario.language.field_types import IDENTIFIER
 from fencepost.scenario.language.program import REGISTRY
-from fencepost.scenario.suite.schedules import Schedule, parse_schedule
+from fencepost.scenario.suite.schedules import FaultSchedule, parse_schedule
 
 FOLDER = "dependencies"
 PLACEHOLDER = "dependency"
 
 
-def dependency_schedules(suite: Path, names: Collection[str], *, has_registry: bool) -> list[Schedule]:
+def dependency_schedules(suite: Path, names: Collection[str], *, has_registry: bool) -> list[FaultSchedule]:
     """Return the schedules in a suite's subdirectory that apply. Raises LabError."""
     if invalid := [name for name in names if not re.fullmatch(IDENTIFIER, name)]:
         cause = f"--dependency: the name {invalid[0]!r} must be in lower case, with dashes between words."

@@ -18,7 +18,7 @@ from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Program
 from fencepost.scenario.language.validation_errors import what_is_wrong
 from fencepost.scenario.suite.naming import file_name, service_name
-from fencepost.scenario.suite.schedules import Schedule, Service
+from fencepost.scenario.suite.schedules import FaultSchedule, ServiceUnderTest
 
 _SAMPLES_MAX = 1_000
 _JSON_START = re.compile(r"""\s*((//|#|```).*\n\s*)*(\{\s*["'}/]|\[\s*["'{\[\]/]|[{\[] *\n|\[[-\d.,\s]+\]\s*\Z)""")
@@ -32,14 +32,14 @@ _HELP = "See `fencepost test --help`."
 
 def make_service(
     client: Document,
-    schedules: Sequence[Schedule],
+    schedules: Sequence[FaultSchedule],
     *,
     topics: Sequence[str] = (),
     outage: str | None = None,
     port: int = 0,
     name: str | None = None,
     label: Callable[[str], str] = "--{}".format,
-) -> Service:
+) -> ServiceUnderTest:
     """Check a program's scenario keys, in which options that were not given are empty. Raises LabError (usage)."""
     client = _without_unset(client)
     if not {"output", "results"} & set(client.get("verify", ())):
@@ -48,7 +48,7 @@ def make_service(
     try:
         program = Program.model_validate(client)
         name = file_name(name) if name else service_name(program.run, Path(program.cwd or "."))
-        service = Service(name, client, dict(map(_topic, topics)), outage, port)
+        service = ServiceUnderTest(name, client, dict(map(_topic, topics)), outage, port)
         parse_duration_us(outage or "0s")
         for schedule in schedules:
             make_plan(schedule.bind(service))

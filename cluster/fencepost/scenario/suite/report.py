@@ -27,7 +27,7 @@ _NAMES_MAX = 70  # a list without spaces cannot be wrapped
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ScheduleOutcome:
     """The result of one schedule."""
 
     name: str
@@ -55,7 +55,7 @@ class SuiteReport:
     verify: Verify
     options: Sequence[str]
     command: Sequence[str]
-    outcomes: Sequence[Outcome]
+    outcomes: Sequence[ScheduleOutcome]
     wall_s: float
     unselected: Sequence[str] = ()
 

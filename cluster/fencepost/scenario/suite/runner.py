@@ -19,8 +19,8 @@ from fencepost.scenario.language.program import Program
 from fencepost.scenario.service.result import Aggregates, Profile, ServiceResult
 from fencepost.scenario.service.startup import ID_HINT
 from fencepost.scenario.service.surroundings import shares_data_store
-from fencepost.scenario.suite.report import Outcome
-from fencepost.scenario.suite.schedules import Schedule, Service
+from fencepost.scenario.suite.report import ScheduleOutcome
+from fencepost.scenario.suite.schedules import FaultSchedule, ServiceUnderTest
 from fencepost.scenario.suite.worker import run_schedule
 
 _CLUSTERS_PER_CORE = 3
@@ -29,7 +29,7 @@ _CLUSTER_BYTES = 500 << 20
 _STAGGER_S = 1.0  # starting a cluster is what takes CPU time
 
 
-class Progress(Protocol):
+class SuiteProgress(Protocol):
     """Receives progress updates while schedules run."""
 
     def note(self, text: str) -> None:
@@ -39,7 +39,7 @@ class Progress(Protocol):
         """Show which schedules are running. Called about once a second."""
 
 
-def choose_jobs(service: Service, profile: Profile) -> tuple[int, str]:
+def choose_jobs(service: ServiceUnderTest, profile: Profile) -> tuple[int, str]:
     """Return how many clusters to run at once, and the reason if it has to be one."""
     if service.port:
         return 1, "--port fixes the brokers' address"
@@ -68,13 +68,15 @@ def aggregate_doubt(first: Aggregates, again: ServiceResult, control: ServiceRes
 class SuiteRunner:
     """Runs schedules against one service, and saves each run in a subdirectory."""
 
-    def __init__(self, service: Service, directory: Path, progress: Progress) -> None:
+    def __init__(self, service: ServiceUnderTest, directory: Path, progress: SuiteProgress) -> None:
         self._service = service
         self._directory = directory
         self._progress = progress
         self._seed = int(time.time())  # new record IDs in each run, for services that remember the ones they have seen
 
-    def run(self, schedules: Sequence[Schedule], jobs: int | None = None) -> Generator[Outcome, None, None]:
+    def run(
+        self, schedules: Sequence[FaultSchedule], jobs: int | None = None
+    ) -> Generator[ScheduleOutcome, None, None]:
         """Yield outcomes as they complete. Raises LabError if the first schedule, the baseline, cannot run."""
         (baseline,) = self._run_all(schedules[:1], None, 1)
         baseline = self._confirm_aggregates(schedules[0], baseline, jobs)
@@ -96,7 +98,7 @@ class SuiteRunner:
             self._progress.note(f"No input led to output in {unused}, so the code that writes there is not tested.")
         for schedule in schedules[1:]:
             if reason := blocker or schedule.skip_reason(self._service, profile):
-                yield Outcome(schedule.name, schedule.description, ServiceResult(skipped=reason))
+                yield ScheduleOutcome(schedule.name, schedule.description, ServiceResult(skipped=reason))
             else:
                 applicable.append(schedule)
         possible, reason = choose_jobs(self._service, profile)
@@ -104,7 +106,9 @@ class SuiteRunner:
             self._progress.note(f"Schedules run one at a time, because {reason}.")
         yield from self._run_all(applicable, profile, jobs or possible)
 
-    def _confirm_aggregates(self, schedule: Schedule, baseline: Outcome, jobs: int | None) -> Outcome:
+    def _confirm_aggregates(
+        self, schedule: FaultSchedule, baseline: ScheduleOutcome, jobs: int | None
+    ) -> ScheduleOutcome:
         """Check that the baseline's final values can be reproduced, and that they would show a loss."""
         result, profile = baseline.result, baseline.result.profile
         if profile.aggregates is None or result.status not in ("pass", "warn"):
@@ -123,9 +127,11 @@ class SuiteRunner:
             return replace(baseline, result=replace(result, profile=replace(profile, aggregates=None)))
         return baseline
 
-    def _run_all(self, schedules: Sequence[Schedule], profile: Profile | None, jobs: int) -> Iterator[Outcome]:
+    def _run_all(
+        self, schedules: Sequence[FaultSchedule], profile: Profile | None, jobs: int
+    ) -> Iterator[ScheduleOutcome]:
         waiting = list(schedules)
-        running: dict[Future[ServiceResult], tuple[Worker, Schedule]] = {}
+        running: dict[Future[ServiceResult], tuple[Worker, FaultSchedule]] = {}
         try:
             while waiting or running:
                 if waiting and len(running) < jobs:
@@ -146,7 +152,7 @@ class SuiteRunner:
                         if profile is None:
                             raise
                         result = ServiceResult(inconclusive=f"could not run: {error.cause}")
-                    yield Outcome(schedule.name, schedule.description, result)
+                    yield ScheduleOutcome(schedule.name, schedule.description, result)
         finally:
             for worker, _ in running.values():
                 worker.interrupt()

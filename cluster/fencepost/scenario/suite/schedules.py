@@ -54,7 +54,7 @@ _LACKING: dict[Capability, str] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Service:
+class ServiceUnderTest:
     """The service under test. `client` has its scenario keys; `topics` has partition counts that the user chose."""
 
     name: str
@@ -65,7 +65,7 @@ class Service:
 
 
 @dataclass(frozen=True, slots=True)
-class Schedule:
+class FaultSchedule:
     """One scenario file of a suite."""
 
     name: str
@@ -84,13 +84,13 @@ class Schedule:
         """Whether it adds records that only a topic can hold."""
         return self.verify.inject in ("aborted", "malformed")
 
-    def skip_reason(self, service: Service, profile: Profile) -> str:
+    def skip_reason(self, service: ServiceUnderTest, profile: Profile) -> str:
         """Return why it does not apply to a service, or an empty string."""
         has = {*profile.capabilities, *(() if "{broker" in str(service.client) else ["bootstrap-list"])}
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         return next((_LACKING[need] for need in needs if need not in has), "")
 
-    def bind(self, service: Service, profile: Profile | None = None) -> Document:
+    def bind(self, service: ServiceUnderTest, profile: Profile | None = None) -> Document:
         """Return the scenario for one service. `profile` is what the baseline found."""
         document, client = copy.deepcopy(self.document), copy.deepcopy(service.client)
         placeholder = document["clients"][SERVICE]
@@ -136,7 +136,7 @@ def _learned(profile: Profile) -> Document:
     return learned
 
 
-def _adapt_waits(step: Document, service: Service, profile: Profile) -> None:
+def _adapt_waits(step: Document, service: ServiceUnderTest, profile: Profile) -> None:
     anchor, _, delay = (part.strip() for part in step.get("after", "").partition("+"))
     if anchor and step["id"] == OUTAGE and service.outage:
         step["after"] = f"{anchor} + {service.outage}"
@@ -147,7 +147,7 @@ def _adapt_waits(step: Document, service: Service, profile: Profile) -> None:
         step["timeout"] = f"{max(_seconds(step['timeout']) + extra_s, _stall_timeout_s(service)) * 1000:.0f}ms"
 
 
-def _stall_timeout_s(service: Service) -> float:
+def _stall_timeout_s(service: ServiceUnderTest) -> float:
     """Return the least timeout of a step, which must not give up before the wait that the user chose."""
     return 1.5 * _seconds(service.client["verify"].get("stall-timeout", "0s"))
 
@@ -156,7 +156,7 @@ def _seconds(duration: str) -> float:
     return parse_duration_us(duration) / US_PER_SECOND
 
 
-def load_suite(folder: Path = STANDARD_SUITE) -> list[Schedule]:
+def load_suite(folder: Path = STANDARD_SUITE) -> list[FaultSchedule]:
     """Return a folder's schedules, baseline first. Without one, the standard baseline is used. Raises LabError."""
     schedules = [_load(path) for path in sorted([*folder.glob("*.yaml"), *folder.glob("*.yml")])]
     names = [schedule.name for schedule in schedules]
@@ -170,8 +170,8 @@ def load_suite(folder: Path = STANDARD_SUITE) -> list[Schedule]:
 
 
 def select(
-    schedules: Sequence[Schedule], only: Sequence[str], include: Sequence[str], skip: Sequence[str]
-) -> list[Schedule]:
+    schedules: Sequence[FaultSchedule], only: Sequence[str], include: Sequence[str], skip: Sequence[str]
+) -> list[FaultSchedule]:
     """Return the schedules to run. Raises LabError for an unknown name."""
     known = [schedule.name for schedule in schedules]
     for name in (*only, *include, *skip):
@@ -183,11 +183,11 @@ def select(
     return [schedule for schedule in schedules if schedule.name in wanted and schedule.name not in skip]
 
 
-def _load(path: Path) -> Schedule:
+def _load(path: Path) -> FaultSchedule:
     return parse_schedule(path, read_text(path))
 
 
-def parse_schedule(path: Path, text: str) -> Schedule:
+def parse_schedule(path: Path, text: str) -> FaultSchedule:
     """Check the text of a schedule's file. Raises LabError (usage)."""
     try:
         document = read_document(text)
@@ -198,7 +198,7 @@ def parse_schedule(path: Path, text: str) -> Schedule:
     if verify is None or not set(_ROLES) <= set(scenario.cluster.topics):
         remedy = "It needs the topics `input` and `output`, and exactly one program: `service`, with `verify`."
         raise LabError(f"{path} is not a schedule.", remedy, USAGE)
-    return Schedule(scenario.name, scenario.description, verify, document)
+    return FaultSchedule(scenario.name, scenario.description, verify, document)
 
 
 def _rename_topics(value: Any, names: Mapping[str, str], key: str = "") -> Any:
