@@ -2,6 +2,5 @@
 controller-minority-partition:
   acks-1:
     still-writable: >-
-      on Kafka, a follower that happens to take over 9 s to find the new controller is fenced; its leader then waits for the old
-      controller, for up to controller.socket.timeout.ms (30 s), to expand the ISR again. Fencepost tries the next controller
-      after 2 s
+      a follower that happens to need over 9 s to find the new controller is fenced; its leader then waits for the old
+      controller, for up to controller.socket.timeout.ms (30 s), to expand the ISR again. This varies from run to run on both

@@ -1,15 +1,17 @@
-"""Updates the table in docs/parity.md, one row per run."""
+"""Writes the table of `make parity` to build/parity.md, one row per run."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from pathlib import Path
 
 from fencepost.analysis.report import Difference, RunResult
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "parity.md"
-_HEAD = "| --- |"
+PAGE = Path(__file__).resolve().parents[2] / "build" / "parity.md"
+_HEAD = (
+    "| Scenario | Matching verdicts | Lost (simulator / Kafka) | Duplicated | Time without a leader | Differences |",
+    "| --- | --- | --- | --- | --- | --- |",
+)
 
 
 def row(results: Sequence[RunResult], told: Sequence[Difference]) -> str:
@@ -26,10 +28,9 @@ def row(results: Sequence[RunResult], told: Sequence[Difference]) -> str:
     return f"| `{name}` | {alike} of {len(seen)} | {' | '.join(figures)} | {times} | {reasons} |"
 
 
-def with_row(page: str, new: str) -> str:
-    """Return the page with the row inserted in name order, replacing any row of the same name."""
-    head, rest = re.split(rf"(?<=\n)(?={re.escape(_HEAD)})", page, maxsplit=1)
-    rule, *lines = rest.split("\n")
-    end = next((at for at, line in enumerate(lines) if not line.startswith("|")), len(lines))
-    rows = {line.split("|")[1]: line for line in (*lines[:end], new)}
-    return head + "\n".join([rule, *(rows[name] for name in sorted(rows)), *lines[end:]])
+def save_row(new: str) -> None:
+    """Insert a row in name order, replacing any row of the same name."""
+    old = PAGE.read_text().splitlines()[len(_HEAD) :] if PAGE.exists() else []
+    rows = {line.split("|")[1]: line for line in (*old, new)}
+    PAGE.parent.mkdir(exist_ok=True)
+    PAGE.write_text("\n".join([*_HEAD, *(rows[name] for name in sorted(rows)), ""]))

@@ -1,7 +1,7 @@
 """Every scenario and lesson that can run on Apache Kafka has the same verdicts there as in the simulator.
 
 A different outcome fails the test, unless the configuration or `scenario_differences.yaml` explains it.
-`make parity` runs all of them and writes docs/parity.md; PARITY=lessons runs the lessons, and PARITY=A,B those whose
+`make parity` runs all of them and writes build/parity.md; PARITY=lessons runs the lessons, and PARITY=A,B those whose
 name contains A or B.
 """
 
@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 import yaml
-from scenario_table import PAGE, row, with_row
+from scenario_table import row, save_row
 
 from fencepost.analysis.report import comparison_text, differences
 from fencepost.lab.targets.kafka.distribution import KafkaDistribution
@@ -54,6 +54,6 @@ def test_apache_kafka_gives_the_same_verdicts(plan: Plan, distribution: KafkaDis
     results = [run_in(world, plan, plan.scenario.seed, "").result for world in ("sim", "kafka")]
     listed = LISTED.get(plan.scenario.name, {}).get(plan.variant or "plain", {})
     told = [one.because(listed.get(one.what, "")) for one in differences(results)]
-    PAGE.write_text(with_row(PAGE.read_text(), row(results, told)))
+    save_row(row(results, told))
     unexplained = [one.sentence for one in told if not one.reason]
     assert not unexplained, "\n".join([comparison_text(results), *unexplained])

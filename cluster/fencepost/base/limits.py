@@ -92,6 +92,9 @@ PRODUCER_BATCHES_REMEMBERED = 5
 CLIENT_METERS_MAX = 10_000
 """Clients whose quota usage a broker tracks. At the limit, the oldest entry is evicted."""
 
+NODE_LOG_BYTES_MAX = 8 << 20
+"""A node's `node.log` is renamed to `node.log.1` at this size."""
+
 assert 4 * ERROR_MESSAGE_LENGTH_MAX <= STRING_BYTES_MAX
 assert RECORDS_READ_BYTES_MAX < FRAME_SIZE_BYTES_MAX < RPC_MESSAGE_SIZE_BYTES_MAX
 assert RECORDS_READ_BYTES_MAX < CONNECTION_BYTES_PENDING_MAX

@@ -29,7 +29,7 @@ def test_topic_description_keeps_broker_ids_assignments_and_configs(imported, te
 
 def test_zookeeper_era_properties_are_translated(imported):
     document, notes = imported(SAMPLES / "server.properties", TOPICS)
-    assert document["cluster"]["features"] == {"eligible.leader.replicas.version": 0}
+    assert document["cluster"]["features"] == {"eligible.leader.replicas.version": 0, "transaction.version": 0}
     assert document["cluster"]["config"] == {
         "broker.session.timeout.ms": 6000,
         "default.replication.factor": 3,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from pathlib import Path
 from typing import Annotated
@@ -59,6 +60,8 @@ def _print_from(path: Path, position: int, prefix: str) -> int:
     if not path.exists():
         return position
     with path.open("rb") as file:
+        if file.seek(0, os.SEEK_END) < position:  # the log was rotated
+            position = 0
         file.seek(position)
         content = file.read()
     whole = content[: content.rfind(b"\n") + 1]

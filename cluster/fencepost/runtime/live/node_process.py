@@ -16,7 +16,8 @@ from typing import Protocol
 from fencepost.base.errors import KafkaError
 from fencepost.base.plain_text import shown
 from fencepost.runtime.live.event_loop import NodeLoop
-from fencepost.runtime.live.launch_spec import LaunchSpec
+from fencepost.runtime.live.launch_spec import LOG_FILE, LaunchSpec
+from fencepost.runtime.live.node_log import NodeLogHandler
 from fencepost.runtime.live.runtime import LiveRuntime
 from fencepost.server.node.config import NodeConfig
 from fencepost.server.node.runtime import Runtime
@@ -46,7 +47,7 @@ NodeFactory = Callable[[NodeConfig, Runtime], RunningNode]
 
 def run_node(order: LaunchSpec, factory: NodeFactory, report_cause: Callable[[str], None]) -> int:
     """Run a node until it stops and return the exit code. If it fails, `report_cause` receives the reason."""
-    handler = logging.StreamHandler()
+    handler = NodeLogHandler(Path(order.directory) / LOG_FILE)
     handler.addFilter(on_one_line)
     form = "%(asctime)s %(levelname)s %(name)s: %(message)s"
     logging.basicConfig(level=logging.INFO, format=form, handlers=[handler], force=True)

@@ -23,6 +23,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, cast
 
+from fencepost.runtime.live.node_log import redirect_output
 from fencepost.runtime.live.process import die_with_parent, name_process, prepare_for_nodes
 
 _CAUSE_BYTES_MAX = 4096
@@ -115,10 +116,7 @@ class Zygote:
         name_process(f"fencepost-{order.config.name}")
         directory = Path(order.directory)
         directory.mkdir(parents=True, exist_ok=True)
-        log = os.open(directory / self._order.LOG_FILE, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
-        os.dup2(log, 1)
-        os.dup2(log, 2)
-        os.close(log)
+        redirect_output(directory / self._order.LOG_FILE)
 
         def report_cause(text: str) -> None:
             os.write(cause_in, text.encode()[:_CAUSE_BYTES_MAX])

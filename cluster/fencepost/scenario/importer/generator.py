@@ -12,7 +12,7 @@ import yaml
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs
 from fencepost.scenario.importer import completion
 from fencepost.scenario.importer.configs import client_settings, server_configs
-from fencepost.scenario.importer.inventory import ELR_FEATURE, Inventory, Node
+from fencepost.scenario.importer.inventory import ELR_FEATURE, TRANSACTION_FEATURE, Inventory, Node
 from fencepost.scenario.importer.reduction import reduce_cluster
 from fencepost.scenario.importer.roles import cluster_configs
 from fencepost.tools.errors import usage
@@ -87,7 +87,7 @@ def _cluster(inventory: Inventory, config: Mapping[str, str]) -> dict[str, Any]:
         "brokers": [_without_empty({"id": f"b{number}", "rack": node.rack}) for number, node in brokers],
         "controllers": len(voters),
         "combined": is_combined,
-        "features": {ELR_FEATURE: 0} if inventory.zookeepers else inventory.features,
+        "features": {ELR_FEATURE: 0, TRANSACTION_FEATURE: 0} if inventory.zookeepers else inventory.features,
         "config": _typed(config),
         "topics": {
             str(name): _without_empty(

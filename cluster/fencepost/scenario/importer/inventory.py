@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from fencepost.tools.errors import usage
 
 ELR_FEATURE = "eligible.leader.replicas.version"
+TRANSACTION_FEATURE = "transaction.version"
 
 _TOPIC_NAME = re.compile(r"[A-Za-z0-9._-]{1,249}")
 _LISTED_MAX = 40
@@ -97,6 +98,8 @@ class Inventory:
 
     def set_version(self, version: tuple[int, int]) -> None:
         """Record the Kafka release of a node, or the cluster's metadata version."""
+        if version < (4, 0):
+            self.features[TRANSACTION_FEATURE] = 0
         if version < (4, 1) and ELR_FEATURE not in self.features:
             self.features[ELR_FEATURE] = 0
             self.notes.add(

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from fencepost.protocol.wire import ApiKey
-from fencepost.scenario.importer.inventory import ELR_FEATURE, Inventory
+from fencepost.scenario.importer.inventory import ELR_FEATURE, TRANSACTION_FEATURE, Inventory
 from fencepost.tools.admin.cluster import describe_features, describe_quorum
 from fencepost.tools.client.protocol_client import ProtocolClient, check
 
@@ -29,7 +29,7 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
         for voter in describe_quorum(client).voters:
             inventory.node(voter.node_id).is_controller = True
         levels = {feature.name: feature.level for feature in describe_features(client)}
-        inventory.features[ELR_FEATURE] = levels.get(ELR_FEATURE, 0)
+        inventory.features |= {name: levels.get(name, 0) for name in (ELR_FEATURE, TRANSACTION_FEATURE)}
     topics = client.ask(ApiKey.METADATA, {"topics": None, "allow_auto_topic_creation": False}).topics
     for topic in topics:
         check(topic.error_code, None, f"Could not describe the topic {topic.name}")
