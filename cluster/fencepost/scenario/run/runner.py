@@ -140,7 +140,7 @@ class _Runner:
             # A script may read the view at any time, and a condition on a real program reads its current state.
             may_batch = self._target.kind == "sim" and self._plan.script is None
             with self._observer.batching() if may_batch else nullcontext():
-                await self._programs.run_during(play(lab))
+                await self._programs.run_during(lambda: play(lab))
         finally:
             sampling.cancel()
             await lab.close()

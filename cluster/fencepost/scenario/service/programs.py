@@ -6,7 +6,7 @@ import asyncio
 import itertools
 import shlex
 import tempfile
-from collections.abc import Awaitable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import replace
 from functools import partial
@@ -103,13 +103,13 @@ class Programs:
         has_read = any(time_us > activity.changed_us for time_us, _, _ in activity.timed(RecordsFetched)[-1:])
         return bool(has_read or activity.recent["writes"] or activity.recent["commits"])
 
-    async def run_during(self, schedule: Awaitable[None]) -> None:
+    async def run_during(self, play: Callable[[], Awaitable[None]]) -> None:
         """Run the programs while a schedule plays. With `verify`, it ends as soon as its steps are done."""
         if not self._plan.programs:
-            await schedule
+            await play()
             return
         await self._prepare()
-        tasks = [asyncio.ensure_future(schedule), asyncio.create_task(self._supervise())]
+        tasks = [asyncio.ensure_future(play()), asyncio.create_task(self._supervise())]
         async with cancel_on_exit(*tasks):
             await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
 
