@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from typing import TYPE_CHECKING
 
 from fencepost.analysis.checks.ledger import Ledger
@@ -25,8 +25,8 @@ class NoPrograms:
     def value(self, function: str, name: str) -> int:
         raise AssertionError(f"the planner accepted {function}({name}) without a program")
 
-    async def run_during(self, schedule: Awaitable[None]) -> None:
-        await schedule
+    async def run_during(self, play: Callable[[], Awaitable[None]]) -> None:
+        await play()
 
     async def finish(self, recovery_failure: str) -> None:
         """There is nothing to stop."""
