@@ -13,7 +13,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from fencepost.analysis.report.player import asset
+from fencepost.analysis.report.player import ASSETS, asset
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import read_document
 from fencepost.scenario.course.exercises import task_text
@@ -32,6 +32,7 @@ def engine_files(own: Mapping[str, Path], omitted: Sequence[Path] = ()) -> tuple
     `own` has the user's scenarios by name, and `omitted` the bundled ones that the site does not offer.
     """
     files = {f"vendor/{name}/{file}": data for name in NPM_PACKAGES for file, data in npm_files(name).items()}
+    files |= {f"static/vendor/{path.name}": path.read_bytes() for path in sorted((ASSETS / "vendor").iterdir())}
     app = dict(_package_files())
     for path in sorted(FOLDER.rglob("*.yaml")):
         if path not in omitted:

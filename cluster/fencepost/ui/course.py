@@ -13,6 +13,7 @@ from fencepost.analysis.report.player import pack, standalone_page
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import check_schema, patch_in_words, read_document
+from fencepost.scenario.assignments.catalogue import assignment_entries
 from fencepost.scenario.course.chapters import chapters
 from fencepost.scenario.course.exercises import task_text
 from fencepost.scenario.language.solutions import without_solution
@@ -77,6 +78,8 @@ def write_course(
         for title, members in by_chapter.items()
     ]
     library = {"scenarios": list(entries.values()), "chapters": contents, "faults": faults()}
+    if playground:
+        library["assignments"] = assignment_entries()
     page = standalone_page({"library": library, "engine": engine})
     (directory / "index.html").write_text(page, encoding="utf-8")
     return sum(path.stat().st_size for path in directory.rglob("*") if path.is_file())

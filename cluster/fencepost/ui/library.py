@@ -13,6 +13,7 @@ from fencepost.lab.home import cluster_names
 from fencepost.lab.supervisor.client import is_running, send_command
 from fencepost.lab.text_files import read_text
 from fencepost.scenario import Lesson, read_document
+from fencepost.scenario.assignments.catalogue import assignment_entries
 from fencepost.scenario.course.chapters import chapters, positions
 from fencepost.scenario.course.progress import former_choices, learned, save_choice, saved_answers
 from fencepost.scenario.language.document import read_value
@@ -47,6 +48,7 @@ def library(cluster: str = "") -> dict[str, Any]:
             {"title": one.title, "question": one.question, "lessons": [known.name for known in one.entries]}
             for one in chapters()
         ],
+        "assignments": assignment_entries(),
         "progress": learned(),
         "answers": saved_answers(),
         "runs": _runs(),

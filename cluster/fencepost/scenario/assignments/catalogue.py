@@ -90,7 +90,7 @@ _STARTERS = {
 HINTS: Mapping[str, tuple[str, ...]] = {
     HIGH_WATERMARK: (
         "List the replicas that the controller could elect. Each of them needs every committed record.",
-        "The controller changes the ISR before the leader hears of it. A log end of None proves nothing.",
+        "The controller changes the ISR before the leader learns of it. A log end of None proves nothing.",
         "Below min.insync.replicas, replicas that have left the ISR stay electable. Which value is always safe?",
     ),
     JOIN: (
@@ -244,6 +244,21 @@ ASSIGNMENTS = (
         (*_WRITTEN, _ONE_FAILURE, _TWO_FAILURES),
     ),
 )
+
+
+def assignment_entries() -> list[dict[str, object]]:
+    """Describe the assignments for the page."""
+    return [
+        {
+            "name": one.name,
+            "title": one.title,
+            "task": one.task,
+            "starter": one.starter,
+            "tests": one.titles,
+            "rules": {rule: {"parameters": PARAMETERS[rule], "hints": HINTS[rule]} for rule in one.rules},
+        }
+        for one in ASSIGNMENTS
+    ]
 
 
 def find_assignment(name: str) -> Assignment:

@@ -19,9 +19,9 @@ HIGH_WATERMARK, JOIN, TRUNCATE, ELECT = "high_watermark", "may_join_isr", "trunc
 PARAMETERS: Mapping[str, Mapping[str, str]] = {
     HIGH_WATERMARK: {
         "current": "the high watermark so far",
-        "log_ends": "next offset in each log; None if unknown",
-        "isr": "in sync, as far as the leader knows",
-        "joining": "being added to the ISR, not yet confirmed",
+        "log_ends": "next offset in each log, or None",
+        "isr": "in sync, as the leader knows it",
+        "joining": "being added to the ISR",
         "min_isr": "min.insync.replicas",
     },
     JOIN: {

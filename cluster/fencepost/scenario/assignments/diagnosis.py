@@ -102,7 +102,8 @@ def lost_records(recording: Recording, loss: Loss) -> Diagnosis | None:
     ]
     steps = [Step(call.time_us, "call", "this call", _unsafe_effect(call, risk))]
     steps += [
-        Step(one.start_us, "fault", f"{one.node} {one.label}", f"{one.text}.") for one in faults[-_FAULT_STEPS_MAX:]
+        Step(one.start_us, "fault", f"{listed(one.nodes)} {one.label}", f"{one.text}.")
+        for one in faults[-_FAULT_STEPS_MAX:]
     ]
     if faults:
         last = steps.pop()
@@ -213,7 +214,7 @@ def _is_diverged(recording: Recording, node: str) -> bool:
 
 
 def _is_complete_outsider(recording: Recording, node: str) -> bool:
-    has_failed = any(one.stops_node and one.end_us is None and one.node == node for one in recording.faults.values())
+    has_failed = any(one.stops_node and one.end_us is None and node in one.nodes for one in recording.faults.values())
     has_all = all(recording.logs[node][offset : offset + 1] == [epoch] for offset, epoch in recording.commits)
     return has_all and not has_failed and node not in recording.metadata.isr
 

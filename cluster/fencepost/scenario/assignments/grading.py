@@ -54,6 +54,7 @@ class Replay(Struct, frozen=True):
     calls: list[Call]
     frames: list[Frame]
     faults: list[Fault]
+    acks: str
 
 
 class Outcome(Struct, frozen=True):
@@ -74,7 +75,9 @@ class _Run:
 
     @property
     def replay(self) -> Replay:
-        return Replay(self.recording.calls, self.recording.frames, list(self.recording.faults.values()))
+        return Replay(
+            self.recording.calls, self.recording.frames, list(self.recording.faults.values()), self.recording.acks
+        )
 
 
 class _StoppedError(Exception):

@@ -66,9 +66,9 @@ class Frame(Struct, frozen=True):
 
 
 class Fault(Struct):
-    """An injected fault. `node` is its first target, and `stops_node` tells a failed node from a degraded one."""
+    """An injected fault. `stops_node` tells failed `nodes` from degraded ones."""
 
-    node: str
+    nodes: tuple[str, ...]
     label: str
     text: str
     stops_node: bool
@@ -114,6 +114,7 @@ class Recording:
         """The progress that the run waited for in vain."""
         self.is_stopped = False
         self.time_us = 0
+        self.acks = "all" if all("acks" not in client for client in document["clients"].values()) else "1"
         self._steps = {step["id"]: step for step in document.get("steps", ())}
         self._stop = stop
         self._now_us = now_us
@@ -189,7 +190,7 @@ class Recording:
                 self._give_up(step["note"])
             elif event.step in self.faults:
                 self.faults[event.step].end_us = self.time_us
-                return f"The fault of {self.faults[event.step].node} ends"
+                return f"Healed: {self.faults[event.step].text}"
         return ""
 
     def _commit(self, node: str, event: events.HighWatermarkAdvanced) -> None:
@@ -238,13 +239,13 @@ def offsets(start: int, end: int) -> str:
 
 
 def _fault(event: events.StepFired, step: Document, time_us: int) -> Fault:
-    targets = [target.rpartition(":")[2] for target in event.targets]
-    node = targets[0]
+    targets = tuple(target.rpartition(":")[2] for target in event.targets)
     if event.action in _NODE_FAULTS:
         label = _NODE_FAULTS[event.action]
-        return Fault(node, label, f"{listed(targets)} {'is' if len(targets) == 1 else 'are'} {label}", True, time_us)
+        return Fault(targets, label, f"{listed(targets)} {'is' if len(targets) == 1 else 'are'} {label}", True, time_us)
+    nodes = tuple(event.sides[0].split(",")) if event.sides else targets
     if event.action in ("hold", "slow") and step.get("apis") == ["Fetch"]:
-        return Fault(node, "fetch delayed", f"{node}'s fetches are delayed", False, time_us)
-    if event.action in ("hold", "slow") and "AlterPartition" in step.get("apis", ()) and node.startswith("c"):
-        return Fault(node, "replies delayed", "The controller's replies are delayed", False, time_us)
-    return Fault(node, event.action, f"A {event.action} fault affects {listed(targets)}", False, time_us)
+        return Fault(nodes, "fetch delayed", f"Fetches of {listed(nodes)} are delayed", False, time_us)
+    if event.action == "slow" and "AlterPartition" in step.get("apis", ()) and nodes == ("c1",):
+        return Fault(nodes, "replies delayed", "The controller's replies are delayed", False, time_us)
+    return Fault(nodes, f"{event.action} fault", f"A {event.action} fault affects {listed(nodes)}", False, time_us)

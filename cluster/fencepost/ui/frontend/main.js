@@ -7,6 +7,7 @@ import { handleKey } from "./app/keys.js";
 import { runScreen } from "./app/run-screen.js";
 import { Session } from "./app/session.js";
 import { readUrl } from "./app/url.js";
+import { assignmentScreen, isAssignmentPlaying } from "./assignments/screen.js";
 import { cancelGrading } from "./course/exercise.js";
 import { loadLibrary } from "./course/progress.js";
 import { byId, patch } from "./draw/dom.js";
@@ -29,14 +30,17 @@ function draw() {
   const started = performance.now();
   clearTimeout(loop.timer);
   loop.timer = 0;
-  session?.advance(loop.last ? started - loop.last : 0);
+  const elapsedMs = loop.last ? started - loop.last : 0;
+  session?.advance(elapsedMs);
   loop.frame = 0;
-  for (const [id, content] of Object.entries(screen())) patch(byId(id), content);
+  const parts = assignmentScreen(space, elapsedMs, update) ?? screen();
+  for (const [id, content] of Object.entries(parts)) patch(byId(id), content);
   const title = [session?.player.head.name, "Fencepost"].filter(Boolean).join(" · ");
   if (document.title !== title) document.title = title;
-  loop.last = session?.playing ? started : 0;
+  const isPlaying = session?.playing || isAssignmentPlaying();
+  loop.last = isPlaying ? started : 0;
   loop.cost = performance.now() - started;
-  if (session?.playing) update();
+  if (isPlaying) update();
 }
 
 /** Streamed data is drawn less often, because the cluster or the simulator needs the same CPU. */

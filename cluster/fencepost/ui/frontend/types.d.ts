@@ -135,6 +135,7 @@ type Library = {
   chapters: { title: string; question: string; lessons: string[] }[];
   progress?: Record<string, boolean>;
   answers?: Record<"lessons" | "exercises" | "assignments", Json>;
+  assignments?: AssignmentEntry[];
   runs?: Json[];
   running?: { name: string; bootstrap: string; brokers: { name: string; state: string }[] }[];
 };

@@ -1,5 +1,6 @@
 // The home screen: three ways in, and the chapters of the course.
 
+import { assignmentLink } from "../assignments/screen.js";
 import { openHandIn } from "../course/hand-in.js";
 import { course, courseOrder, entryOf, isDone, resultOf } from "../course/progress.js";
 import { button, h } from "../draw/dom.js";
@@ -226,6 +227,7 @@ export function homeScreen() {
           { id: "progress" },
           `${done.length} of ${lessons.length} completed${done.length ? `, ${done.filter(resultOf).length} correct` : ""}`,
         ),
+        library.assignments && h("a", assignmentLink(), "Programming assignments"),
         button("Export progress", () => openHandIn(), "link"),
         button("All lessons", () => browseLessons(library), "link"),
       ),

@@ -26,11 +26,13 @@ function store(key, value) {
 
 /** The first choice in each lesson. @type {Record<string, string>} */
 const choices = load(STORE);
-/** Answers by name, and the exercises whose stored answer passed. */
+/** Answers by name, the exercises and assignments whose stored answer passed, and the editor's text. */
 const answers = {
   exercises: load(`${STORE}-exercises`),
   assignments: load(`${STORE}-assignments`),
   solved: load(`${STORE}-solved`),
+  drafts: load(`${STORE}-drafts`),
+  passed: load(`${STORE}-passed`),
 };
 
 export async function loadLibrary() {
@@ -80,6 +82,12 @@ export function saveAttempt(name, parts, isSolved = false) {
 
 /** @param {string} name @returns {Record<string, string> | undefined} */
 export const savedAttempt = (name) => course.library?.answers?.exercises[name] ?? answers.exercises[name];
+
+/** @param {string} name @returns {string | undefined} */
+export const savedAssignment = (name) =>
+  answers.drafts[name] ?? answers.assignments[name] ?? course.library?.answers?.assignments[name];
+/** @param {string} name */
+export const isAssignmentSolved = (name) => answers.passed[name] === true;
 
 /** A user's own file is opened by its path, and graded by its name. @param {Json} section */
 const byName = (section) =>

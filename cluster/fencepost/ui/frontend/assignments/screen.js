@@ -1,0 +1,283 @@
+// The assignment page: the task, the code and the tests on the left, and the selected test's run on the right.
+
+import { canSimulate, token } from "../app/backend.js";
+import { openHelp } from "../app/help.js";
+import { linkTo } from "../app/url.js";
+import { course, isAssignmentSolved } from "../course/progress.js";
+import { button, h } from "../draw/dom.js";
+import { count, seconds } from "../format.js";
+import { Attempt, assignments } from "./attempt.js";
+import { RuleEditor } from "./editor.js";
+import { partitionPicture } from "./picture.js";
+import { playback } from "./timeline.js";
+
+const CARD_WIDTH = 336;
+const SIGNS = { passed: "✓", failed: "✕", inconclusive: "?" };
+
+/** @type {Attempt | null} */ let attempt = null;
+
+/** The properties of a link to an assignment, or without a name, to their list. */
+export const assignmentLink = (name = "") => ({
+  href: `?${new URLSearchParams({ ...(token && { token }), assignment: name })}`,
+});
+
+/** @param {unknown} value @returns {string} */
+function python(value) {
+  if (Array.isArray(value)) return `[${value.map(python).join(", ")}]`;
+  if (value === null) return "None";
+  if (typeof value === "boolean") return value ? "True" : "False";
+  if (typeof value !== "object") return String(value);
+  return `{${Object.entries(value)
+    .map(([key, item]) => `${key}:${python(item)}`)
+    .join(", ")}}`;
+}
+
+/** A list of epochs as a Python expression, such as `[0]*6 + [2]*2`. @param {number[]} epochs */
+const epochRuns = (epochs) =>
+  [...new Set(epochs)].map((epoch) => `[${epoch}]*${epochs.filter((one) => one === epoch).length}`).join(" + ") || "[]";
+
+/** @param {Attempt} attempt */
+function testList(attempt) {
+  const rows = attempt.entry.tests.map((title, i) => {
+    const outcome = attempt.outcomes[i];
+    const isShown = outcome && outcome === attempt.shown;
+    const sign = outcome ? SIGNS[outcome.verdict] : attempt.isRunning && i === attempt.outcomes.length ? "…" : "";
+    const content = [
+      h("span.verdict", { role: "img", "aria-label": outcome?.verdict ?? "not run" }, sign),
+      h(
+        "span.grow",
+        {},
+        h("span.name", {}, title),
+        outcome && outcome.verdict !== "passed" && h("p", {}, outcome.summary),
+      ),
+      isShown && h("small.soft", {}, "shown →"),
+    ];
+    const props = { disabled: !outcome?.replay && !outcome?.diagnosis, "aria-current": isShown ? "true" : undefined };
+    return h(
+      "li",
+      {},
+      button(content, () => attempt.show(outcome), outcome?.verdict ?? "pending", props),
+    );
+  });
+  return h("ol", { id: "tests" }, rows);
+}
+
+/** @param {Attempt} attempt */
+function workbench(attempt) {
+  const { entry, isRunning, shown } = attempt;
+  const line = attempt.source === attempt.gradedSource ? shown?.diagnosis?.line : 0;
+  return [
+    h("h1", {}, entry.title),
+    h("p.task", {}, entry.task),
+    h(
+      "div.editor",
+      {},
+      h("p.row", {}, h("b.grow", {}, "rule.py"), h("small.soft", {}, "Python")),
+      h("rule-editor", { id: `editor-${entry.name}`, revision: attempt.revision, line: line ?? 0 }),
+    ),
+    h(
+      "div.row",
+      {},
+      button(isRunning ? "■ Stop" : "▶ Run", () => (isRunning ? attempt.stop() : attempt.run()), "primary", {
+        id: "run",
+      }),
+      h("small.soft.grow", {}, "Ctrl+Enter"),
+      button("Reset code", () => attempt.reset(), "link soft"),
+    ),
+    h(
+      "div.row.tally",
+      {},
+      h("h2.grow", {}, "Tests"),
+      h("span.soft", { id: "tally", role: "status" }, `${attempt.passed} of ${entry.tests.length} pass`),
+    ),
+    testList(attempt),
+  ];
+}
+
+/** @param {Record<string, string>} parameters @param {RuleCall} [call] */
+const argumentList = (parameters, call) =>
+  h(
+    "dl",
+    {},
+    Object.entries(parameters).map(([name, meaning]) => [
+      h("dt", {}, h("code", {}, name)),
+      h(
+        "dd",
+        {},
+        call && h("code.bold", {}, (name === "my_epochs" ? epochRuns : python)(call.arguments[name])),
+        h("p.soft", {}, meaning),
+      ),
+    ]),
+  );
+
+/** The latest call up to the current position. @param {Attempt} attempt @param {Replay} replay */
+function callCard({ entry, shown, position, call: current }, { frames, calls }) {
+  const call = calls[frames.slice(0, position + 1).findLast((frame) => frame.call !== null)?.call ?? -1];
+  if (!call) return h("section.call.earlier", {}, h("p.heading.soft", {}, "Your code has not been called yet."));
+  const isDecisive = call.index === shown?.diagnosis?.call?.index;
+  return h(
+    `section.call.${current ? "" : "earlier"}`,
+    { id: "call" },
+    h(
+      "p.heading.row",
+      {},
+      isDecisive && h("span.badge", {}, "1"),
+      h(
+        "b.grow",
+        {},
+        `${call.node} ${current ? "calls" : "called"} ${call.rule}${call.follower && ` for ${call.follower}`}`,
+      ),
+      h("small.soft", {}, `call ${call.index + 1}`),
+    ),
+    argumentList(entry.rules[call.rule].parameters, call),
+    call.output && h("pre", { "aria-label": "Printed" }, call.output),
+    h(
+      `p.result.row.${isDecisive ? "loss" : ""}`,
+      {},
+      h("code", {}, call.has_returned ? "returned" : "failed"),
+      h("code.value.grow", {}, call.has_returned && python(call.result)),
+      h("small", {}, `${call.has_returned ? "from" : "in"} line ${call.line}`),
+    ),
+  );
+}
+
+/** @param {Attempt} attempt @param {Diagnosis} diagnosis */
+function explanation(attempt, { steps, call }) {
+  const hints = call ? attempt.entry.rules[call.rule].hints : [];
+  const lines = steps.map(({ time_us, kind, text }, i) =>
+    h(
+      "li",
+      {},
+      button(
+        [h("span.badge", {}, String(i + 1)), h("time.soft", {}, `${seconds(time_us)} s`), h("span.grow", {}, text)],
+        () => (kind === "call" ? attempt.show(attempt.shown) : attempt.seek(time_us)),
+        `is-${kind}`,
+      ),
+    ),
+  );
+  const { hintsShown } = attempt;
+  const reveal = () => {
+    attempt.hintsShown = (hintsShown + 1) % (hints.length + 1);
+    attempt.update();
+  };
+  const next = hintsShown === hints.length ? "Hide hints" : hintsShown ? "Next hint" : "Hint";
+  const position = hintsShown < hints.length && h("span.soft", {}, ` ${hintsShown + 1} of ${hints.length}`);
+  return [
+    h("ol.card", { id: "harm" }, lines),
+    h(
+      "div.rule-hints",
+      {},
+      hints.slice(0, hintsShown).map((hint) => h("p", {}, hint)),
+      button([h("b", {}, `▸ ${next}`), position], reveal),
+    ),
+  ];
+}
+
+/** @param {Attempt} attempt @returns {Headline} */
+function headlineOf({ shown, problem, isRunning, passed, entry }) {
+  if (problem) return { text: "Grading stopped.", detail: problem, tone: "loss" };
+  if (shown?.diagnosis) return { text: shown.diagnosis.headline, detail: shown.diagnosis.context, tone: "loss" };
+  if (shown?.verdict === "inconclusive")
+    return { text: "This test could not decide, so it is not a pass.", detail: `Reason: ${shown.summary}` };
+  const showing = shown ? `Showing “${shown.title}” (${shown.summary}).` : "";
+  if (passed === entry.tests.length) return { text: `Your code passes all ${passed} tests.`, detail: showing };
+  if (shown) return { text: "Your code passes this test.", detail: showing };
+  const detail = "Each test is a simulated cluster of three brokers that calls your code while faults are injected.";
+  return { text: isRunning ? "Running your code in the brokers…" : "Run your code inside real brokers.", detail };
+}
+
+/** @param {Headline} headline */
+const top = ({ text, detail, tone = "" }) =>
+  h(
+    "div.top",
+    {},
+    h("div", { role: "status" }, h(`h1.${tone}`, { id: "verdict" }, text), h("p.soft", { id: "context" }, detail)),
+  );
+
+/** @param {Attempt} attempt @param {number} width */
+function stage(attempt, width) {
+  const { shown, entry } = attempt;
+  if (!shown?.replay) {
+    const cards = Object.entries(entry.rules).map(([rule, { parameters }]) =>
+      h("section.call", {}, h("p.heading", {}, h("b", {}, `Arguments of ${rule}`)), argumentList(parameters)),
+    );
+    const note =
+      'Replicas are names such as "b1". Sets of replicas are lists, and log_ends is a dict. What you print() is shown with the call.';
+    return [h("div.signatures", {}, cards), h("p.soft", {}, note)];
+  }
+  const picture = partitionPicture(attempt, Math.max(480, width < 720 ? width : width - CARD_WIDTH));
+  return [
+    h("div.graded", {}, h("div.grow", {}, picture), callCard(attempt, shown.replay)),
+    shown.diagnosis && explanation(attempt, shown.diagnosis),
+  ];
+}
+
+/** @param {string} name */
+function listScreen(name) {
+  const problem =
+    course.problem ||
+    (!canSimulate && "This site has no simulator. Export it with --playground, or use fencepost ui.") ||
+    (name && course.library && "There is no assignment of that name.");
+  const detail = problem || "A few lines of Python replace one of Kafka’s rules inside the brokers.";
+  const rows = assignments().map((entry, i) =>
+    h(
+      "li",
+      {},
+      h("span.ordinal", {}, String(i + 1)),
+      h("div.grow", {}, h("b", {}, entry.title), h("p.soft", {}, entry.task)),
+      h("span.soft", {}, isAssignmentSolved(entry.name) ? "✓ solved" : count(entry.tests.length, "test")),
+      h("a", { ...assignmentLink(entry.name), "aria-label": entry.title }, "Open"),
+    ),
+  );
+  return [top({ text: "Write Kafka’s replication rules.", detail }), h("ol.chapters.assignments", {}, rows)];
+}
+
+/**
+ * Returns the page's parts if the URL names an assignment or their list, and otherwise null.
+ * @param {{width: number}} space @param {number} elapsedMs @param {() => void} update
+ */
+export function assignmentScreen(space, elapsedMs, update) {
+  const name = new URLSearchParams(location.search).get("assignment");
+  const index = assignments().findIndex((entry) => entry.name === name);
+  if (attempt?.entry.name !== name) {
+    attempt?.stop();
+    attempt = index < 0 ? null : new Attempt(assignments()[index], update);
+    RuleEditor.model = attempt;
+  }
+  if (name === null) return null;
+  attempt?.advance(elapsedMs);
+  const header = [
+    h(
+      "div.title",
+      {},
+      h("a.brand", linkTo({}), "Fencepost"),
+      h("span", {}, attempt ? "Assignment" : "Assignments"),
+      attempt && h("span.soft", {}, `Replication, ${index + 1} of ${assignments().length}`),
+    ),
+    h("div.actions", {}, attempt && h("a.all", assignmentLink(), "All assignments"), button("Help", openHelp)),
+  ];
+  if (!attempt) return { header, main: listScreen(name), guide: null, footer: null };
+  const { replay } = attempt.shown ?? {};
+  return {
+    header,
+    main: [top(headlineOf(attempt)), stage(attempt, space.width)],
+    guide: workbench(attempt),
+    footer: replay && playback(attempt, replay, space.width),
+  };
+}
+
+export const isAssignmentPlaying = () => attempt?.isPlaying ?? false;
+
+addEventListener("keydown", (event) => {
+  const { key, target, shiftKey } = event;
+  if (!attempt || document.querySelector("dialog[open]")) return;
+  if (key === "Enter" && (event.ctrlKey || event.metaKey)) attempt.run();
+  else if (event.ctrlKey || event.metaKey || event.altKey) return;
+  else if (key === " " && target === document.body) attempt.togglePlay();
+  else if (key === "ArrowLeft" || key === "ArrowRight") {
+    const direction = key === "ArrowLeft" ? -1 : 1;
+    if (shiftKey) attempt.stepCall(direction);
+    else attempt.goTo(attempt.position + direction);
+  } else return;
+  event.preventDefault();
+});
