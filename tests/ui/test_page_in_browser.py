@@ -11,13 +11,15 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 import pytest
 import yaml
 from aiokafka.partitioner import murmur2
 from confluent_kafka import Consumer, Producer
 from playwright.sync_api import Browser, Page, expect, sync_playwright
+from tests.oracle import experiment
+from tests.oracle.designs import draw
 
 import fencepost
 from fencepost.analysis.report.player import encode_message, pack, run_messages, standalone_page
@@ -35,6 +37,7 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.scenario import make_plan, read_document
+from fencepost.scenario.language.lesson_schema import View
 from fencepost.scenario.library import known_scenarios
 
 CHROMIUM = shutil.which("chromium") or shutil.which("google-chrome")
@@ -83,6 +86,50 @@ steps:
   - {id: split, at: 2s, partition: {cut: [active-controller], main: [rest]}}
 """
 VARIANT = "variants: {wait-for-all: {patch: {clients: {p1: {acks: all}}}, verdicts: {durable: holds}}}\n"
+CLEANED = """
+lab: v2
+name: cleaned
+duration: 8s
+cluster:
+  brokers: 1
+  controllers: 1
+  profile: fast
+  config: {log.cleaner.backoff.ms: 200, log.retention.check.interval.ms: 200, log.initial.task.delay.ms: 0,
+           offsets.topic.num.partitions: 1, share.coordinator.state.topic.num.partitions: 1}
+  topics:
+    idle: {partitions: 1}
+    prices: {config: {cleanup.policy: compact, segment.ms: 500, min.cleanable.dirty.ratio: 0.01}}
+    clicks: {config: {retention.ms: 4500, segment.ms: 1000}}
+    jobs: {partitions: 14}
+clients:
+  p1: {produce: prices, rate: 5/s, count: 10, keys: [apple, bread, apple], values: [1, 2]}
+  p2: {produce: clicks, rate: 2/s, count: 10}
+  p3: {produce: jobs, rate: 10/s, starts: 3s}
+  prices-reader: {consume: prices, starts: 7s, config: {auto.offset.reset: earliest}}
+  clicks-reader: {consume: clicks, starts: 7s, config: {auto.offset.reset: earliest}}
+  w1: {consume: jobs, group: modern, config: {group.protocol: consumer}}
+  s1: {consume: jobs, share-group: queue, work: 150ms}
+"""
+POWER_LOSS = """
+lab: v2
+name: power-loss
+duration: 8s
+cluster: {brokers: 1, controllers: 1, profile: fast, storage: {writeback: 1s}, topics: {orders: {partitions: 1}}}
+clients: {p1: {produce: orders, rate: 20/s, count: 80}}
+steps: [{id: dark, at: 4s, power-off: b1, for: 1s}]
+"""
+RACKS = """
+lab: v2
+name: racks
+duration: 3s
+cluster:
+  brokers: [{id: b1, rack: a}, {id: b2, rack: b}, {id: b3, rack: b}]
+  controllers: 1
+  profile: fast
+  topics: {events: {partitions: 1, replication-factor: 3}}
+clients: {p1: {produce: events, rate: 5/s}}
+"""
+AXE = Path(__file__).parents[1] / "frontend" / "node_modules" / "axe-core" / "axe.min.js"
 TIMEOUT_MS = 180_000
 """Generous, because starting a browser and a run is slow while other tests are running."""
 
@@ -256,6 +303,7 @@ def test_no_view_overflows_the_viewport(
         "Transactions": "holds read_committed consumers at offset 0",
         "Quorum": "Network partition",
         "Metrics": "latency of p1",
+        "Records": "Each pointer shows how far",
     }.items():
         show(page, view)
         expect(page.locator("main")).to_contain_text(fact)
@@ -275,6 +323,128 @@ def test_a_large_cluster_shows_its_one_offline_partition(page: Page, tmp_path: P
     expect(page.locator("#headline")).to_have_text("b30 is down: 1 partition is offline.")
     expect(page.locator("#stage text.loss")).to_have_text(["t15", "1 offline"])
     assert page.locator("#stage svg *").count() < 1000
+
+
+def go_to(page: Page, fragment: str) -> None:
+    page.evaluate(
+        """(fragment) => new Promise((done) => {
+          addEventListener("hashchange", () => requestAnimationFrame(() => requestAnimationFrame(done)), {once: true});
+          location.hash = fragment;
+        })""",
+        fragment,
+    )
+
+
+def drawn_number(page: Page, pattern: str) -> int:
+    found = re.search(pattern, "\n".join(page.locator("#stage text, #stage p").all_text_contents()))
+    assert found, pattern
+    return int(found[1])
+
+
+def test_views_draw_the_records_that_a_new_consumer_reads(
+    page: Page, address: str, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    visit(page, own_scenario(address, tmp_path_factory.getbasetemp() / "cleaned.yaml", CLEANED) + "&seed=1")
+    for topic, removed in (("prices", "compacted"), ("clicks", "deleted")):
+        for view in ("topic", "records", "partition"):
+            go_to(page, f"t=7.1&view={view}&topic={topic}&partition={topic}-0")
+            read = page.evaluate(f"session.player.get('client/{topic}-reader/read')")
+            assert 0 < read < 10
+            expect(page.locator("#stage rect.cell.e0:not(.open)")).to_have_count(read)
+            expect(page.locator(f"#stage rect.cell.{removed}")).to_have_count(10 - read)
+    go_to(page, "t=7.1&view=group&group=modern")
+    assert drawn_number(page, r"(\d+) partitions, \d+ processed") == 14
+    go_to(page, "t=7.1&view=topic&topic=prices")
+    page.get_by_label("Find a key or value").fill("bread")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("search")).to_contain_text("3 records")
+    click(page, "prices-0@1")
+    expect(page.locator(".inspector")).to_contain_text("removed by compaction")
+
+
+def test_records_that_are_drawn_as_on_disk_survive_a_power_loss(page: Page, address: str, tmp_path: Path) -> None:
+    visit(page, own_scenario(address, tmp_path / "power.yaml", POWER_LOSS) + "&seed=1")
+    go_to(page, "t=4.5&view=partition")
+    end, cached = drawn_number(page, r"log end (\d+)"), drawn_number(page, r"(\d+) in page cache")
+    assert 20 <= cached <= 23, "one second of writes"
+    assert page.evaluate("session.player.end.lost") <= cached < end
+
+
+@pytest.mark.parametrize("seed", [35, 36, 140, 226, 231])
+def test_page_counts_the_duplicates_of_an_application_as_the_result_does(page: Page, tmp_path: Path, seed: int) -> None:
+    run, _ = experiment.run(draw(seed))
+    open_trace(page, tmp_path / "application.html", list(run.trace))
+    shown = page.evaluate("""async () => {
+          const { duplicatesIn } = await import("model/history.js"), { player } = session;
+          return player.get("partitions").flatMap((name) => duplicatesIn(player, name)).length;
+        }""")
+    assert shown == run.result.duplicates
+
+
+def test_menu_splits_off_a_rack_for_a_typed_time(page: Page, address: str, tmp_path: Path) -> None:
+    visit(page, own_scenario(address, tmp_path / "racks.yaml", RACKS) + "#t=1&view=cluster")
+    click(page, "Break something")
+    click(page, "rack(a)")
+    page.get_by_label("For", exact=True).fill("500ms")
+    page.get_by_role("menuitem", name="fencepost break partition 'rack(a)' rest --for 500ms").click()
+    page.wait_for_function("() => session.other?.end")
+    page.evaluate("session.seek(session.player.zero + 1.2e6)")
+    changed = page.locator("#stage .panel").last
+    expect(changed).to_contain_text("A network split cuts off b1")
+    expect(changed).to_contain_text("b2, b3, c1, p1")
+    page.evaluate("session.seek(session.player.zero + 1.6e6)")
+    expect(changed).not_to_contain_text("side A")
+
+
+def test_every_fault_that_the_menu_offers_is_valid(page: Page, address: str, tmp_path: Path) -> None:
+    visit(page, own_scenario(address, tmp_path / "racks.yaml", RACKS))
+    offered = page.evaluate("""async () => {
+          const { catalogueChoices, faultChoices } = await import("/static/app/choices.js"), { player } = session;
+          const { faults } = await (await import("/static/app/backend.js")).request("api/library?only=faults");
+          return [
+            ...["b1", "c1", "p1 -> b1", "b1 -> b2"].flatMap((target) => catalogueChoices(player, target, faults)),
+            ...["b1", "c1", "p1", "rack(b)", "p1 -> b1"].flatMap((target) => faultChoices(player, target, "")),
+          ];
+        }""")
+    for choice in offered:
+        target = [choice["target"], "rest"] if choice["verb"] == "partition" else choice["target"]
+        step = {"id": "tried", "at": "1s", choice["verb"]: target, **choice.get("options", {})}
+        make_plan(read_document(RACKS) | {"steps": [step]})
+    pairs = {(choice["verb"], choice["target"]) for choice in offered}
+    assert {("fail", "b1"), ("bit-rot", "b1"), ("blackhole", "p1 -> b1")} <= pairs
+    assert not pairs & {("fail", "c1"), ("start", "b1"), ("ring", "b1"), ("reorder", "p1 -> b1")}
+
+
+@pytest.mark.skipif(not AXE.exists(), reason="tests/frontend/check installs axe-core")
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_axe_finds_no_serious_problem(
+    page: Page, address: str, tmp_path_factory: pytest.TempPathFactory, scheme: Any
+) -> None:
+    problems: dict[str, Any] = {}
+
+    def examine(screen: str) -> None:
+        for violation in page.evaluate("async () => (await axe.run({ resultTypes: ['violations'] })).violations"):
+            if violation["impact"] in ("serious", "critical"):
+                problems[f"{screen}: {violation['id']}"] = [node["html"] for node in violation["nodes"]][:3]
+
+    page.emulate_media(color_scheme=scheme)
+    here = tmp_path_factory.getbasetemp()
+    views = [f"t=3.5&view={name}" for name in get_args(View)]
+    for url, screens in (
+        (own_scenario(address, here / "busy.yaml", BUSY), views),
+        (own_scenario(address, here / "cleaned.yaml", CLEANED), ["t=7&view=group&group=queue", "t=7&view=records"]),
+        (address, ["t=2.5&view=partition&record=p1-000090"]),
+    ):
+        visit(page, url)
+        page.evaluate(AXE.read_text())
+        for screen in screens:
+            go_to(page, screen)
+            examine(screen)
+    for menu in ("Break something", "Compare"):
+        click(page, menu)
+        examine(menu)
+        page.keyboard.press("Escape")
+    assert not problems, str(problems)
 
 
 def take_lesson(page: Page) -> None:
@@ -373,7 +543,7 @@ def test_markup_in_client_supplied_names_stays_text(page: Page, tmp_path: Path) 
     open_trace(page, tmp_path / "odd.html", trace, odd)
     expect(page.locator("#run")).to_contain_text("<img src=x")
     page.locator("#stage .cell").first.click()
-    for view in ("Partition", "Cluster", "Topic", "Group", "Transactions"):
+    for view in ("Partition", "Cluster", "Topic", "Group", "Transactions", "Records"):
         show(page, view)
         expect(page.locator("#stage")).to_contain_text("<img src=x")
         assert page.locator("img").count() == 0
@@ -472,3 +642,7 @@ def test_live_view_shows_external_clients_records_and_lag(
             page.get_by_label("Value").fill("typed by hand")
             click(page, "Send record")
             expect(page.locator(".browser table")).to_contain_text("typed by hand")
+            page.get_by_label("Find").fill("order 2")
+            page.keyboard.press("Enter")
+            expect(page.locator(".browser h2")).to_have_text("1 of the newest 6 records match.")
+            expect(page.locator(".browser table")).to_contain_text("orders-0@2")

@@ -12,7 +12,7 @@ const KEYS = {
   "← →": "Previous or next event",
   "Shift ← →": "Previous or next mark",
   "Home, End": "Start or end of the run",
-  "1 to 7": "Switch views",
+  "1 to 9": "Switch views",
   "+ −": "Speed",
   R: "Follow the first lost record",
   B: "Break something",

@@ -93,7 +93,7 @@ function inject(session, { verb, target, options = {} }) {
 /** A fault after the scenario's duration would never fire, so it moves to the middle of the run. @param {Player} player */
 function faultTime(player) {
   const { time, zero, head } = player;
-  const healing = player.history("phase").find((change) => change.value === "heal");
+  const healing = player.history("phase").find((change) => ["heal", "recover"].includes(change.value));
   const end = head.duration_s ? head.duration_s * SECOND : (healing?.t ?? Infinity) - zero;
   return time - zero < end ? Math.max(0, time - zero) : end / 2;
 }

@@ -168,7 +168,7 @@ export function partitionOf(get, name) {
  * @param {Player} player @param {string} name
  */
 export function finalEnd(player, name) {
-  const healing = player.history("phase").find((change) => change.value === "heal");
+  const healing = player.history("phase").find((change) => ["heal", "recover"].includes(change.value));
   return Math.max(
     ...[healing ? player.stateAt(healing.index) : player.latest, player.get].map(
       (get) => partitionOf(get, name).log.end,

@@ -31,6 +31,9 @@ function eventList({ player, session }, indexes) {
   );
 }
 
+/** The height that a view's drawing can take, apart from its legend. Lessons and comparisons have no events below. @param {Scene} scene */
+export const drawingHeight = ({ height, session }) => height - (session.other || session.source.predict ? 50 : 140);
+
 /** Events of the whole cluster, and those about some subjects. @param {Scene} scene @param {string[]} subjects */
 export function recentEvents(scene, subjects) {
   const { notable, at, frames, start } = scene.player;

@@ -17,7 +17,7 @@ import {
   numberOf,
   partitionOf,
 } from "../model/state.js";
-import { recentEvents } from "./events.js";
+import { drawingHeight, recentEvents } from "./events.js";
 import { renderShareGroup, shareLag } from "./share-group.js";
 
 /** @typedef {ReturnType<typeof groupOf>} Group */
@@ -45,6 +45,9 @@ export const groupLag = (get, group) =>
 
 /** @param {Get} get @param {string} key @returns {{total: number, ranges: Offsets[]}} */
 const rangesAt = (get, key) => get(key) ?? { total: 0, ranges: [] };
+
+/** Whether an absent member continues from its position if it is back before its session ends. @param {Member} member */
+const mayReturn = ({ problem }) => problem === "paused" || problem === "unreachable";
 
 /** @param {Scene} scene */
 function groupOf({ player, get, focus }) {
@@ -102,8 +105,8 @@ function groupOf({ player, get, focus }) {
 function headlineOf({ get, player }, { name, members, rows, state, coordinator, external, protocol }) {
   const lag = sum(rows.map((row) => row.lag));
   const lagText = `The lag is ${count(lag)}.`;
-  const will = external ? "may" : "will";
   const absent = members.find((member) => member.problem && rows.some((row) => row.owner === member));
+  const will = external || (absent && mayReturn(absent)) ? "may" : "will";
   const again = sum(rows.map((row) => Math.max(0, row.gap)));
   const missed = sum(rows.map((row) => Math.max(0, -row.gap)));
   const outlook = missed
@@ -200,7 +203,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, external) {
     .flatMap(({ first, end }) => [first, end]);
   const axis = d.axis(
     row.name,
-    [hw, committed ?? hw, position ?? hw, ...marked],
+    [...marked, hw, committed ?? hw, position ?? hw],
     left,
     width,
     clamp(Math.max(textWidth(String(hw), 11) + 6, Math.min(fitting, height)), 26, 56),
@@ -226,7 +229,7 @@ function drawLog(d, { player }, row, { x: left, y, width, height }, external) {
     d.label(
       x - 12,
       bottom + 15,
-      `${Math.abs(gap)} ${external ? "may" : "will"} be ${gap > 0 ? "processed again" : "skipped"}`,
+      `${Math.abs(gap)} ${external || (row.owner && mayReturn(row.owner)) ? "may" : "will"} be ${gap > 0 ? "processed again" : "skipped"}`,
       "small bold loss halo",
       1,
     );
@@ -246,7 +249,7 @@ function drawMembers(d, { player, session, narrow }, { members, former, rows }, 
   for (const { member, ends, ideal } of placed.slice(0, LOGS_MAX)) {
     const { client, problem, since, label } = member;
     const y = Math.max(free + (ends.length ? 0 : 16), ideal);
-    const width = d.client({ x: 0, y }, label, !problem, session.target(client.name), narrow ? 5 : 14);
+    const width = d.client({ x: 0, y }, label, !problem, session.target(client.name), narrow ? 8 : 14);
     const owned = rows.filter((row) => row.owner === member).length;
     for (const end of ends) {
       d.curve({ x: width, y }, end, problem || end.isRevoking ? "blocked" : "strong");
@@ -275,7 +278,7 @@ function drawMembers(d, { player, session, narrow }, { members, former, rows }, 
     }
   }
   for (const { name, up, state } of former.slice(0, 3)) {
-    d.client({ x: 0, y: free + 8 }, name, false, session.target(name), narrow ? 5 : 14);
+    d.client({ x: 0, y: free + 8 }, name, false, session.target(name), narrow ? 8 : 14);
     d.text(0, free + 36, `${up || narrow ? "" : `${state}, `}not a member`, "tiny soft halo");
     free += 54;
   }
@@ -323,18 +326,20 @@ export const groupView = {
     if (group.protocol === "share") return { ...renderShareGroup(d, scene, group.members, 24), details: events };
     const rows = group.rows.length > LOGS_MAX ? group.rows.toSorted((a, b) => b.lag - a.lag) : group.rows;
     const drawn = [...Map.groupBy(rows.slice(0, LOGS_MAX), (row) => row.owner).values()].flat();
-    const pitch = clamp((scene.height - (events ? 150 : 70)) / Math.max(1, drawn.length), narrow ? 54 : 58, 260);
-    const size = clamp(pitch - 56, narrow ? 22 : 26, 120);
-    const start = narrow ? 76 : 184;
+    const pitch = clamp((drawingHeight(scene) - 20) / Math.max(1, drawn.length), narrow ? 54 : 58, 380);
+    const size = clamp(pitch - 56, narrow ? 22 : 26, narrow ? 110 : 180);
+    const isRoomy = pitch - size >= 76;
+    const start = narrow ? 84 : 184;
     const longest = Math.max(0, ...drawn.map((row) => textWidth(row.name)));
-    const left = start + (narrow ? 30 : 16 + Math.min(150, longest));
+    const left = start + (narrow ? (isRoomy ? 4 : 22) : 16 + Math.min(150, longest));
     d.text(d.width, 14, "Lag", "bold end");
     /** @type {Map<Row, Point>} */ const logs = new Map();
     for (const [i, row] of drawn.entries()) {
       const y = 32 + i * pitch + (pitch - size) / 2 - 2;
-      const name = narrow ? `-${numberOf(row.name)}` : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
+      const name = narrow && !isRoomy ? String(numberOf(row.name)) : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
       const note = row.isRevoking ? "revoking" : !row.owner && group.members.length ? "no owner" : "";
-      d.text(left - 8, y + size / 2 + 5, name, "bold end");
+      if (narrow && isRoomy) d.text(left, y - 22, name, "bold");
+      else d.text(left - 8, y + size / 2 + 5, name, "bold end");
       d.text(left - 8, y + size / 2 + 19, note, "tiny bold end halo");
       drawLog(d, scene, row, { x: left, y, width: d.width - left - (narrow ? 86 : 112), height: size }, group.external);
       logs.set(row, { x: start, y: y + size / 2 });

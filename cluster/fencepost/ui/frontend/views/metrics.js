@@ -46,6 +46,7 @@ export const metricsView = {
   render(d, { player, session, focus, height }) {
     const metrics = metricsOf(player);
     const chosen = metrics.find((metric) => metric.name === focus);
+    const isLesson = Boolean(session.source.predict);
     /** @param {Metric} metric */
     const changes = (metric) =>
       [session.player, session.other].some((run) => run && (seriesOf(run, metric).points.at(-1)?.t ?? 0) > run.start);
@@ -53,11 +54,11 @@ export const metricsView = {
     const others = metrics.filter((metric) => metric !== chosen && metric.scope === chosen?.scope);
     const charted = [...others.filter(changes), ...others.filter((metric) => !changes(metric))].slice(
       0,
-      session.other ? (chosen ? 0 : 3) : CHARTS_MAX,
+      session.other || isLesson ? (chosen ? 0 : session.other ? 3 : 6) : CHARTS_MAX,
     );
     const columns = clamp(Math.floor(d.width / 330), 1, 3);
     const pitch = (d.width + 24) / columns;
-    const top = chosen ? clamp(height * 0.55, 150, 240) : 0;
+    const top = !chosen ? 0 : charted.length ? clamp(height * 0.55, 150, 240) : Math.max(150, height - 50);
     /** @param {Metric} metric @param {Box} box */
     const chart = (metric, box) => {
       const series = seriesOf(player, metric);
@@ -93,7 +94,7 @@ export const metricsView = {
     return {
       height: top + Math.ceil(charted.length / columns) * 120,
       headline: headlineOf(player, metrics, chosen),
-      details: !session.other && h("p.soft", {}, `The list in the header has all ${metrics.length} metrics.`),
+      details: !session.other && !isLesson && h("p.soft", {}, `The list in the header has all ${metrics.length} metrics.`),
     };
   },
   lanes: () => [],

@@ -19,7 +19,7 @@ import {
   partitionNames,
   partitionOf,
 } from "../model/state.js";
-import { checksPanel, historyPanel, recentEvents } from "./events.js";
+import { checksPanel, drawingHeight, historyPanel, recentEvents } from "./events.js";
 
 /** @type {Record<string, {label: string, api: string}>} */
 const MESSAGES = {
@@ -198,7 +198,7 @@ export const partitionView = {
       .filter((offset) => offset < highest);
     // Offsets are reused, so record numbers say more where two runs or two copies are compared.
     const showsNumbers = Boolean(session.other || newest);
-    const pitch = clamp((scene.height - (session.other ? 110 : 170)) / partition.replicas.length, 64, 260);
+    const pitch = clamp((drawingHeight(scene) - 50) / partition.replicas.length, 64, 300);
     const left = narrow ? 46 : 310;
     const longest = player.isComplete ? finalEnd(player, focus) : Infinity;
     const smallest = showsNumbers ? 27 : narrow ? 12 : pitch > 90 ? 24 : 19;
@@ -206,7 +206,7 @@ export const partitionView = {
       left,
       top: 52,
       pitch,
-      height: clamp(pitch - 58, 28, 150),
+      height: clamp(pitch - 58, 28, 190),
       cell: session.other ? smallest : clamp(Math.floor((d.width - left - 104) / (longest + 1)), smallest, 60),
       keep,
       durableEnd: (/** @type {Replica} */ replica) => durableEnd(player, focus, replica),
@@ -235,7 +235,7 @@ export const partitionView = {
         !up ? "down" : partition.leader === node ? "leads" : role === "leader" ? "stale" : "",
         session.target(node),
       );
-      if (partition.elected === node) d.anchors.set("leader", { x: at.x, y: at.y - 21 });
+      if (partition.elected === node) d.anchors.set("leader", narrow ? { x: at.x, y: at.y + 17, side: "below" } : { x: at.x, y: at.y - 21 });
     }
     if (!narrow) {
       height = Math.max(

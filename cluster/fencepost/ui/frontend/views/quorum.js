@@ -206,7 +206,7 @@ export const quorumView = {
     const left = narrow ? 0 : 500;
     const end = Math.max(1, ...voters.map((voter) => voter.end));
     const axis = d.axis("quorum", [end, ...voters.map((voter) => voter.commit + 1)], left, d.width - left - 112, 26);
-    const pitch = narrow ? 86 : clamp((scene.height - 60 - sides.length * 30) / voters.length, 50, 90);
+    const pitch = narrow ? 86 : clamp((scene.height - 60 - sides.length * 30) / voters.length, 50, 140);
     const heartbeats = player.inFlight(4 * SECOND).filter((one) => one.kind === "entry" && one.arrived <= player.time);
     if (!narrow) d.text(290, 14, "Role, vote and timer", "bold");
     d.text(left, 14, "Metadata log (each entry shows its term)", "bold");

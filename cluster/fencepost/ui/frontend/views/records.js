@@ -17,6 +17,7 @@ import {
   positionsIn,
   topicOf,
 } from "../model/state.js";
+import { hexOf } from "./inspector.js";
 import { topicView } from "./topic.js";
 
 /** @typedef {{client: Client, style: string, pointers: Map<string, number>}} Reader */
@@ -74,7 +75,11 @@ function drawPointers(d, partition, readers, axis, y, { left, right }) {
 /** @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {number} offset @param {Box} box */
 function drawRecord(d, { player }, partition, offset, box) {
   const absence = absenceAt(partition.log, offset);
-  const { key, value } = contentAt(player.records, placeIn(partition, offset));
+  const place = placeIn(partition, offset);
+  const { key, value: decoded } = contentAt(player.records, place);
+  const { payload = "", size = 0 } = player.records.at(place) ?? {};
+  const isBinary = payload && !hexOf(decoded).startsWith(payload) && decoded.startsWith("{");
+  const value = isBinary ? `${size - key.length} bytes` : decoded;
   const style = absence || `e0 ${offset < partition.hw ? "" : "open"}`;
   const middle = box.x + box.width / 2;
   const isSmall = box.width < 60;
@@ -94,7 +99,7 @@ function drawRecord(d, { player }, partition, offset, box) {
       `middle inert ${weight} ${isSmall ? "tiny" : ""} ${tone && "soft struck"}`,
     );
   }
-  d.anchors.set(`${partition.name}@${offset}`, { x: middle, y: box.y });
+  d.anchors.set(`${partition.name}@${offset}`, { x: middle, y: box.y + (box.height >= 100 ? 26 : 6) });
 }
 
 /** Returns the x at which the next record goes. @param {Drawing} d @param {Scene} scene @param {Partition} partition @param {Reader[]} readers @param {number} y @param {RowLayout} layout */
@@ -105,12 +110,14 @@ function drawPartition(d, scene, partition, readers, y, layout) {
   const points = [log.end + 1, ...positions.map((offset) => Math.min(offset, log.end)), log.start || log.end];
   const axis = d.axis(name, points, left, right - left, layout.cell);
   const cell = axis.size;
-  d.text(left, y - 9, `Partition ${numberOf(name)}${leader ? "" : ": offline"}`, `big bold ${leader ? "" : "loss"}`);
-  d.anchors.set(name, { x: left + textWidth(`Partition ${numberOf(name)}`, 18), y: y - 15, side: "right" });
+  const next = axis.x(log.end) + cell / 2;
+  const title = `Partition ${numberOf(name)}${leader ? "" : ": offline"}`;
+  const titleX = next < left + textWidth(title, 18) + 10 ? next + 14 : left; // beside the producer's arrow
+  d.text(titleX, y - 9, title, `big bold ${leader ? "" : "loss"}`);
+  d.anchors.set(name, { x: titleX + textWidth(title, 18), y: y - 15, side: "right" });
   for (const offset of axis.offsets(0, log.end))
     drawRecord(d, scene, partition, offset, { x: axis.x(offset), y, width: cell, height });
   axis.drawFolds(d, y + height / 2, log.end);
-  const next = axis.x(log.end) + cell / 2;
   d.rect(next - cell / 2 + 2, y, cell - 4, height, "slot", { rx: 3 });
   for (const [i, text] of (cell < 52 ? ["", "next"] : ["new", "records", "go here"]).entries())
     d.text(next, y + height / 2 - 10 + i * 14, text, "small soft middle");
@@ -211,7 +218,7 @@ export const recordsView = {
     const { player, get, focus, narrow, session } = scene;
     const all = partitionsOf(get, focus).map((name) => partitionOf(get, name));
     const partitions = all.slice(0, PARTITIONS_MAX);
-    const producers = clientsOf(player).filter((client) => client.writes.includes(focus));
+    const producers = clientsOf(player).filter((client) => client.writes.includes(focus) && (client.workload.produce || client.workload.to || client.acked));
     const readers = readersOf(scene, partitions);
     const from = narrow || !producers.length ? 0 : CARD_WIDTH + GAP;
     const to = narrow || !readers.length ? d.width : d.width - CARD_WIDTH - GAP;
@@ -226,7 +233,7 @@ export const recordsView = {
     const layout = {
       left: from + 20,
       right: to - 20,
-      cell: fitting >= (narrow ? 30 : 40) ? Math.min(fitting, 110) : narrow ? 44 : 64,
+      cell: fitting >= 30 ? Math.min(fitting, 110) : narrow ? 44 : 64,
       height: Math.min(pitch - above - below, 160),
     };
     const height = top + Math.max(1, partitions.length) * pitch + 4;

@@ -4,6 +4,7 @@ import { textWidth } from "../draw/drawing.js";
 import { are, count, listed, number, shorten } from "../format.js";
 import { clamp, sum } from "../model/arrays.js";
 import { clientOf, finalEnd, names, partitionOf } from "../model/state.js";
+import { drawingHeight } from "./events.js";
 
 /** @typedef {ReturnType<typeof rowOf>} Row */
 
@@ -85,10 +86,10 @@ export function renderShareGroup(d, scene, members, top) {
   const rows = names(get, `group/${focus}/partitions`).map((name) => rowOf(scene, name));
   const drawn = rows.slice(0, LOGS_MAX);
   const cards = members.slice(0, MEMBERS_MAX);
-  const pitch = clamp((scene.height - top - (session.other ? 60 : 150)) / Math.max(1, drawn.length), 98, 300);
+  const pitch = clamp((drawingHeight(scene) - top) / Math.max(1, drawn.length), 98, 380);
   const extent = Math.max(drawn.length * pitch, cards.length * 52);
   const left = narrow ? 100 : 230;
-  const height = Math.min(pitch - 48, 110);
+  const height = Math.min(pitch - 48, 150);
   /** @param {number} i */
   const middleOf = (i) => top + ((i + 0.5) * extent) / drawn.length;
   for (const [i, row] of drawn.entries())
@@ -111,5 +112,10 @@ export function renderShareGroup(d, scene, members, top) {
     "✓ accepted": STYLES.acknowledged,
     "✕ rejected, or delivered too often": STYLES.archived,
   };
+  const hidden = [
+    rows.length > drawn.length && count(rows.length - drawn.length, "more partition"),
+    members.length > cards.length && count(members.length - cards.length, "more member"),
+  ].filter(Boolean);
+  if (hidden.length) d.text(d.width, 14, `Not drawn: ${hidden.join(", ")}`, "small soft end");
   return { height: d.legend(top + extent + 4, legend), headline: headlineOf(focus, rows, members) };
 }

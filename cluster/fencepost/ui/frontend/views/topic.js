@@ -33,6 +33,9 @@ const PAGE = 12;
 /** The producer that is drawn, and the page of partitions. */
 const shown = { producer: "", page: 0 };
 
+/** A target that its visible text names. @param {Session} session @param {string} name */
+const textTarget = (session, name) => ({ ...session.target(name), "aria-label": undefined });
+
 /** @param {Client} producer */
 const lingerOf = ({ config, isJava }) => Number(config["linger.ms"] ?? (isJava ? 5 : 0));
 
@@ -283,7 +286,7 @@ function consumers(d, { player, session, focus, marker }) {
         h(
           "span.consumer",
           {},
-          h("b", session.target(name), `Consumer ${name}`),
+          h("b", textTarget(session, name), `Consumer ${name}`),
           ` has ${external ? "fetched" : "read"} ${count(read)}`,
           marker?.anchor === name && !d.anchors.has(name) && h("span.step-marker", {}, marker.text),
         ),
@@ -322,9 +325,9 @@ export const topicView = {
     const isStacked = showsBatches && !isWide;
     const below = rows.some((row) => positionsIn(player, row.partition.name).size) ? 46 : 24;
     const top = producer && isWide ? 28 : 4;
-    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : 180);
+    const spare = scene.height - top - (player.isLive ? 300 : session.other ? 40 : session.source.predict ? 130 : 180);
     const least = 48 + below + (isStacked ? 46 : 0);
-    const pitch = clamp(spare / Math.max(1, rows.length), least, least + 240);
+    const pitch = clamp(spare / Math.max(1, rows.length), least, least + 300);
     const cellHeight = clamp(pitch - least + 18, 28, 110);
     const bottom = top + rows.length * pitch;
     /** @param {Row} row */
@@ -356,14 +359,14 @@ export const topicView = {
       d.add(
         "nodes",
         "text",
-        { x: 12, y: 21, class: "bold", ...session.target(producer.name) },
+        { x: 12, y: 21, class: "bold", ...textTarget(session, producer.name) },
         `Producer ${shorten(producer.name, 8)}`,
       );
       if (showsBatches)
         d.add(
           "nodes",
           "text",
-          { x: edge - 10, y: 21, class: "small end", ...session.target(producer.name) },
+          { x: edge - 10, y: 21, class: "small end", ...textTarget(session, producer.name) },
           `batch.size ${producer.config["batch.size"] ?? 16384}, linger.ms ${lingerOf(producer)} ▾`,
         );
       else if (!keys.size) d.text(12, 42, `${number(producer.sent)} sent`, "soft");
