@@ -185,7 +185,14 @@ function drawMatrix(d, scene, cluster) {
       for (const [node, y] of rows) {
         const kinds = shared.filter((one) => one.nodes.includes(node)).map((one) => replicaKind(cluster, one, node));
         const kind = Object.keys(REPLICAS).find((one) => kinds.includes(one));
-        if (kind) paths[kind] += glyph(kind, x, y, Math.min(pitch > 60 ? 26 : 14, size - 4), Math.min(pitch > 60 ? 38 : 20, pitch * 0.62));
+        if (kind)
+          paths[kind] += glyph(
+            kind,
+            x,
+            y,
+            Math.min(pitch > 60 ? 26 : 14, size - 4),
+            Math.min(pitch > 60 ? 38 : 20, pitch * 0.62),
+          );
       }
       if (shown.topic === name && (size > 20 || column % 6 === 0))
         d.text(x, 33, numberOf(shared[0].name), "tiny soft middle");

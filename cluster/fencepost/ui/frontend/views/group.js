@@ -336,7 +336,8 @@ export const groupView = {
     /** @type {Map<Row, Point>} */ const logs = new Map();
     for (const [i, row] of drawn.entries()) {
       const y = 32 + i * pitch + (pitch - size) / 2 - 2;
-      const name = narrow && !isRoomy ? String(numberOf(row.name)) : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
+      const name =
+        narrow && !isRoomy ? String(numberOf(row.name)) : row.name.length > 20 ? `…${row.name.slice(-19)}` : row.name;
       const note = row.isRevoking ? "revoking" : !row.owner && group.members.length ? "no owner" : "";
       if (narrow && isRoomy) d.text(left, y - 22, name, "bold");
       else d.text(left - 8, y + size / 2 + 5, name, "bold end");

@@ -62,7 +62,8 @@ export function recordSearch({ player, session, focus }, partitions) {
 }
 
 /** @param {string} text */
-export const hexOf = (text) => [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+export const hexOf = (text) =>
+  [...new TextEncoder().encode(text)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
 /** A key or value in the chosen notation. @param {string} text */
 export const content = (text, hex = hexOf(text)) => h("code", {}, showsHex ? hex.replace(/../g, "$& ") : text);

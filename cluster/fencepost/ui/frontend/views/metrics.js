@@ -94,7 +94,8 @@ export const metricsView = {
     return {
       height: top + Math.ceil(charted.length / columns) * 120,
       headline: headlineOf(player, metrics, chosen),
-      details: !session.other && !isLesson && h("p.soft", {}, `The list in the header has all ${metrics.length} metrics.`),
+      details:
+        !session.other && !isLesson && h("p.soft", {}, `The list in the header has all ${metrics.length} metrics.`),
     };
   },
   lanes: () => [],

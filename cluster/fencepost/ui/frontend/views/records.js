@@ -218,7 +218,9 @@ export const recordsView = {
     const { player, get, focus, narrow, session } = scene;
     const all = partitionsOf(get, focus).map((name) => partitionOf(get, name));
     const partitions = all.slice(0, PARTITIONS_MAX);
-    const producers = clientsOf(player).filter((client) => client.writes.includes(focus) && (client.workload.produce || client.workload.to || client.acked));
+    const producers = clientsOf(player).filter(
+      (client) => client.writes.includes(focus) && (client.workload.produce || client.workload.to || client.acked),
+    );
     const readers = readersOf(scene, partitions);
     const from = narrow || !producers.length ? 0 : CARD_WIDTH + GAP;
     const to = narrow || !readers.length ? d.width : d.width - CARD_WIDTH - GAP;
