@@ -46,6 +46,7 @@ def check(tracker, events, **keys):
         ([FETCH, *ACKED_BY_LEADER, COMMIT, new_leader(3)], "unknown"),
         ([FETCH, REJECTED, COMMIT], "delivery-error"),
         ([FETCH, *ABORT, COMMIT], "abort-without-rewind"),
+        ([*ABORT, FETCH, TransactionEnded("other", 0, 0, 7, 0, False, 1), COMMIT], "abort-without-rewind"),
         ([FETCH, *ABORT, FETCH, COMMIT], "unknown"),
         ([REJECTED, FETCH, COMMIT], "unknown"),
         ([FETCH, REJECTED, COMMIT, EXIT], "commit-before-write"),

@@ -14,7 +14,7 @@ from fencepost.base.trace.clients import ClientConnected, ProduceCompleted, Reco
 from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, StepFired
 from fencepost.base.trace.groups import JoinRequested, OffsetCommitted, OffsetFetched, TxnOffsetCommitted
 from fencepost.base.trace.programs import ProgramExited, ProgramStarted
-from fencepost.base.trace.transactions import TransactionStateChanged
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.advice import setting
@@ -123,9 +123,10 @@ def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int, *, is_
     commit, deliveries_us = activity.commit_past(entry.source, entry.offsets[0]), _deliveries_us(activity, entry)
     if commit is None:
         return None
-    writes = activity.ledger.writes
-    aborts = (writes.marker(batch) for batch in activity.batches if writes.decision(batch) is False)
-    if any(marker is not None and deliveries_us[-1] <= marker.time_us <= commit.time_us for marker in aborts):
+    # An aborted transaction may have no batch in the ledger: the producer discards those that it has not sent.
+    producers = {batch.event.producer_id for batch in activity.batches}
+    ends = [each for each in activity.timed(TransactionEnded) if each[2].producer_id in producers]
+    if any(not end.is_commit and deliveries_us[-1] <= time_us <= commit.time_us for time_us, _, end in ends):
         text = "the service fetched them, aborted a transaction, and then committed past them without a new fetch."
         return Cause("abort-without-rewind", text, "after an abort, seek the consumer back to its committed offsets.")
     if not any(commit.time_us <= time_us <= end_us for time_us, _, _ in activity.timed(ProgramExited)):
