@@ -296,6 +296,7 @@ def test_no_view_overflows_the_viewport(
     page.emulate_media(color_scheme=scheme)
     visit(page, own_scenario(address, tmp_path_factory.getbasetemp() / "busy.yaml", BUSY) + "#t=3.5")
     for view, fact in {
+        "Overview": "Group billing",
         "Cluster": "consumer in billing",
         "Topic": "has waited 500 ms",
         "Partition": "high watermark",

@@ -40,30 +40,30 @@ class Story:
     """Feeds events for `orders-0` on b1, b2 and b3, a millisecond apart, and collects the frames."""
 
     def __init__(self):
-        self.steps, self.told, self.now_us = Frames(), [], 0
+        self.steps, self.frames, self.now_us = Frames(), [], 0
         for number in (1, 2, 3):
-            self.tell(f"b{number}", NodeStarted(number, ("broker",)))
+            self.emit(f"b{number}", NodeStarted(number, ("broker",)))
 
-    def tell(self, node, event, after_us=1000):
+    def emit(self, node, event, after_us=1000):
         self.now_us += after_us
         made = self.steps.take([Traced(self.now_us, node, event)])
-        self.told += made
+        self.frames += made
         return made[-1] if made else None
 
     def metadata(self, leader, epoch, isr, offset):
         for node in [f"b{one}" for one in isr]:
             event = PartitionMetadataApplied("orders", 0, leader, epoch, epoch, (1, 2, 3), tuple(isr), (), offset)
-            self.tell(node, event)
+            self.emit(node, event)
 
     def role(self, node, role, epoch, end=0):
-        return self.tell(node, PartitionRoleChanged("orders", 0, role, epoch, end, 0))
+        return self.emit(node, PartitionRoleChanged("orders", 0, role, epoch, end, 0))
 
     def append(self, node, role, offset, epoch):
-        return self.tell(node, BatchAppended("orders", 0, role, offset, offset, epoch))
+        return self.emit(node, BatchAppended("orders", 0, role, offset, offset, epoch))
 
     def acknowledge(self, offset):
-        self.tell("p1", RecordSent("orders", 0, f"p1-{offset}"))
-        return self.tell("p1", RecordAcknowledged("orders", 0, f"p1-{offset}", offset))
+        self.emit("p1", RecordSent("orders", 0, f"p1-{offset}"))
+        return self.emit("p1", RecordAcknowledged("orders", 0, f"p1-{offset}", offset))
 
     def __getitem__(self, key):
         return self.steps.state.get(key)
@@ -89,21 +89,21 @@ def test_acknowledged_record_on_single_replica_is_flagged_before_it_is_lost():
     assert story["replica/orders-0/b1/only"] == [1, 2, 1]
     assert story["partition/orders-0/alone"] == 1
     assert story["partition/orders-0/waits"] == ["b2", "b3"]
-    story.tell("lab", NodeFaulted("b1", "killed"))
+    story.emit("lab", NodeFaulted("b1", "killed"))
     assert story["partition/orders-0/leader"] is None
     assert "1 acknowledged record is on no other replica" in story["partition/orders-0/headline"][0]
 
 
 def test_a_leader_without_an_acknowledged_record_has_lost_it():
     story = replicated()
-    story.tell("lab", NodeFaulted("b1", "killed"))
+    story.emit("lab", NodeFaulted("b1", "killed"))
     story.metadata(2, 1, [2, 3], 11)
     step = story.role("b2", "leader", 1, end=1)
     assert story["partition/orders-0/lost"] == [[1, 2, 0, 1]]
     assert [mark.kind for mark in step.marks] == ["election", "loss"]
     assert story["replica/orders-0/b1/doomed"] == [1, 2]
-    story.tell("b1", NodeStarted(1, ("broker",)))
-    cut = story.tell("b1", LogTruncated("orders", 0, 2, 1, 1))
+    story.emit("b1", NodeStarted(1, ("broker",)))
+    cut = story.emit("b1", LogTruncated("orders", 0, 2, 1, 1))
     assert story["replica/orders-0/b1/cut"] == [1, 2, 0, "truncation"]
     assert ("orders-0", 1, 2, 0, "", "remove") in cut.records
     assert (cut.text, cut.tone) == ("b1 truncates orders-0@1", "bad")
@@ -122,41 +122,41 @@ def test_a_late_acknowledgement_of_a_deposed_leader_is_a_loss_too():
 def test_the_high_watermark_waits_for_the_replicas_whose_fetches_are_behind():
     story = replicated()
     for follower in (2, 3):
-        story.tell("b1", FollowerProgressed("orders", 0, follower, 1, 0))
-    story.tell("b1", HighWatermarkAdvanced("orders", 0, "leader", 1, 0))
-    story.tell("b1", FollowerProgressed("orders", 0, 2, 2, 0))
+        story.emit("b1", FollowerProgressed("orders", 0, follower, 1, 0))
+    story.emit("b1", HighWatermarkAdvanced("orders", 0, "leader", 1, 0))
+    story.emit("b1", FollowerProgressed("orders", 0, 2, 2, 0))
     assert story["partition/orders-0/waits"] == ["b3"]
 
 
 def test_headline_shows_leader_waiting_for_followers_that_do_not_fetch():
     story = replicated()
-    story.tell("p1", RecordSent("orders", 0, "p1-2"), after_us=500_000)
+    story.emit("p1", RecordSent("orders", 0, "p1-2"), after_us=500_000)
     assert "are in sync" in story["partition/orders-0/headline"][0]
-    story.tell("p1", RecordSent("orders", 0, "p1-3"), after_us=500_000)
+    story.emit("p1", RecordSent("orders", 0, "p1-3"), after_us=500_000)
     assert "is waiting for b2 and b3" in story["partition/orders-0/headline"][0]
 
 
 def test_truncation_lowers_the_flushed_offset():
     story = replicated()
-    story.tell("b1", LogFlushed("orders", 0, 2))
-    story.tell("b1", LogTruncated("orders", 0, 2, 1, 1))
+    story.emit("b1", LogFlushed("orders", 0, 2))
+    story.emit("b1", LogTruncated("orders", 0, 2, 1, 1))
     assert story["replica/orders-0/b1/flushed"] == 1
 
 
 def test_fault_is_active_until_healed_and_wait_step_is_never_active():
     story = Story()
-    story.tell("lab", StepFired("lag", "slow", ("b1",)))
+    story.emit("lab", StepFired("lag", "slow", ("b1",)))
     since_us = story.now_us
-    story.tell("lab", StepFired("elected", "when", ()))
+    story.emit("lab", StepFired("elected", "when", ()))
     assert story["faults"] == [["lag", "slow", ["b1"], since_us, [], "slow b1"]]
-    story.tell("lab", StepEnded("lag", "healed"))
+    story.emit("lab", StepEnded("lag", "healed"))
     assert story["faults"] == []
 
 
 def test_headline_reports_isr_below_minimum():
     story = replicated()
-    story.tell("c1", ControllerActivated(1))
-    story.tell("c1", TopicConfigApplied("orders", ("min.insync.replicas=2",), 11))
+    story.emit("c1", ControllerActivated(1))
+    story.emit("c1", TopicConfigApplied("orders", ("min.insync.replicas=2",), 11))
     assert story["partition/orders-0/min-isr"] == 2
     story.metadata(1, 0, [1], 12)
     assert "1 replica in sync, min.insync.replicas is 2" in story["partition/orders-0/headline"][0]
@@ -164,7 +164,7 @@ def test_headline_reports_isr_below_minimum():
 
 def test_a_deleted_topic_leaves_nothing_in_the_state():
     story = replicated()
-    story.tell("b2", TopicDeleted("orders", 20))
+    story.emit("b2", TopicDeleted("orders", 20))
     left = {key: value for key, value in story.steps.state.items() if "orders-0" in key and value is not None}
     assert left == {}
     assert story["partitions"] == []
@@ -172,7 +172,7 @@ def test_a_deleted_topic_leaves_nothing_in_the_state():
 
 def test_changes_can_be_applied_and_undone():
     story, state, undone = replicated(), {}, []
-    for step in story.told:
+    for step in story.frames:
         undone.append({key: state.get(key) for key in step.changes})
         state.update(step.changes)
     assert state == story.steps.state
@@ -189,12 +189,12 @@ def test_simultaneous_events_on_one_node_are_merged_into_one_frame():
 
 def test_messages_are_inferred_from_their_arrival():
     story = replicated()
-    story.told.clear()
-    story.tell("p1", RecordSent("orders", 0, "p1-2"))
+    story.frames.clear()
+    story.emit("p1", RecordSent("orders", 0, "p1-2"))
     story.append("b1", "leader", 2, 0)
     story.append("b2", "follower", 2, 0)
-    story.tell("p1", RecordAcknowledged("orders", 0, "p1-2", 2))
-    sent = [message for step in story.told for message in step.messages]
+    story.emit("p1", RecordAcknowledged("orders", 0, "p1-2", 2))
+    sent = [message for step in story.frames for message in step.messages]
     assert [(one.source, one.target, one.kind) for one in sent] == [
         ("b1", "b2", "records"),
         ("p1", "b1", "record"),
@@ -219,20 +219,20 @@ def test_saved_trace_gives_same_frames_as_live_trace():
 def test_no_takeover_is_promised_without_a_controller_quorum():
     story = replicated()
     for number in (1, 2, 3):
-        story.tell(f"c{number}", NodeStarted(100 + number, ("controller",)))
-    story.tell("c1", ControllerActivated(1))
-    story.tell("lab", NodeFaulted("b1", "killed"))
+        story.emit(f"c{number}", NodeStarted(100 + number, ("controller",)))
+    story.emit("c1", ControllerActivated(1))
+    story.emit("lab", NodeFaulted("b1", "killed"))
     assert "b2 or b3 can take over" in story["partition/orders-0/headline"][1]
     for name in ("c2", "c3"):
-        story.tell("lab", NodeFaulted(name, "killed"))
+        story.emit("lab", NodeFaulted(name, "killed"))
     assert "No new leader can be elected" in story["partition/orders-0/headline"][1]
     assert story["health"] == {"offline": 1}
 
 
 def test_a_power_loss_is_not_blamed_on_acks():
     story = replicated()
-    story.tell("lab", NodeFaulted("b1", "powered-off"))
-    story.tell("b1", NodeStarted(1, ("broker",)))
+    story.emit("lab", NodeFaulted("b1", "powered-off"))
+    story.emit("b1", NodeStarted(1, ("broker",)))
     assert story["health"] == {"offline": 1}, "it is running and still elected, but does not serve yet"
     story.metadata(1, 1, [1], 11)
     story.role("b1", "leader", 1, end=0)
@@ -242,29 +242,29 @@ def test_a_power_loss_is_not_blamed_on_acks():
 
 
 def test_a_note_is_shown_by_its_text():
-    frame = Story().tell("lab", StepFired("waiting", "note", (), note="The ISR has shrunk"))
+    frame = Story().emit("lab", StepFired("waiting", "note", (), note="The ISR has shrunk"))
     assert frame.text == "waiting: The ISR has shrunk"
 
 
 def test_a_network_partition_of_an_earlier_release_has_sides():
     story = Story()
-    story.tell("lab", StepFired("split", "partition", ("cut:b1", "main:b2", "main:b3")))
+    story.emit("lab", StepFired("split", "partition", ("cut:b1", "main:b2", "main:b3")))
     assert story["faults"][0][4:] == [[["b1"], ["b2", "b3"]], "partition b1 | b2, b3"]
 
 
 def test_an_external_client_has_connections_errors_retries_and_losses():
     story = replicated()
-    story.tell("b1", ClientConnected("shop", 1))
+    story.emit("b1", ClientConnected("shop", 1))
     for offset in (2, 3):
         story.append("b1", "leader", offset, 0)
-        frame = story.tell("b1", ProduceAppended("shop", "orders", 0, offset, 1, 0, 1, checksum=7), after_us=50_000)
+        frame = story.emit("b1", ProduceAppended("shop", "orders", 0, offset, 1, 0, 1, checksum=7), after_us=50_000)
     assert frame.records[0][-1]["repeats"]["offset"] == 2
-    story.tell("b1", ProduceCompleted("shop", "orders", 0, 3, 1, 0, 1, checksum=7))
-    story.tell("b1", RequestFailed("shop", "Produce", "NOT_ENOUGH_REPLICAS"))
-    story.tell("b1", RequestFailed("shop", "JoinGroup", "MEMBER_ID_REQUIRED"))
+    story.emit("b1", ProduceCompleted("shop", "orders", 0, 3, 1, 0, 1, checksum=7))
+    story.emit("b1", RequestFailed("shop", "Produce", "NOT_ENOUGH_REPLICAS"))
+    story.emit("b1", RequestFailed("shop", "JoinGroup", "MEMBER_ID_REQUIRED"))
     assert [story[f"client/shop/{key}"] for key in ("brokers", "acked", "external")] == [["b1"], 1, True]
     assert story["client/shop/error"]["name"] == "NOT_ENOUGH_REPLICAS"
-    story.tell("lab", NodeFaulted("b1", "killed"))
+    story.emit("lab", NodeFaulted("b1", "killed"))
     story.metadata(2, 1, [2, 3], 11)
     story.role("b2", "leader", 1, end=1)
     assert story["client/shop/brokers"] == []
@@ -272,9 +272,9 @@ def test_an_external_client_has_connections_errors_retries_and_losses():
 
 
 def join(story, group, client):
-    story.tell("b1", ClientConnected(client, 1))
-    story.tell("b1", GroupStateChanged(group, "Stable", 1, ("m",), "m"))
-    story.tell("b1", GroupAssigned(group, 1, "m", ("orders-0",), client))
+    story.emit("b1", ClientConnected(client, 1))
+    story.emit("b1", GroupStateChanged(group, "Stable", 1, ("m",), "m"))
+    story.emit("b1", GroupAssigned(group, 1, "m", ("orders-0",), client))
 
 
 @pytest.mark.parametrize(
@@ -284,10 +284,10 @@ def join(story, group, client):
 )
 def test_repeated_and_skipped_records_of_group_are_counted(offsets, repeated, skipped):
     story = replicated()
-    story.tell("b1", TransactionEnded("orders", 0, 9, 1, 0, True, 0))
+    story.emit("b1", TransactionEnded("orders", 0, 9, 1, 0, True, 0))
     join(story, "g", "w1")
     for offset in offsets:
-        story.tell("w1", RecordConsumed("orders", 0, offset, f"p1-{offset}"))
+        story.emit("w1", RecordConsumed("orders", 0, offset, f"p1-{offset}"))
     assert (story["repeated/orders-0/g"]["total"], story["skipped/orders-0/g"]["total"]) == (repeated, skipped)
 
 
@@ -295,19 +295,19 @@ def test_two_groups_with_one_client_id_do_not_look_like_repeats():
     story = replicated()
     for group in ("a", "b"):
         join(story, group, "rdkafka")
-        story.tell("b1", RecordsFetched("rdkafka", "orders", 0, 0, 1, 2, 0, 2, 2))
+        story.emit("b1", RecordsFetched("rdkafka", "orders", 0, 0, 1, 2, 0, 2, 2))
     assert [story[f"{key}/orders-0/{group}"] for key in ("repeated", "cursor") for group in "ab"] == [None] * 4
 
 
 def test_a_transaction_reopens_when_the_new_leader_lacks_its_marker():
     story = replicated()
-    story.tell("b1", ProduceAppended("t1", "orders", 0, 0, 1, 0, -1, producer_id=5, transactional_id="tx"))
-    story.tell("b1", TransactionEnded("orders", 0, 1, 5, 0, False, 0))
+    story.emit("b1", ProduceAppended("t1", "orders", 0, 0, 1, 0, -1, producer_id=5, transactional_id="tx"))
+    story.emit("b1", TransactionEnded("orders", 0, 1, 5, 0, False, 0))
     assert (story["span/orders-0/0"]["outcome"], story["partition/orders-0/unstable"]) == ("aborted", 0)
     story.metadata(2, 1, [2, 3], 11)
     story.role("b2", "leader", 1, end=1)
     assert story["span/orders-0/0"]["outcome"] == "open"
     story.append("b2", "leader", 1, 1)
-    story.tell("b2", TransactionEnded("orders", 0, 1, 5, 0, False, 0))
-    story.tell("b2", HighWatermarkAdvanced("orders", 0, "leader", 2, 1))
+    story.emit("b2", TransactionEnded("orders", 0, 1, 5, 0, False, 0))
+    story.emit("b2", HighWatermarkAdvanced("orders", 0, "leader", 2, 1))
     assert (story["spans/orders-0"], story["partition/orders-0/unstable"]) == (1, None)

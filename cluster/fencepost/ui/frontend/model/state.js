@@ -217,7 +217,7 @@ export function clientOf(player, name, get = player.get) {
 
 /** @param {Player} player */
 export function clientsOf(player) {
-  const workloads = Object.keys(player.head.clients ?? {});
+  const workloads = Object.keys(player.head.clients ?? {}).filter((name) => !player.head.clients[name]["joins-later"]);
   return [...new Set([...workloads, ...names(player.get, "clients")])].map((name) => clientOf(player, name));
 }
 

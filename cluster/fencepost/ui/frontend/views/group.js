@@ -194,19 +194,19 @@ function cellStyle({ log, committed, position, gap, repeated, skipped }, offset)
 }
 
 /** @param {Drawing} d @param {Scene} scene @param {Row} row @param {Box} box @param {boolean} external */
-function drawLog(d, { player }, row, { x: left, y, width, height }, external) {
+function drawLog(d, { player, narrow }, row, { x: left, y, width, height }, external) {
   const { hw, committed, position, gap, lag } = row;
   const bottom = y + height;
   const fitting = Math.floor(width / (finalEnd(player, row.name) + 1));
-  const marked = [row.skipped, row.repeated]
-    .flatMap(({ ranges }) => ranges.slice(-1))
-    .flatMap(({ first, end }) => [first, end]);
+  const marked = [row.skipped, row.repeated].flatMap(({ ranges }) => ranges.slice(-1));
   const axis = d.axis(
     row.name,
-    [...marked, hw, committed ?? hw, position ?? hw],
+    [hw, ...marked.map(({ first }) => first + 2), position ?? hw, committed ?? hw, ...marked.map(({ end }) => end)].map(
+      (offset) => Math.min(offset, Math.max(hw, position ?? 0, committed ?? 0)),
+    ),
     left,
     width,
-    clamp(Math.max(textWidth(String(hw), 11) + 6, Math.min(fitting, height)), 26, 56),
+    clamp(Math.max(textWidth(String(hw), 11) + 4, Math.min(fitting, height)), narrow ? 16 : 26, 56),
   );
   for (const offset of axis.offsets(0, hw))
     d.cell({ x: axis.x(offset), y, width: axis.size, height }, cellStyle(row, offset), String(offset));
@@ -342,7 +342,7 @@ export const groupView = {
       if (narrow && isRoomy) d.text(left, y - 22, name, "bold");
       else d.text(left - 8, y + size / 2 + 5, name, "bold end");
       d.text(left - 8, y + size / 2 + 19, note, "tiny bold end halo");
-      drawLog(d, scene, row, { x: left, y, width: d.width - left - (narrow ? 86 : 112), height: size }, group.external);
+      drawLog(d, scene, row, { x: left, y, width: d.width - left - (narrow ? 76 : 112), height: size }, group.external);
       logs.set(row, { x: start, y: y + size / 2 });
     }
     const bottom = Math.max(36 + Math.max(1, drawn.length) * pitch, drawMembers(d, scene, group, logs));
