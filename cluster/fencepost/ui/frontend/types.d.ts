@@ -43,6 +43,8 @@ type Batch = Offsets & {
   span?: number;
   repeats?: Place;
   copies?: number;
+  /** Fencepost wrote it after the workloads ended, to test the healed cluster. */
+  is_probe?: boolean;
 };
 type SentRecord = {
   name: string;

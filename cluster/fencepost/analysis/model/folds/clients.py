@@ -19,7 +19,7 @@ from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
 from fencepost.analysis.model.folds.transactions import TransactionFold
 from fencepost.analysis.model.retries import CopyFinder
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import OWN_CLIENTS
+from fencepost.base.own_clients import OWN_CLIENTS, PROBE
 from fencepost.base.trace import clients, events, groups
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.faults import ClientFaulted
@@ -157,6 +157,8 @@ class ClientFold:
         partition = f"{event.topic}-{event.partition}"
         self._out.put(f"route/{partition}/{event.client}", traced.node)
         details: dict[str, Any] = {"client": event.client, "bytes": event.size_bytes, "value": event.value}
+        if event.client == PROBE:
+            details["is_probe"] = True
         if event.transactional_id:
             details["span"] = self._transactions.span_of(event)
         if self._out.is_external(event.client):

@@ -79,8 +79,9 @@ function drawRecord(d, { player }, partition, offset, box) {
   const { key, value: decoded } = contentAt(player.records, place);
   const { payload = "", size = 0 } = player.records.at(place) ?? {};
   const isBinary = payload && !hexOf(decoded).startsWith(payload) && decoded.startsWith("{");
-  const value = isBinary ? `${size - key.length} bytes` : decoded;
-  const style = absence || `e0 ${offset < partition.hw ? "" : "open"}`;
+  const isProbe = player.records.batchAt(place)?.is_probe;
+  const value = isProbe ? "probe" : isBinary ? `${size - key.length} bytes` : decoded;
+  const style = absence || `e0 ${offset >= partition.hw ? "open" : isProbe ? "dim" : ""}`;
   const middle = box.x + box.width / 2;
   const isSmall = box.width < 60;
   const lines = [...(key ? [key] : []), value].map((text) => shorten(text, (box.width - 4) / (isSmall ? 6.2 : 7.4)));

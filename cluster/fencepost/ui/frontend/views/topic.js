@@ -167,11 +167,12 @@ function drawLog(d, { player, session }, { partition, recentBatches }, box, sele
   for (const offset of axis.offsets(0, log.end)) {
     const place = placeIn(partition, offset);
     const record = player.records.at(place);
-    const style = absenceAt(log, offset) || `e0 ${offset < hw ? "" : "open"}`;
+    const isProbe = player.records.batchAt(place)?.is_probe;
+    const style = absenceAt(log, offset) || `e0 ${offset >= hw ? "open" : isProbe ? "dim" : ""}`;
     d.cell(
       { x: axis.x(offset), y, width: size, height },
       `${style} ${offset === selectedOffset ? "selected" : ""}`,
-      labelOf(record),
+      isProbe ? "probe" : labelOf(record),
       { onclick: () => session.select(record?.name ?? placeKey(place)) },
     );
     d.text(axis.x(offset) + size / 2, bottom + 15, offset, "tiny soft middle");
