@@ -157,7 +157,7 @@ class Activity:
         consumed = {key for key in partitions if any(cursor.owner or cursor.commits for cursor in self.cursors(key))}
         batches = [one for one in self.batches if one.log.key in consumed]
         batches = [one for one in batches if self.ledger.writes.is_visible(one) is not False]
-        for _ in {key.topic for key in consumed}:
+        for _ in range(len({key.topic for key in consumed})):
             latest = {batch.log.key: batch for batch in batches if batch.appended_us <= written_until_us}
             for key, batch in latest.items():
                 commit = self.commit_past(key, batch.offsets[-1])
