@@ -53,6 +53,7 @@ def legacy(*names: str) -> Circumstances:
 PERMITTED: list[tuple[str, Circumstances, str]] = [
     ("unseen", client(acks="0"), "acks=0"),
     ("unseen", client(acks="1"), "acks=1"),
+    ("removed", topic(retention_ms=1000), "retention.ms"),
     ("inconsistent-offsets", client(acks="1"), "acks=1"),
     ("unseen", topic(unclean_leader_election=True), "unclean.leader.election.enable"),
     (COMMITTED_LOST, topic(unclean_leader_election=True), "unclean.leader.election.enable"),
@@ -127,7 +128,7 @@ def test_anomaly_is_not_permitted_with_its_guarantee(anomaly: str, asked: Circum
 def test_every_rule_names_known_anomalies_and_has_a_test_case() -> None:
     told = {answer.reason for anomaly, asked, _ in PERMITTED if (answer := permission(anomaly, asked)) is not None}
     for rule in RULES:
-        assert {*rule.anomalies} <= {*ANOMALIES, COMMITTED_LOST, ISR_UNCOVERED, QUORUM_DAMAGED}
+        assert {*rule.anomalies} <= {*ANOMALIES, "removed", COMMITTED_LOST, ISR_UNCOVERED, QUORUM_DAMAGED}
         assert rule.permission.reason in told, f"no row shows: {rule.permission.reason}"
 
 

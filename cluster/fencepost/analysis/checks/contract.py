@@ -88,7 +88,7 @@ ANY_LOST = (
 )
 """The anomalies that follow from losing a committed record, which consumers may also have read."""
 
-MISSING = ("lost-write", "unseen", "vanished", "poll-skip", "int-poll-skip", "group-skip", "moved")
+MISSING = ("lost-write", "unseen", "vanished", "removed", "poll-skip", "int-poll-skip", "group-skip", "moved")
 """The anomalies that follow from deleting a record: it is missing, but its offset is not reused."""
 
 
