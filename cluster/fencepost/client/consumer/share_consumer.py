@@ -115,15 +115,15 @@ class ShareConsumer:
         await self._background.changed.wait_for(lambda: not any(one.is_committing for one in sessions))
         return self._errors
 
-    async def start_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, int]:
-        """Return the offsets below which the group has finished, if it has any (Java: `listShareGroupOffsets`)."""
+    async def start_offsets(self, partitions: Iterable[TopicPartition]) -> dict[TopicPartition, tuple[int, int]]:
+        """Return the offset below which the group has finished, and its lag or -1 (Java: `listShareGroupOffsets`)."""
         request = {"groups": [{"group_id": self._config.group_id, "topics": by_topic(partitions, "topic_name")}]}
         await self._coordinator.wait()
         (group,) = (await self._coordinator.request(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, request)).groups
         if group.error_code:
             raise BrokerError(group.error_code, group.error_message)
         return {
-            TopicPartition(topic.topic_name, one.partition_index): one.start_offset
+            TopicPartition(topic.topic_name, one.partition_index): (one.start_offset, getattr(one, "lag", -1))
             for topic in group.topics
             for one in topic.partitions
             if not one.error_code and one.start_offset >= 0

@@ -126,7 +126,9 @@ class ShareGroupConsumer(Workload):
         try:
             async with asyncio.timeout(OFFSET_TIMEOUT_S):
                 starts = await consumer.start_offsets(waiting) if waiting else {}
-                behind = [one for one in waiting if one not in starts] or await self._with_records(starts)
+                # Apache Kafka stores its start offset one acknowledgement late, but its lag is current.
+                lagging = {one: start for one, (start, lag) in starts.items() if lag != 0}
+                behind = [one for one in waiting if one not in starts] or await self._with_records(lagging)
         except (ClientError, TimeoutError) as error:
             self.problem = f"cannot find its group's position in {self.client.topic}: {error_name(error)}"
         else:
