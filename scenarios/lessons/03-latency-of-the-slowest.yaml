@@ -33,7 +33,9 @@ lesson:
     - after: slow-link + 10s
       view: metrics
       focus: RemoteTimeMs
-      text: Produce requests now wait at least half a second for the slow follower.
+      text: >-
+        Each Produce request now waits half a second for the slow follower. Requests queue behind each other, so the
+        producer waits even longer.
       check: ["metric(RemoteTimeMs, Produce, p99) > 400ms"]
     - after: slow-link.end + 6s
       view: metrics

@@ -48,7 +48,6 @@ lesson:
     after: freeze + 15s
     view: partition
     focus: orders-0
-    point: p1
     text: Lower min.insync.replicas to 2.
     result: With a minimum of two, writes wait only until the frozen follower has left the ISR.
     check: [isr(orders-0).size == 2, rate(acked(p1)) > 3]

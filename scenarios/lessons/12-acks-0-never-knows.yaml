@@ -45,7 +45,6 @@ lesson:
     after: elected + 3s
     view: partition
     focus: orders-0
-    point: p1
     text: Use acks=all.
     result: With acks=all, the producer resends what was not acknowledged, and the log has every record.
     check: [acked(p1) <= leo(orders-0), durable]

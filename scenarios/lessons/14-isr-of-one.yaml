@@ -1,6 +1,7 @@
 lab: v2
 name: isr-of-one
 duration: 38s
+seed: 2
 lesson:
   chapter: Acknowledgements
   title: When "all" means one
@@ -27,8 +28,10 @@ lesson:
     - after: alone + 8s
       view: partition
       focus: orders-0
-      point: leader
-      text: The ISR is now just the leader. It acknowledges acks=all writes with a single copy.
+      point: page-cache
+      text: >-
+        The ISR is now just the leader. It acknowledges acks=all writes with a single copy, of which the newest part may
+        be only in its page cache.
       check: [isr(orders-0).size == 1, rate(acked(p1)) > 8]
     - after: back
       when: leo(orders-0) < acked(p1)
@@ -44,13 +47,12 @@ lesson:
     records.
   change:
     variant: min-isr-2
-    after: back + 1s
+    after: back + 4s
     view: partition
     focus: orders-0
-    point: p1
     text: Raise min.insync.replicas to 2.
     result: With a minimum of two, the lone leader acknowledges nothing, so the power loss takes no acknowledged record.
-    check: [acked(p1) <= view(b1).leo(orders-0), durable]
+    check: [acked(p1) <= leo(orders-0), durable]
   in-production:
     metric: AtMinIsrPartitionCount rises. UnderMinIsrPartitionCount stays at 0, because one replica meets the minimum.
     check: [at-min-isr, meets-the-minimum]

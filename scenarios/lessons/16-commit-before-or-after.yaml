@@ -55,7 +55,7 @@ lesson:
   change:
     variant: commit-before
     after: half-done.end
-    when: consumed(worker) == 35
+    when: consumed(worker) == 50
     view: group
     focus: g1
     point: worker

@@ -5,7 +5,7 @@ lesson:
   chapter: Consumer groups
   title: Rebalances during a deployment
   teaches: With the classic group protocol, the whole group rebalances whenever a member leaves or joins.
-  opening: {at: 4s, view: group, focus: g1}
+  opening: {at: 7s, view: group, focus: g1}
   predict: >-
     Four consumers share four partitions. They are restarted one after another, and each is down for five seconds. How
     often does the whole group rebalance?
@@ -26,9 +26,11 @@ lesson:
     - after: restart-w1 + 4s
       view: group
       focus: g1
+      point: w1
       text: w1 has left. The group has rebalanced, and three members share the four partitions.
       check: [generation(g1) == 2, members(g1) == 3]
-    - after: restart-w1.end + 3500ms
+    - after: restart-w1.end + 100ms
+      when: assigned(w1) == 1
       view: group
       focus: g1
       point: w1

@@ -28,16 +28,16 @@ lesson:
     - after: cut + 4s
       view: transactions
       focus: orders-0
-      point: p1-again
+      point: p2
       text: >-
-        p1-again has started with the same transactional.id. Before it could write, the transaction coordinator aborted
-        the open transaction.
+        A new instance, p2, has started with the same transactional.id. Before it could write, the transaction
+        coordinator aborted the open transaction.
       check: [txn-state(job) == Ongoing, no-aborted]
     - after: long-back
       view: transactions
       focus: orders-0
       point: p1
-      text: p1 has reconnected, but its writes were rejected because its epoch is old. Only p1-again is writing.
+      text: p1 has reconnected, but its writes were rejected because its epoch is old. Only p2 is writing.
       check: [failed(p1) > 0, "errors(p1, INVALID_PRODUCER_EPOCH) > 0", old-is-silent, new-writes]
   explains: >-
     The coordinator keeps a producer epoch for each transactional.id. A starting producer gets the next epoch, and any
@@ -51,7 +51,7 @@ lesson:
     point: p1
     text: Give the new instance its own transactional.id.
     result: With two IDs, the old instance is not fenced, and both keep writing.
-    check: [failed(p1) == 0, acked(p1) > 8, acked(p1-again) > 0]
+    check: [failed(p1) == 0, acked(p1) > 8, acked(p2) > 0]
   in-production:
     metric: ErrorsPerSec with error=INVALID_PRODUCER_EPOCH shows a zombie's writes.
     check: [zombie-rejected]
@@ -68,7 +68,7 @@ cluster:
   topics: {orders: {partitions: 1, replication-factor: 3}}
 clients:
   p1: {produce: orders, rate: 1/s, transactional-id: job, transaction: 4s}
-  p1-again: {produce: orders, rate: 1/s, transactional-id: job, transaction: 4s, starts: 10s}
+  p2: {produce: orders, rate: 1/s, transactional-id: job, transaction: 4s, starts: 10s}
   r1: {consume: orders, config: {isolation.level: read_committed}}
 steps:
   - {id: cut, at: 6500ms, isolate: p1, for: 7s, note: In the middle of a transaction}
@@ -79,7 +79,7 @@ expect:
   - {id: old-is-silent, always: rate(acked(p1)) == 0, between: [long-back, still-later]}
   - {id: old-wrote-before, sometimes: acked(p1) > 0}
   - {id: told-so, sometimes: failed(p1) > 0}
-  - {id: new-writes, sometimes: acked(p1-again) > 5}
+  - {id: new-writes, sometimes: acked(p2) > 5}
   - {id: no-aborted, finally: aborted-never-read}
   - {id: decided-first, always: read-committed-below-lso}
   - {id: all-or-none, finally: transactions-atomic}
@@ -87,5 +87,5 @@ expect:
   - {id: zombie-rejected, sometimes: "metric(ErrorsPerSec, INVALID_PRODUCER_EPOCH) > 0", optional: true}
 variants:
   distinct-ids:
-    patch: {clients: {p1-again: {transactional-id: another-job}}}
+    patch: {clients: {p2: {transactional-id: another-job}}}
     verdicts: {old-is-silent: violated, told-so: any, zombie-rejected: violated}

@@ -5,7 +5,11 @@ lesson:
   chapter: Transactions
   title: The last stable offset
   teaches: read_committed consumers wait at the oldest open transaction, so one stalled producer can block all of them.
-  opening: {at: 4s, view: transactions, focus: orders-0}
+  opening:
+    at: 0s
+    view: transactions
+    focus: orders-0
+    text: t1 writes in transactions, and p1 without. Two consumers read.
   predict: >-
     Two producers write to one partition. One is disconnected in the middle of a transaction. The other keeps writing
     without transactions. What does a read_committed consumer receive in the next 30 seconds?

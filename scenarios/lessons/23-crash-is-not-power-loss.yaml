@@ -1,6 +1,7 @@
 lab: v2
 name: crash-is-not-power-loss
 duration: 25s
+seed: 3
 lesson:
   chapter: Disks and power loss
   title: A crash is not a power loss
@@ -50,7 +51,7 @@ lesson:
     focus: orders-0
     point: leader
     text: Cut the power instead of killing the processes.
-    result: A power loss erases the page caches, and the acknowledged records that were not on disk are lost.
+    result: A power loss erases the page caches. Acknowledged records that had not reached a disk are lost.
     check: [leo(orders-0) < acked(p1), durable]
   in-production:
     metric: LogFlushRateAndTimeMs shows how rarely Kafka flushes.

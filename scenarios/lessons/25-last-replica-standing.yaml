@@ -1,6 +1,7 @@
 lab: v2
 name: last-replica-standing
 duration: 38s
+seed: 2
 lesson:
   chapter: Disks and power loss
   title: The last replica standing

@@ -37,7 +37,7 @@ lesson:
     - at: 15s
       view: records
       focus: orders
-      point: orders-1@0
+      point: orders-1
       text: Each partition counts on its own. The producer wrote to both, so both have a record at offset 0.
       terms:
         producer: A program that writes records.
@@ -72,7 +72,7 @@ lesson:
     - printf 'tea\ncoffee\n' | fencepost console-producer --bootstrap-server localhost:9092 --topic orders
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 2
-      --property print.partition=true --property print.offset=true
+      --formatter-property print.partition=true --formatter-property print.offset=true
     - fencepost down
   mistakes:
     - Thinking of a topic as a queue from which consumers remove messages.

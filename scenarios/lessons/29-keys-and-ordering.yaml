@@ -9,7 +9,11 @@ lesson:
     key: >-
       An optional part of a record that says what it is about, such as a customer ID. The rest of the record is its
       value.
-  opening: {at: 0s, view: records, focus: orders}
+  opening:
+    at: 0s
+    view: records
+    focus: orders
+    text: A producer is about to write to three empty partitions.
   predict: >-
     A topic has three partitions. A producer sends six records with the key alice and six with the key carol. Where do
     the records for alice go?
@@ -24,19 +28,19 @@ lesson:
       view: records
       focus: orders
       point: orders-0
-      text: The producer computes a number from the key (a hash). For alice, that selects orders-0.
+      text: The producer computes a number from the key (a hash). For alice, that selects partition 0.
       check: [leo(orders-0) == 1]
     - when: acked(p1) == 4
       view: records
       focus: orders
       point: orders-2
-      text: The key carol selects orders-2. The second record for each key follows the first.
+      text: The key carol selects partition 2. The second record for each key follows the first.
       check: [leo(orders-0) == 2, leo(orders-2) == 2]
     - at: 7s
       view: records
       focus: orders
       point: orders-1
-      text: Each customer's records are in order in one partition. No key selects orders-1, so it stays empty.
+      text: Each customer's records are in order in one partition. No key selects partition 1, so it stays empty.
       check: [leo(orders-0) == 6, leo(orders-2) == 6, leo(orders-1) == 0, in-order]
   explains: >-
     Kafka guarantees order only within a partition. The producer chooses the partition from a hash of the key, modulo
@@ -60,10 +64,10 @@ lesson:
     - fencepost up --detach --rm --topic orders:3
     - >-
       printf 'alice:tea\ncarol:cake\nalice:milk\n' | fencepost console-producer --bootstrap-server localhost:9092
-      --topic orders --property parse.key=true --property key.separator=:
+      --topic orders --reader-property parse.key=true --reader-property key.separator=:
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 3
-      --property print.partition=true --property print.key=true
+      --formatter-property print.partition=true --formatter-property print.key=true
     - fencepost down
   mistakes:
     - Expecting a whole topic to be ordered.

@@ -8,7 +8,11 @@ lesson:
   terms:
     batch.size: The most bytes that a producer collects for one partition and sends together, as a batch.
     linger.ms: How long a producer waits for more records before sending a batch.
-  opening: {at: 500ms, view: topic, focus: orders}
+  opening:
+    at: 0s
+    view: topic
+    focus: orders
+    text: A producer collects records before it sends them.
   predict: >-
     An application sends five small records per second. batch.size has room for about 20 of them, and linger.ms is 1900.
     When does the first record reach the broker?
@@ -58,10 +62,10 @@ lesson:
     - fencepost up --detach --rm --topic orders
     - >-
       fencepost producer-perf-test --bootstrap-server localhost:9092 --topic orders --num-records 200 --throughput 100
-      --record-size 100 --producer-props linger.ms=0
+      --record-size 100 --command-property linger.ms=0
     - >-
       fencepost producer-perf-test --bootstrap-server localhost:9092 --topic orders --num-records 200 --throughput 100
-      --record-size 100 --producer-props linger.ms=500
+      --record-size 100 --command-property linger.ms=500
     - fencepost down
   mistakes:
     - Assuming that a record has reached Kafka when send() returns.

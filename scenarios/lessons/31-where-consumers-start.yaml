@@ -8,7 +8,11 @@ lesson:
   terms:
     consumer group: The consumers of one application, identified by group.id.
     committed offset: "A bookmark that a group saves in Kafka: the next offset to read in a partition."
-  opening: {at: 3500ms, view: records, focus: orders}
+  opening:
+    at: 3550ms
+    view: group
+    focus: shop
+    text: A consumer reads orders-0, which is partition 0 of the topic orders.
   predict: >-
     A consumer in the group shop uses --from-beginning. It reads ten records, commits, and stops. Five more records
     arrive. It restarts with the same settings. Which records does it read?
@@ -50,15 +54,15 @@ lesson:
     topic again, use a new group.id or reset the group's offsets.
   change:
     variant: from-latest
-    at: 23s
+    at: 3550ms
     view: group
     focus: shop
     point: r1
     text: Leave out --from-beginning (auto.offset.reset=latest).
     result: >-
-      The new group starts at the end and commits that position. It never reads the first ten records, only the five new
-      ones.
-    check: [consumed(r1) == 5, committed(shop) == 15]
+      The new group starts at the end, so it never reads the first ten records. It commits that position, and later gets
+      the five new ones.
+    check: [consumed(r1) == 0, assigned(r1) == 1, reads-anything]
   in-production:
     metric: The group's lag, which kafka-consumer-groups.sh --describe shows.
     check: [lag-while-stopped]
@@ -88,7 +92,7 @@ steps:
   - {id: more, at: 11s, produce: {topic: orders, count: 5}}
 expect:
   - {id: reads-all-fifteen, sometimes: consumed(r1) == 15}
-  - {id: reads-anything, sometimes: consumed(r1) > 0}
+  - {id: reads-anything, sometimes: consumed(r1) >= 5}
   - {id: none-repeated, finally: worked-at-most-once}
   - {id: lag-while-stopped, sometimes: "metric(lag, group:shop) == 5", optional: true}
 variants:

@@ -5,7 +5,11 @@ lesson:
   chapter: Kafka basics
   title: Sharing work with group.id
   teaches: A group assigns each partition to one member, so the number of partitions limits how many members can work.
-  opening: {at: 4s, view: group, focus: shop}
+  opening:
+    at: 4s
+    view: group
+    focus: shop
+    text: One consumer reads two partitions. Two more are about to start.
   predict: A topic has two partitions. Three consumers with the same group.id read it. How do they share the records?
   choices:
     - Each gets a third of the records

@@ -18,23 +18,23 @@ lesson:
   answer-check: [all-stored, durable]
   moments:
     - at: 2s
-      view: records
+      view: topic
       focus: orders
-      point: json
+      point: orders-0
       text: A JSON value is readable text, and repeats every field name. Each order takes over 60 bytes.
       check: [acked(json) == 3, bytes(json) > 180]
     - at: 5s
-      view: records
+      view: topic
       focus: orders
-      point: avro
+      point: orders-0
       text: An Avro value holds only the field values, in about 20 bytes. It cannot be decoded without its schema.
       terms:
         schema: A definition of a record's fields and their types.
       check: [acked(avro) == 3, bytes(avro) < 75]
     - at: 8s
-      view: records
+      view: topic
       focus: orders
-      point: proto
+      point: orders-0
       text: >-
         Protobuf adds a small number to identify each field. The broker has accepted all three formats in one partition.
       check: [bytes(proto) > bytes(avro), bytes(proto) < 90, leo(orders-0) == 9]
@@ -47,7 +47,7 @@ lesson:
     at: 9s
     view: records
     focus: orders
-    point: orders-0@1
+    point: r1
     text: Let the JSON producer write one malformed record.
     result: >-
       The broker stores the malformed record too. The consumer crashes on it after every restart, and never gets past

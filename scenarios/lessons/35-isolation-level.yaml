@@ -8,7 +8,11 @@ lesson:
   terms:
     transaction: Several writes that a producer either commits (confirms) or aborts (cancels) together.
     isolation.level: "A consumer setting: read_uncommitted (the Java default) or read_committed."
-  opening: {at: 600ms, view: transactions, focus: orders-0}
+  opening:
+    at: 0s
+    view: transactions
+    focus: orders-0
+    text: One producer writes in transactions. Two consumers read, each with its own setting.
   predict: >-
     A producer writes four records in a transaction and commits it. It writes four more in a second transaction and
     aborts it. How many records does a consumer with the Java default receive?
@@ -66,7 +70,7 @@ lesson:
       --record-size 8 --transactional-id shop --transaction-duration-ms 1500
     - >-
       fencepost console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 8
-      --isolation-level read_committed --property print.offset=true
+      --isolation-level read_committed --formatter-property print.offset=true
     - fencepost down
   mistakes:
     - Adding transactions to the producer without changing the consumers.

@@ -21,7 +21,7 @@ lesson:
     - when: log-start(orders-0) == 3
       view: records
       focus: orders
-      point: orders-0@0
+      point: orders-0@2
       text: The oldest segment has expired, and its three records are deleted together. The others keep their offsets.
       terms:
         segment: One file of a partition's log. It expires when its newest record does.
@@ -38,7 +38,9 @@ lesson:
       view: records
       focus: orders
       point: Billing
-      text: Billing is back. Its committed offset no longer exists, so auto.offset.reset moved it to record 6, without an error.
+      text: >-
+        Billing is back. Its committed offset no longer exists, so auto.offset.reset moved it to record 6, without an
+        error.
       check: [log-start(orders-0) == 6, leo(orders-0) == 12]
   explains: >-
     A broker regularly deletes the segments whose records are all older than retention.ms, whatever consumers have read.
@@ -46,13 +48,13 @@ lesson:
     still exist. With none, it gets an error.
   change:
     variant: seven-days
-    text: Keep records for seven days, which is the default.
-    result: With seven days of retention, the records wait for Billing, and it reads all 12.
-    when: consumed(Billing) == 12
+    at: 26s
     view: records
     focus: orders
     point: Billing
-    check: [log-start(orders-0) == 0]
+    text: Keep records for seven days, which is the default.
+    result: With seven days of retention, the records wait for Billing, and it reads all 12.
+    check: [consumed(Billing) == 12, log-start(orders-0) == 0]
   in-production:
     metric: LogStartOffset above a group's committed offset means that the group has missed records.
     check: [overtaken]

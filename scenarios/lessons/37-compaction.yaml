@@ -21,19 +21,19 @@ lesson:
     - at: 9s
       view: records
       focus: prices
-      point: prices-0@0
+      point: prices-0@7
       text: Tea has had four prices. Each was appended, and nothing has been removed yet.
       check: [leo(prices-0) == 8, compactions(prices-0) == 0]
     - when: compactions(prices-0) == 1
       view: records
       focus: prices
-      point: prices-0@0
+      point: prices-0@2
       text: Compaction has removed three replaced prices. The other records keep their offsets.
       check: [leo(prices-0) == 8]
     - at: 27s
       view: records
       focus: prices
-      point: prices-0@5
+      point: prices-0@4
       text: >-
         Catalog has read five records, with two prices for tea. The newer one is in the active segment, so it has not
         replaced the older one yet.
@@ -46,12 +46,12 @@ lesson:
     tombstone: a record with that key and no value.
   change:
     variant: delete
-    text: Use cleanup.policy=delete, which is the default.
-    result: Without compaction, Catalog reads all eight prices, including the outdated ones.
     at: 27s
     view: records
     focus: prices
     point: Catalog
+    text: Use cleanup.policy=delete, which is the default.
+    result: Without compaction, Catalog reads all eight prices, including the outdated ones.
     check: [consumed(Catalog) == 8]
   in-production:
     metric: LogEndOffset counts every record that was written, so it does not show how many remain.
@@ -65,7 +65,7 @@ cluster:
   controllers: 1
   topics: {prices: {config: {cleanup.policy: compact, segment.ms: 5500}}}
 clients:
-  Shop: {produce: prices, rate: 1/s, count: 8, keys: [tea, jam, tea, rice, jam, tea, milk, tea], values: [$2, $4, $3, $1, $5, $4, $2, $6]}
+  Shop: {produce: prices, rate: 1/s, count: 8, keys: [tea, rice, tea, jam, tea, jam, milk, tea], values: [$2, $1, $3, $4, $4, $5, $2, $6]}
   Catalog: {consume: prices, starts: 25s, config: {auto.offset.reset: earliest}}
 expect:
   - {id: reads-everything, sometimes: consumed(Catalog) == 8, verdict: violated}

@@ -28,7 +28,8 @@ lesson:
       view: group
       focus: g1
       point: w3
-      text: w1 has released one partition to w3 and kept reading. A second one must wait until the frozen w2 releases it.
+      text: >-
+        w1 has released one partition to w3 and kept reading. A second one must wait until the frozen w2 releases it.
       check: [assigned(w1) == 2, assigned(w3) == 1, rate(consumed(w1)) > 0, group-state(g1) == Reconciling]
     - after: freeze.end
       when: assigned(w3) == 2
@@ -43,12 +44,12 @@ lesson:
     own partitions.
   change:
     variant: classic
-    text: Use the classic protocol.
-    result: With the classic protocol, w1 gives up all its partitions and reads nothing until w2 responds.
     after: freeze + 13s
     view: group
     focus: g1
     point: w1
+    text: Use the classic protocol.
+    result: "With the classic protocol, the whole group waits: w1 reads nothing until w2 responds."
     check: [rate(consumed(w1)) == 0, group-state(g1) == PreparingRebalance]
   in-production:
     metric: The group's lag grows only on the partitions of the slow member.
@@ -63,10 +64,10 @@ cluster:
   config: {offsets.topic.replication.factor: 1, offsets.topic.num.partitions: 1}
   topics: {orders: {partitions: 6}}
 clients:
-  p1: {produce: orders, rate: 4/s}
-  w1: {consume: orders, group: g1, config: {group.protocol: consumer}}
-  w2: {consume: orders, group: g1, config: {group.protocol: consumer}}
-  w3: {consume: orders, group: g1, starts: 14s, config: {group.protocol: consumer}}
+  p1: {produce: orders, rate: 4/s, starts: 7s}
+  w1: {consume: orders, group: g1, commit: after, config: {group.protocol: consumer}}
+  w2: {consume: orders, group: g1, commit: after, config: {group.protocol: consumer}}
+  w3: {consume: orders, group: g1, commit: after, starts: 14s, config: {group.protocol: consumer}}
 steps:
   - {id: freeze, at: 13s, pause: w2, for: 16s}
 expect:

@@ -4,10 +4,15 @@ duration: 52s
 lesson:
   chapter: Consumer groups
   title: Share groups
-  teaches: Members of a share group take records instead of partitions, so many can work on one partition, in no fixed order.
+  teaches: >-
+    Members of a share group take records instead of partitions, so many can work on one partition, in no fixed order.
   terms:
     share group: A kind of group that uses a topic as a work queue (KIP-932).
-  opening: {at: 11s, view: group, focus: workers}
+  opening:
+    at: 12s
+    view: records
+    focus: jobs
+    text: Three workers wait for jobs from one partition.
   predict: >-
     A topic has one partition, and gets two jobs per second. Three workers in a share group each need a second per job.
     How do they share the work?
@@ -34,7 +39,7 @@ lesson:
     - when: consumed == 24
       view: group
       focus: workers
-      text: The lock has expired, and another worker has received that record. All 24 jobs are done.
+      text: After 30 seconds, the lock has expired, and another worker has received that record.
       check: [rate(consumed(w2)) == 0, none-skipped]
   explains: >-
     A share group tracks each record instead of one offset per partition. A member accepts a record, releases it for
@@ -42,12 +47,12 @@ lesson:
     is no order, and a job can run twice.
   change:
     variant: consumer-group
+    at: 17250ms
+    view: group
+    focus: workers
+    point: w1
     text: Put the three workers in a consumer group instead.
     result: In a consumer group, one worker owns the partition and falls behind, while two are idle.
-    at: 17250ms
-    view: records
-    focus: jobs
-    point: w1
     check: [assigned(w1) == 1, consumed(w2) == 0, consumed(w3) == 0]
   in-production:
     metric: Compare MessagesInPerSec with the rate at which the workers finish jobs.

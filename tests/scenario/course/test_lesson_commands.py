@@ -27,7 +27,7 @@ EXPECTED_OUTPUT = {
     "keys-and-ordering": "alice\tmilk",
     "batching": "200 records sent",
     "where-consumers-start": "9\n10\n11\n12\n13\n14\n15\n",
-    "serialization": '"tea"}',
+    "serialization": "006   t   e   a",
     "why-replicas": "Leader: none",
     "isolation-level": "Offset:0",
 }
@@ -90,5 +90,4 @@ def test_commands_work_with_kafkas_tools_and_brokers(
         counts = f"--partitions {partitions or 1} --replication-factor {replicas or 1}"
         run(f"fencepost topics --bootstrap-server localhost:9092 --create --topic {topic} {counts}")
     output = "".join(map(run, commands))
-    print(output)
-    assert expected in output
+    assert expected in output and "deprecated" not in output

@@ -21,7 +21,7 @@ from fencepost.scenario.language.planner import check_lesson
 from fencepost.scenario.library import known_scenario, known_scenarios
 
 LESSONS = [known.path for known in known_scenarios() if known.is_lesson]
-SEEDS = range(1, 1 + int(os.environ.get("LESSON_SEEDS", "1")))
+SEED_OFFSETS = range(int(os.environ.get("LESSON_SEEDS", "1")))
 each_lesson = pytest.mark.parametrize("path", LESSONS, ids=lambda path: path.stem)
 
 
@@ -42,11 +42,11 @@ def every_variant() -> list[object]:
     ]
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize("offset", SEED_OFFSETS)
 @pytest.mark.parametrize(("path", "number"), every_variant())
-def test_lesson_verdicts_and_moments_hold(path: Path, number: int, seed: int) -> None:
+def test_lesson_verdicts_and_moments_hold(path: Path, number: int, offset: int) -> None:
     plan = plans_of(path)[number]
-    run = run_in_simulation(plan, seed, "")
+    run = run_in_simulation(plan, plan.scenario.seed + offset, "")
     assert run.result.verdict == "as-expected", [check for check in run.result.checks if not check.is_as_expected]
     lesson = lesson_of(path)
     moments = lesson.moments_of(plan.variant)
@@ -100,7 +100,7 @@ def test_settings_list_only_what_differs_from_kafkas_defaults() -> None:
     assert settings("isr-of-one") == ["brokers: the page cache is written back within 5 s"]
     assert settings("incremental-rebalance") == [
         "p1: writes to the partitions in turn",
-        "w1, w2, w3: group.protocol=consumer",
+        "w1, w2, w3: group.protocol=consumer, enable.auto.commit=false",
     ]
     assert settings("coordinator-is-a-partition") == [
         "brokers: offsets.topic.replication.factor=1",

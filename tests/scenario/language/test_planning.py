@@ -138,7 +138,7 @@ def test_variant_patch_is_summarized_as_readable_text() -> None:
         "expect": {"in-order": None},
     }
     assert patch_in_words(patch) == (
-        "crash: stop=b1 · without later, Kafka's current behavior, controllers=5 · p1: acks=1, retry backoff=1s "
+        "crash: stop=b1 · controllers=5, Kafka's current behavior, without later · p1: acks=1, retry backoff=1s "
         "· config: min.insync.replicas=2"
     )
 

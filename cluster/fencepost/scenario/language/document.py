@@ -247,7 +247,7 @@ def patch_in_words(patch: Any) -> str:
     for change in told_patch(patch):
         path, _, value = change.partition("=")
         match path.split("/"):
-            case ["expect", *_]:
+            case ["expect", *_] | ["steps", _, "note"]:
                 continue
             case ["cluster", "topics", owner, "config", name] | ["clients", owner, "config", name]:
                 pass
@@ -258,19 +258,22 @@ def patch_in_words(patch: Any) -> str:
             case [first, *rest]:
                 owner, name = "", " ".join(rest or (first,))
         changes.setdefault(owner, {})[name] = value
-    parts = [f"{owner}: {_assignments(owner, values)}".removeprefix(": ") for owner, values in changes.items()]
+    steps = patch.get("steps") if isinstance(patch, dict) else None
+    owners: dict[str, list[str]] = {}
+    for owner, values in changes.items():
+        owners.setdefault(_assignments(values, is_step=isinstance(steps, dict) and owner in steps), []).append(owner)
+    parts = [f"{', '.join(names)}: {text}".removeprefix(": ") for text, names in owners.items()]
     return " · ".join(parts) or ("other checks" if patch else "")
 
 
-def _assignments(owner: str, values: dict[str, str]) -> str:
-    """A key that is removed beside a new one was replaced by it, as `kill` is by `stop`."""
-    if owner and set(values.values()) != {"null"}:
-        values = {name: value for name, value in values.items() if value != "null"}
-    removals = {"legacy": "Kafka's current behavior"}
-    return ", ".join(
-        removals.get(name, f"without {name}") if value == "null" else f"{name}={value}"
-        for name, value in values.items()
-    )
+def _assignments(values: dict[str, str], *, is_step: bool) -> str:
+    """In a step, a key that is removed beside a new one was replaced by it, as `kill` is by `stop`."""
+    assigned = [f"{name}={value}" for name, value in values.items() if value != "null"]
+    removed = [name for name, value in values.items() if value == "null" and not (is_step and assigned)]
+    if "legacy" in removed:
+        removed.remove("legacy")
+        assigned.append("Kafka's current behavior")
+    return ", ".join([*assigned, *([f"without {' and '.join(removed)}"] if removed else [])])
 
 
 def _patched_list(items: list[Any], patch: Document) -> list[Any]:

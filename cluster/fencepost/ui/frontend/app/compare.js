@@ -99,7 +99,7 @@ export function panelTitle({ session, player }, isGuided) {
     h("h2", {}, "B"),
     changes.map(({ text, without }) =>
       !canSimulate || isGuided
-        ? h("span.chip", { title: text }, shorten(text, 56))
+        ? h("span.chip", { title: text }, shorten(text, 50))
         : button(`${text} ✕`, () => session.compare(changes.length > 1 ? without : null), "chip", {
             "aria-label": `Undo ${text}`,
           }),
@@ -126,12 +126,12 @@ export function figuresTable(session) {
   };
   return h(
     "section",
-    {},
-    table(
-      [rows.length ? "In the whole run" : "The totals are about the same", "A", "B"],
-      rows.map((row) => [row.name, row.before, h("b", {}, row.after)]),
-      { id: "figures" },
-    ),
+    { id: "figures" },
+    rows.length > 0 &&
+      table(
+        ["In the whole run", "A", "B"],
+        rows.map((row) => [row.name, row.before, h("b", {}, row.after)]),
+      ),
     button(showsAll ? "Show only the main differences" : "Show all figures", toggle, "link.soft"),
   );
 }

@@ -16,7 +16,10 @@ import { partitionNames } from "../model/state.js";
  * @property {number} [share]
  * @property {(value: number) => string} [format]
  * @property {boolean} [isHarm] Any value above zero is bad news.
+ * @property {boolean} [followsOutages] An outage distorts it, because records queue up.
  */
+
+const OUTAGE = 5 * SECOND;
 
 /** Loss is unknown if the logs could not be read back. @param {Result} result */
 export const isReadBack = (result) =>
@@ -45,9 +48,14 @@ function samplesOf(player, result) {
   return {
     result,
     latencies,
+    longestWait: records.reduce((most, one) => Math.max(most, (one.acked ?? one.failed ?? end) - one.sent), 0),
     batches,
-    /** A group's first assignment is not counted. */
-    rebalances: rebalances.length - new Set(rebalances.map((mark) => mark.subject)).size,
+    /** A group's first assignment, which can take several rounds, is not counted. */
+    rebalances: sum(
+      [...Map.groupBy(rebalances, (mark) => mark.subject).values()].map(
+        (marks) => marks.filter((mark) => mark.t > marks[0].t + SECOND / 10).length,
+      ),
+    ),
     hasAcks: !Object.values(player.head.clients ?? {}).some((client) => String(client.acks) === "0"),
     /** @type {Record<string, (number | null)[]>} */
     charts: {
@@ -100,6 +108,7 @@ function figuresFor(hasAcks) {
   const ofGroups = (outcome) => (run) => sum((run.result.groups ?? []).map((group) => group[outcome]));
   /** @param {"lost" | "duplicates"} field @returns {Figure["value"]} */
   const readBack = (field) => (run) => (isReadBack(run.result) ? run.result[field] : undefined);
+  const delivered = hasAcks ? "acknowledged" : "delivered";
   return [
     hasAcks
       ? harm("Acknowledged records lost", "acknowledged record", "lost", readBack("lost"))
@@ -112,20 +121,21 @@ function figuresFor(hasAcks) {
     ),
     harm("Records not acknowledged", "record", "left unacknowledged", ({ result }) => result.failed + result.unknown),
     time("Time without a leader", SECOND, ({ result }) => result.leaderless_s * SECOND),
-    time("Longest wait for a write", SECOND, (run) => percentile(run.latencies, 1)),
+    time("Longest wait for a write", SECOND, (run) => run.longestWait),
     amount("Rebalances", "rebalance", "needed", (run) => run.rebalances, 2),
-    amount("Records delivered", "record", "delivered", ({ result }) => result.acked),
+    amount(`Records ${delivered}`, "record", delivered, ({ result }) => result.acked),
     amount("Records consumed", "record", "consumed", ({ result }) => result.consumed),
     amount("Partitions written to", "partition", "written to", (run) => run.batches.filter(Boolean).length, 1),
-    time("Median produce latency", 5000, (run) => percentile(run.latencies, 0.5)),
-    time("99th percentile latency", 100_000, (run) => percentile(run.latencies, 0.99)),
-    amount("Batches", "batch request", "sent", (run) => sum(run.batches), 3, 0.5),
+    { ...time("Median produce latency", 5000, (run) => percentile(run.latencies, 0.5)), followsOutages: true },
+    { ...amount("Batches", "batch request", "sent", (run) => sum(run.batches), 3, 0.5), followsOutages: true },
   ];
 }
 
 /** Every figure of two runs, most important first. @param {Run} a @param {Run} b */
 export function compareFigures(a, b) {
-  return figuresFor(a.hasAcks && b.hasAcks).map(({ name, value, says, least = 1, share = 0.2, format, isHarm }) => {
+  const outagesDiffer = Math.abs(a.longestWait - b.longestWait) > OUTAGE;
+  return figuresFor(a.hasAcks && b.hasAcks).map((figure) => {
+    const { name, value, says, least = 1, share = 0.2, format, isHarm, followsOutages } = figure;
     const [before, after] = [value(a), value(b)];
     const isKnown = before !== undefined && after !== undefined;
     const [was, is] = [before, after].map((one) => (one === undefined ? "unknown" : (format ?? number)(one)));
@@ -133,7 +143,10 @@ export function compareFigures(a, b) {
       name,
       before: was,
       after: is,
-      differs: isKnown && Math.abs(after - before) >= Math.max(least, share * Math.max(before, after)),
+      differs:
+        isKnown &&
+        !(followsOutages && outagesDiffer) &&
+        Math.abs(after - before) >= Math.max(least, share * Math.max(before, after)),
       sentence: isKnown ? says(after, before) : "",
       tone: isHarm && after ? "loss" : "",
     };

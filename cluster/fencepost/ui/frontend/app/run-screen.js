@@ -2,7 +2,7 @@
 
 import { guide, showAllControls, stageLesson } from "../course/guide.js";
 import { button, h } from "../draw/dom.js";
-import { Drawing } from "../draw/drawing.js";
+import { Drawing, textWidth } from "../draw/drawing.js";
 import { firstLost } from "../model/history.js";
 import { assignmentOf, nodesWith } from "../model/state.js";
 import { VIEWS } from "../views/index.js";
@@ -16,9 +16,10 @@ import { isFramed, linkTo, queryOf } from "./url.js";
 /** @type {Headline} */ const LOADING = { text: "Loading the run…", detail: "" };
 const NARROW = 720;
 const HEADLINE_HEIGHT = 84;
-const PANEL_TITLE_HEIGHT = 64;
+const PANEL_TITLE_HEIGHT = 72;
 const FIGURES_HEIGHT = 112;
-const SETTINGS_HEIGHT = 26;
+const SETTINGS_HEIGHT = 22;
+const SETTINGS_TITLE = "Differs from Kafka's defaults · ";
 
 /** @param {Session} session */
 function status({ player, following, source }) {
@@ -214,7 +215,7 @@ export function runScreen(session, space) {
     HEADLINE_HEIGHT -
     (other ? PANEL_TITLE_HEIGHT : 0) -
     (hasFigures ? FIGURES_HEIGHT : 0) -
-    (settings ? SETTINGS_HEIGHT : 0);
+    Math.ceil(textWidth(settings ? SETTINGS_TITLE + settings : "", 12) / space.width) * SETTINGS_HEIGHT;
   const runs = other ? [player, other] : [player];
   const scenes = runs.map((run) => ({
     session,
@@ -228,7 +229,7 @@ export function runScreen(session, space) {
     narrow: width < NARROW,
   }));
   const pool = new Map();
-  // The list of events would give away the answer to a lesson's question.
+  // A view's details can give away the answer to a lesson's question.
   /** @param {Scene} scene @param {number} side */
   const render = (scene, side) => renderView(scene, new Drawing(width, pool, side), !lesson?.isOpening);
   if (other) render(scenes[1], 1); // fills the pool, so that A's axes cover B
@@ -244,7 +245,7 @@ export function runScreen(session, space) {
         "div.grow",
         { "aria-live": rate ? "off" : "polite" },
         h(`h1.${headline.tone ?? ""}`, { id: "headline", tabindex: 0, "aria-describedby": "term" }, headline.text),
-        h("p.soft", { id: "detail", tabindex: 0 }, headline.detail),
+        h("p.soft", { id: "detail", tabindex: 0 }, !(lesson?.isOpening && isConnected) && headline.detail),
       ),
       !isGuided && runActions(session),
     ),
@@ -264,7 +265,7 @@ export function runScreen(session, space) {
       ),
     ),
     hasFigures && differences(session, space.width),
-    settings && h("p.soft", { id: "settings" }, h("b", {}, "Differs from Kafka's defaults · "), settings),
+    settings && h("p.soft", { id: "settings" }, h("b", {}, SETTINGS_TITLE), settings),
     notice &&
       h(
         `p.notice.${notice.tone ?? ""}`,
