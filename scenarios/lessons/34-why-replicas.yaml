@@ -8,7 +8,7 @@ lesson:
   terms:
     replica: A copy of a partition on one broker.
     replication factor: The number of replicas of each partition.
-  opening: {at: 2s, view: cluster, focus: orders}
+  opening: {at: 2s, view: overview, focus: orders}
   predict: >-
     A cluster has three brokers. A topic has one partition and a replication factor of 1. The broker that holds it
     crashes. What happens to the partition?
@@ -20,7 +20,7 @@ lesson:
   answer-check: [another-broker-leads, writes-continue, durable]
   moments:
     - at: 3s
-      view: cluster
+      view: overview
       focus: orders
       text: Only one of the three brokers has a copy of orders-0. It is the leader, and it has no follower.
       terms:
@@ -28,7 +28,7 @@ lesson:
         follower: A replica that copies the leader's log.
       check: [replicas(orders-0).size == 1, acked(p1) > 0]
     - after: crash + 13s
-      view: cluster
+      view: overview
       focus: orders
       text: >-
         That broker is down. The other two have none of its records, so the controller has no replica to elect, and the
@@ -37,9 +37,9 @@ lesson:
         controller: A server that monitors the brokers and elects leaders.
       check: [metric(OfflinePartitionsCount) == 1, rate(acked(p1)) == 0, rate(consumed(r1)) == 0]
     - after: crash.end + 5s
-      view: partition
-      focus: orders-0
-      point: leader
+      view: overview
+      focus: orders
+      point: orders-0
       text: The broker is back with its disk intact, and the partition works again.
       check: [leader(orders-0) == $victim, rate(acked(p1)) > 0, durable]
   explains: >-
@@ -49,7 +49,7 @@ lesson:
   change:
     variant: three-replicas
     after: crash + 13s
-    view: cluster
+    view: overview
     focus: orders
     text: Use a replication factor of 3.
     result: With three replicas, a follower becomes the leader, and writes continue while the broker is down.
