@@ -32,6 +32,7 @@ def cause_of(tracker, events, keys):
     [
         ([DOWN, FETCH, COMMIT, UP], "dependency-error"),
         ([DOWN, FETCH, COMMIT, CRASH, UP], "dependency-error"),
+        ([RESTART[0], DOWN, RESTART[1], FETCH, COMMIT, UP], "dependency-error"),
         ([HELD, FETCH, COMMIT, *RESTART], "commit-before-write"),
         ([FETCH, COMMIT, DOWN, UP], "unknown"),
         ([ClientFaulted("service", "paused"), FETCH, COMMIT], "unknown"),

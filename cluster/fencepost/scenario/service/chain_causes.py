@@ -36,9 +36,8 @@ def explain_loss(verify: Verify, activity: Activity, tracker: InputTracker, entr
     cause = causes.explain_loss(activity, tracker, last, end_us)
     commit = activity.commit_past(last.source, last.offsets[0]) if last.offsets else None
     start_us, due_us = last.sent_us, commit.time_us if commit else end_us
-    was_stopped = any(
-        event.requested and start_us <= time_us <= end_us for time_us, _, event in activity.timed(ProgramExited)
-    )
+    stops_us = [time_us for time_us, _, event in activity.timed(ProgramExited) if event.requested]
+    was_stopped = any((commit.time_us if commit else start_us) <= time_us <= end_us for time_us in stops_us)
     outage = next(
         (one for one in outages if one.start_us <= due_us and start_us <= one.end_us + _AFTER_OUTAGE_US), None
     )

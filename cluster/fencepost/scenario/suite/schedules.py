@@ -86,7 +86,10 @@ class FaultSchedule:
 
     def skip_reason(self, service: ServiceUnderTest, profile: Profile) -> str:
         """Return why it does not apply to a service, or an empty string."""
-        has = {*profile.capabilities, *(() if "{broker" in str(service.client) else ["bootstrap-list"])}
+        # A Compose project's own address for Kafka leads to any live broker, which would hide that it has only one.
+        keys = str(service.client)
+        has_one_address = "{broker" in keys or ("compose" in service.client and "{bootstrap}" not in keys)
+        has = {*profile.capabilities, *(() if has_one_address else ["bootstrap-list"])}
         needs: list[Capability] = [*self.verify.needs, *(("input-topic",) if self.writes_input_topic else ())]
         return next((_LACKING[need] for need in needs if need not in has), "")
 
