@@ -1,7 +1,7 @@
 """Records without an acknowledgement: the result names the error, and when their client gave up."""
 
 from fencepost.analysis.report import given_up
-from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown, Traced
+from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown, Traced
 
 
 def test_errors_are_counted_by_client_with_their_times():
@@ -16,4 +16,16 @@ def test_errors_are_counted_by_client_with_their_times():
     assert [one.sentence for one in given_up(trace, 5_000_000)] == [
         "p1: 2 unknown, KafkaTimeoutError: gave up 10.0 s after they were sent, from 10.0s to 11.0s",
         "p1: 1 failed, MessageSizeTooLargeError: gave up 9.5 s after it was sent, at 11.5s",
+    ]
+
+
+def test_records_in_flight_when_their_client_exits_are_not_called_given_up():
+    trace = [
+        Traced(2_000_000, "p1", RecordUnknown("orders", 0, "p1-1", "killed")),
+        Traced(5_000_000, "lab", PhaseBegan("heal")),
+        *(Traced(9_000_000, "p1", RecordUnknown("orders", 0, value, "killed")) for value in ("p1-2", "p1-3")),
+    ]
+    assert [one.sentence for one in given_up(trace, 0)] == [
+        "p1: 1 unknown: still waiting for a response when it was killed at 2.0s",
+        "p1: 2 unknown: still waiting for a response when the run ended at 9.0s",
     ]

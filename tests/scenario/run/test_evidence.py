@@ -244,6 +244,13 @@ def test_each_topic_has_its_own_availability() -> None:
     assert "orders\n  as written  down 1.5s, until healed  always  " in variants_text([result])
 
 
+def test_outage_that_outlasts_its_fault_is_not_reported_as_ended_by_healing() -> None:
+    client = "{produce: orders, rate: 2/s, config: {metadata.recovery.strategy: none}}"
+    text = f"clients: {{p1: {client}}}\nsteps: [{{id: move, at: 1s, readdress: brokers, for: 500ms}}]"
+    result = run(text, overrides=("lab=v2", "duration=5s", "cluster/network={stable-bootstrap: true}"))
+    assert "down 4.0s, 3.5s after healing" in variants_text([result])
+
+
 @pytest.mark.parametrize("fault", ["kill", "isolate"])
 def test_a_failover_is_an_outage_that_ends_before_the_fault(fault: str) -> None:
     [topic] = run(

@@ -39,18 +39,26 @@ HANDOVER_US = 100_000
 
 
 class Outage(NamedTuple):
-    """A period without service. It lasted `until_healed` unless the cluster recovered while the fault was active."""
+    """A period without service. It lasted `until_healed` unless the cluster recovered while the fault was active.
+
+    `healed_us` is when its fault ended, or else its own end.
+    """
 
     began_us: int
     ended_us: int
     until_healed: bool
+    healed_us: int
 
 
 class Downtime(NamedTuple):
-    """For how long at least one partition of a topic was down, and whether any outage lasted until it was healed."""
+    """For how long at least one partition of a topic was down, and whether any outage lasted until it was healed.
+
+    `after_healing_us` is the part of the total after the responsible faults had ended.
+    """
 
     total_us: int
     until_healed: bool
+    after_healing_us: int
 
 
 class ActiveFaults(NamedTuple):
@@ -70,6 +78,7 @@ class Outages:
     def __init__(self, shortest_us: int) -> None:
         self._shortest_us = shortest_us
         self._open: dict[TopicPartition, tuple[int, ActiveFaults]] = {}
+        self._healed_us: dict[TopicPartition, int] = {}
         self._closed: dict[str, list[Outage]] = {}
 
     def update(self, partition: TopicPartition, time_us: int, faults: ActiveFaults, *, is_down: bool) -> None:
@@ -78,8 +87,17 @@ class Outages:
             self._open.setdefault(partition, (time_us, faults))
             return
         began_us, causes = self._open.pop(partition, (time_us, faults))
+        healed_us = self._healed_us.pop(partition, time_us)
         if time_us - began_us >= self._shortest_us:
-            self._closed.setdefault(partition.topic, []).append(Outage(began_us, time_us, not faults.includes(causes)))
+            outage = Outage(began_us, time_us, not faults.includes(causes), healed_us)
+            self._closed.setdefault(partition.topic, []).append(outage)
+
+    def on_faults_changed(self, time_us: int, faults: ActiveFaults) -> None:
+        """Record for each outage in progress since when no fault has been active."""
+        if faults.nodes or faults.steps:
+            self._healed_us.clear()
+        else:
+            self._healed_us = dict.fromkeys(self._open, time_us) | self._healed_us
 
     def blame(self, partition: TopicPartition, faults: ActiveFaults) -> None:
         """Attribute an outage in progress to nodes that went missing after it began."""
@@ -88,8 +106,12 @@ class Outages:
 
     def of(self, topic: str, end_us: int) -> list[Outage]:
         """Return the outages of a topic's partitions, which may overlap."""
-        began = (at for key, (at, _) in self._open.items() if key.topic == topic and end_us - at >= self._shortest_us)
-        return [*self._closed.get(topic, ()), *(Outage(at, end_us, until_healed=True) for at in began)]
+        in_progress = (
+            Outage(began_us, end_us, until_healed=True, healed_us=self._healed_us.get(key, end_us))
+            for key, (began_us, _) in self._open.items()
+            if key.topic == topic and end_us - began_us >= self._shortest_us
+        )
+        return [*self._closed.get(topic, ()), *in_progress]
 
 
 class Availability:
@@ -128,6 +150,8 @@ class Availability:
         away.update(name for name, node in model.nodes.items() if not node.is_running or node.state == "paused")
         self._faults = ActiveFaults(frozenset(away), frozenset(model.in_force))
         self._update(self._timeline.logs, traced.time_us)
+        for outages in (self._unreadable, self._unwritable, self._stalled):
+            outages.on_faults_changed(traced.time_us, self._faults)
 
     def _on_client_faulted(self, traced: Traced, event: ClientFaulted) -> None:
         """Discard the pending writes of a client that is down or paused, because they are not waiting for a broker."""
@@ -181,8 +205,16 @@ class Availability:
 
 def _downtime(outages: Iterable[Outage], start_us: int, end_us: int) -> Downtime:
     within = sorted(one for one in outages if one.began_us < end_us and one.ended_us > start_us)
+    return Downtime(
+        _covered_us(((one.began_us, one.ended_us) for one in within), start_us, end_us),
+        any(one.until_healed or one.ended_us >= end_us for one in within),
+        _covered_us(((one.healed_us, one.ended_us) for one in within), start_us, end_us),
+    )
+
+
+def _covered_us(periods: Iterable[tuple[int, int]], start_us: int, end_us: int) -> int:
     total_us = 0
-    for outage in within:
-        total_us += max(0, min(outage.ended_us, end_us) - max(outage.began_us, start_us))
-        start_us = max(start_us, outage.ended_us)
-    return Downtime(total_us, any(one.until_healed or one.ended_us >= end_us for one in within))
+    for began_us, ended_us in sorted(periods):
+        total_us += max(0, min(ended_us, end_us) - max(began_us, start_us))
+        start_us = max(start_us, ended_us)
+    return total_us

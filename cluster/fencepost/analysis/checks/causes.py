@@ -219,11 +219,15 @@ class Causes:
 
     def _may_lack_response(self, original: Batch, copy: Batch) -> bool:
         """Whether the client may have missed the response. Once sent, a response can only be lost through a fault."""
-        steps = (one for one in select(self._evidence.trace, StepFired) if one.time_us <= copy.appended_us)
-        return original.acknowledged_us is None or any(
+        return original.acknowledged_us is None or self._follows_fault(copy)
+
+    def _follows_fault(self, batch: Batch) -> bool:
+        """Whether a fault that its client survived was injected before a batch was appended."""
+        steps = (one for one in select(self._evidence.trace, StepFired) if one.time_us <= batch.appended_us)
+        return any(
             isinstance(one.event, StepFired)
             and one.event.action not in ("", "note")
-            and not self._ends(one.event, copy)
+            and not self._ends(one.event, batch)
             for one in steps
         )
 
@@ -252,8 +256,12 @@ class Causes:
     def _was_retried(self, overtaker: Batch, late: Batch) -> bool:
         """Whether a batch may be a retry. A connection preserves order, so that takes a reconnection or a failure."""
         key = late.event.client, late.event.topic, late.event.partition
+        # A request that waited behind another on a connection that broke was never traced.
+        created_us = late.appended_us - late.event.age_ms * 1000
+        predates_connection = created_us < late.connection.opened_us or created_us < late.leader.began_us
         return (
             may_be_retry(overtaker, late)
+            or (predates_connection and self._follows_fault(late))
             or any(
                 (one.event.client, one.event.topic, one.event.partition) == key
                 and one.arrived_us <= overtaker.appended_us

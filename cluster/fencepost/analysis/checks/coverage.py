@@ -16,6 +16,8 @@ from fencepost.base.trace.selection import select
 
 _PRODUCER_APIS = ("Produce", "InitProducerId", "AddPartitionsToTxn")
 _GROUP_ERRORS = ("GROUP_AUTHORIZATION_FAILED", "INCONSISTENT_GROUP_PROTOCOL", "INVALID_SESSION_TIMEOUT")
+_RETRIED_LOOKUPS = 3
+"""A producer retries the lookup of a missing topic, whereas an admin client that tests for one does not."""
 
 
 def how_to_report(group: str) -> str:
@@ -106,9 +108,30 @@ def _producers_without(evidence: Evidence, what: str, counts: Callable[[Batch], 
             yield f"no record that {shown(client)} sent to {shown(topic)} was {what}"
     if not evidence.scope.topic:
         writers = {client for client, _, _ in attempts}
-        yield from _locked_out(
-            evidence, writers, lambda error: error.api in _PRODUCER_APIS or error.error.endswith("AUTHORIZATION_FAILED")
-        )
+        waiting = _waiting_for_a_topic(evidence)
+
+        def is_fatal(error: RequestFailed) -> bool:
+            is_waiting = _is_topic_missing(error) and error.client in waiting
+            return is_waiting or error.api in _PRODUCER_APIS or error.error.endswith("AUTHORIZATION_FAILED")
+
+        yield from _locked_out(evidence, writers, is_fatal)
+
+
+def _is_topic_missing(error: RequestFailed) -> bool:
+    return (error.api, error.error) == ("Metadata", "UNKNOWN_TOPIC_OR_PARTITION")
+
+
+def _waiting_for_a_topic(evidence: Evidence) -> set[str]:
+    """Return the clients that kept looking up a missing topic, and joined no group. They never send a batch."""
+    lookups: Counter[str] = Counter()
+    members: set[str] = set()
+    for traced in select(evidence.trace, RequestFailed, JoinRequested):
+        event = traced.event
+        if isinstance(event, JoinRequested):
+            members.add(event.client)
+        elif isinstance(event, RequestFailed) and traced.time_us >= evidence.since_us and _is_topic_missing(event):
+            lookups[event.client] += 1
+    return {client for client, count in lookups.items() if count >= _RETRIED_LOOKUPS} - members
 
 
 def _locked_out(evidence: Evidence, working: set[str], is_fatal: Callable[[RequestFailed], bool]) -> Iterator[str]:

@@ -124,6 +124,9 @@ class TopicResult:
     unwritable_until_healed: bool = False
     unreadable_until_healed: bool = False
     """Whether an outage lasted until a fault ended, as opposed to ending in a failover."""
+    unwritable_after_healing_s: float = 0.0
+    unreadable_after_healing_s: float = 0.0
+    """How long outages continued after all faults had ended."""
 
 
 @dataclass(frozen=True, slots=True)

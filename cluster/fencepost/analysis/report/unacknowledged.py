@@ -6,9 +6,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from fencepost.base.trace.events import RecordFailed, RecordSent, RecordUnknown, Traced
+from fencepost.base.trace.events import PhaseBegan, RecordFailed, RecordSent, RecordUnknown, Traced
 from fencepost.base.trace.selection import select
 from fencepost.base.units import US_PER_SECOND
+
+_CLIENT_EXITS = ("killed", "stopped")
+"""What a workload reports instead of an error for the records that were in flight when it exited."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,7 +19,7 @@ class UnacknowledgedRecords:
     """The records of one client that ended with the same error. `outcome` is `failed` (not stored) or `unknown`.
 
     `first_s` and `last_s` are the times of the first and last error, in seconds since the faults began. `waited_s` is
-    the median time from send to error.
+    the median time from send to error. `is_at_end`: the run ended while the client was still waiting.
     """
 
     client: str
@@ -26,16 +29,19 @@ class UnacknowledgedRecords:
     first_s: float
     last_s: float
     waited_s: float
+    is_at_end: bool = False
 
     @property
     def sentence(self) -> str:
         """`p1: 501 unknown, KafkaTimeoutError: gave up 10.0 s after they were sent, from 18.2s to 30.1s`."""
-        when = f"at {self.first_s:.1f}s" if self.count == 1 else f"from {self.first_s:.1f}s to {self.last_s:.1f}s"
+        first, last = f"{self.first_s:.1f}s", f"{self.last_s:.1f}s"
+        when = f"at {first}" if first == last else f"from {first} to {last}"
+        records = f"{self.client}: {self.count} {self.outcome}"
+        if self.error in _CLIENT_EXITS:
+            ending = "the run ended" if self.is_at_end else f"it was {self.error}"
+            return f"{records}: still waiting for a response when {ending} {when}"
         sent = "it was" if self.count == 1 else "they were"
-        return (
-            f"{self.client}: {self.count} {self.outcome}, {self.error}: "
-            f"gave up {self.waited_s:.1f} s after {sent} sent, {when}"
-        )
+        return f"{records}, {self.error}: gave up {self.waited_s:.1f} s after {sent} sent, {when}"
 
 
 def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedRecords, ...]:
@@ -43,22 +49,29 @@ def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedReco
     if not any(select(trace, RecordFailed, RecordUnknown)):
         return ()
     sent_us: dict[tuple[str, str], int] = {}
-    ends: dict[tuple[str, str, str], list[tuple[int, int]]] = {}
-    for traced in select(trace, RecordSent, RecordFailed, RecordUnknown):
+    ends: dict[tuple[str, str, str, bool], list[tuple[int, int]]] = {}
+    is_ending = False
+    for traced in select(trace, PhaseBegan, RecordSent, RecordFailed, RecordUnknown):
         event = traced.event
-        if isinstance(event, RecordSent):
+        if isinstance(event, PhaseBegan):
+            is_ending |= event.phase == "heal"
+        elif isinstance(event, RecordSent):
             sent_us[traced.node, event.value] = traced.time_us
         elif isinstance(event, RecordFailed | RecordUnknown):
             outcome = "failed" if isinstance(event, RecordFailed) else "unknown"
             waited_us = traced.time_us - sent_us.get((traced.node, event.value), traced.time_us)
-            ends.setdefault((traced.node, outcome, event.error), []).append((traced.time_us, waited_us))
+            is_at_end = is_ending and event.error in _CLIENT_EXITS
+            ends.setdefault((traced.node, outcome, event.error, is_at_end), []).append((traced.time_us, waited_us))
     return tuple(
         UnacknowledgedRecords(
-            *key,
+            client,
+            outcome,
+            error,
             count=len(told),
             first_s=round((told[0][0] - start_us) / US_PER_SECOND, 3),
             last_s=round((told[-1][0] - start_us) / US_PER_SECOND, 3),
             waited_s=round(median(waited_us for _, waited_us in told) / US_PER_SECOND, 3),
+            is_at_end=is_at_end,
         )
-        for key, told in ends.items()
+        for (client, outcome, error, is_at_end), told in ends.items()
     )

@@ -13,6 +13,9 @@ _LEGEND = (
     "LOST counts acknowledged records; ? means that there is no evidence."
 )
 
+_LINGERING_SHARE, _LINGERING_S = 0.5, 1.0
+"""An outage that continues for longer than both after its fault has ended was not ended by healing."""
+
 
 def variants_text(results: Sequence[RunResult]) -> str:
     """Return a table with a row per variant, followed by one per topic."""
@@ -26,8 +29,8 @@ def variants_text(results: Sequence[RunResult]) -> str:
             loss = "?" if topic.lost is None else f"{topic.lost:,}"
             row = [
                 f"  {name}",
-                _available(topic.unwritable_s, topic.unwritable_until_healed),
-                _available(topic.unreadable_s, topic.unreadable_until_healed),
+                _available(topic.unwritable_s, topic.unwritable_until_healed, topic.unwritable_after_healing_s),
+                _available(topic.unreadable_s, topic.unreadable_until_healed, topic.unreadable_after_healing_s),
                 loss,
             ]
             topics.setdefault(topic.topic, []).append(row)
@@ -44,7 +47,9 @@ def variants_text(results: Sequence[RunResult]) -> str:
     return "\n".join(lines)
 
 
-def _available(outage_s: float, until_healed: bool) -> str:
-    return (
-        f"down {max(outage_s, 0.1):.1f}s, {'until healed' if until_healed else 'recovered'}" if outage_s else "always"
-    )
+def _available(outage_s: float, until_healed: bool, after_healing_s: float) -> str:
+    if not outage_s:
+        return "always"
+    if after_healing_s > max(outage_s * _LINGERING_SHARE, _LINGERING_S):
+        return f"down {outage_s:.1f}s, {after_healing_s:.1f}s after healing"
+    return f"down {max(outage_s, 0.1):.1f}s, {'until healed' if until_healed else 'recovered'}"

@@ -296,6 +296,8 @@ class Evaluation:
                 lost=lost[topic] if lost[topic] or (is_known and acked[topic]) else None,
                 unwritable_until_healed=writes.until_healed,
                 unreadable_until_healed=reads.until_healed,
+                unwritable_after_healing_s=_seconds(writes.after_healing_us),
+                unreadable_after_healing_s=_seconds(reads.after_healing_us),
             )
             results.append(result)
         return tuple(results)

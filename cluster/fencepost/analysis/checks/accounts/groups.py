@@ -13,7 +13,7 @@ from itertools import pairwise
 from fencepost.analysis.checks.coverage import how_to_report
 from fencepost.analysis.checks.evidence import Consumption, Evidence
 from fencepost.analysis.checks.history import Doubt, Finding, HistoryReport
-from fencepost.analysis.checks.ledger.cursor import Cursor, Position, Run
+from fencepost.analysis.checks.ledger.cursor import Cursor, Move, Position, Run
 from fencepost.analysis.checks.ledger.moves import passing_event
 from fencepost.analysis.checks.timeline import Leadership, PartitionLog
 from fencepost.analysis.model.outcomes import GROUP_OUTCOMES, GroupRecords
@@ -156,7 +156,7 @@ class _Account:
         before = rest.below(self._subscription_offset(log, origin))
         rest -= before
 
-        committed = _passed(origin, cursor.committed.get(log))
+        committed = self._committed(log, origin)
         skipped = rest.below(committed) | (rest - delivered).below(_passed(origin, self._position(log)))
         skipped |= rest.below(self._reset_offset(origin))
         skipped |= (rest - delivered if self._is_running else rest).below(self._removed_below(log, origin))
@@ -224,10 +224,25 @@ class _Account:
         """Return the offset below which records were written before the group subscribed, and were passed over."""
         subscribed_us = self._subscribed_us(log)
         deleted = max((one.below for one in log.deletions if one.time_us <= subscribed_us), default=0)
-        start = deleted if self._first_move is None else self._first_move.offset
+        move = self._first_move
+        # Only a lookup or a stored offset passes over earlier records. A seek to any other offset skips them.
+        is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
+        start = deleted if move is None or is_seek else move.offset
         return _passed(origin, Position(start, subscribed_us))
 
+    def _was_listed(self, move: Move) -> bool:
+        return move.offset in self._ledger.reads.listed[move.client, self._cursor.key]
+
     # --- how far the group has moved ---------------------------------------------------------------
+
+    def _committed(self, log: PartitionLog, origin: Leadership) -> int:
+        """Return the offset below which the committed offset has passed a leader's records."""
+        commit = self._cursor.committed.get(log)
+        if commit is None or self._cursor.commit is None or self._is_running:
+            return _passed(origin, commit)
+        # An offset that was committed beyond the log end is valid once the log has grown, and the next member uses it.
+        is_valid = origin is log.leaders[-1] and origin.began_us <= commit.time_us and commit.offset <= origin.end
+        return commit.offset if is_valid else _passed(origin, commit)
 
     def _position(self, log: PartitionLog) -> Position | None:
         position = self._cursor.positions.get(log)
@@ -255,7 +270,8 @@ class _Account:
         cursor, found = self._cursor, Ranges()
         for other in self._namesakes:
             theirs, began = other.delivered.get(origin, Ranges()), other.deliveries[0]
-            found |= skipped & theirs
+            before_mark = min(other.start or 0, origin.end_before(self._evidence.since_us))
+            found |= (skipped & theirs) | skipped.below(before_mark)
             is_concurrent = (cursor.first_assigned_us or 0) <= began.time_us <= (cursor.first_commit_us or END_OF_LOG)
             if is_concurrent and any(move.offset == began.first for move in self._moves):
                 found |= committed - theirs

@@ -17,8 +17,8 @@ For replicas:
 - None compacts above its own high watermark, because those records may still be truncated.
 - None compacts its active segment, because appends during the rewrite would be lost.
 
-Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`. Topics
-with time-based or size-based retention are not exempt, although retention also deletes a key's last value.
+Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`.
+Retention (`cleanup.policy=compact,delete`), DeleteRecords and the deletion of the topic may remove a key's last value.
 """
 
 from __future__ import annotations
@@ -29,6 +29,7 @@ from dataclasses import dataclass, field
 from fencepost.analysis.checks.evidence import Evidence, ReplicaLog
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.keyed_records import KeyedRecord, KeyedRecords, Place
+from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.checks.subjects import each
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import ConsumerPlaced, LogCompacted, RecordConsumed, RecordSent, Traced
@@ -105,7 +106,8 @@ class CompactionKeepsTheLatest(Invariant):
         told: set[str] = set()
         for missing in self._missing:
             record = missing.record
-            if record.value not in told and not self._records.was_superseded(record, missing.time_us):
+            is_superseded = self._records.was_superseded(record, missing.time_us)
+            if record.value not in told and not is_superseded and not _was_deleted(evidence, missing):
                 told.add(record.value)
                 self._tell_missing(missing)
         for partition, by_node in sorted(evidence.replicas.items()):
@@ -198,9 +200,15 @@ class CompactionKeepsTheLatest(Invariant):
     def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
         end = evidence.high_watermarks.get(partition, 0)
         place = (partition.topic, partition.partition)
-        latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
+        # Each replica applies retention on its own, so only the offsets that none has deleted are compared.
+        logs = evidence.ledger.timeline.logs.get(partition, [])[-1:]
+        start = max((one.below for log in logs for one in log.deletions), default=0)
+        latest = {
+            node: {key: last for key, last in _latest(evidence, partition, replica, end).items() if last[0] >= start}
+            for node, replica in sorted(by_node.items())
+        }
         for record in self._records.last_records(place):
-            if record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
+            if start <= record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
                 for node, found in latest.items():
                     if found.get(record.key, (-1, None))[0] < record.last_offset:
                         message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
@@ -216,6 +224,14 @@ class CompactionKeepsTheLatest(Invariant):
 
     def _violated(self, time_us: int, message: str, place: Place, offset: int, value: str) -> None:
         self.violated(Violation(time_us, message, TopicPartition(*place), offset, value))
+
+
+def _was_deleted(evidence: Evidence, missing: _Missing) -> bool:
+    """Whether a skipped record had been deleted on purpose, or by retention that was due."""
+    record, losses = missing.record, LossCauses(evidence.ledger.timeline, evidence.setting, 0)
+    batches = evidence.ledger.writes.at(TopicPartition(*record.place), record.offset)
+    own = (one for one in batches if one.appended_us >= record.sent_us and one.survives)
+    return any(losses.deleted(batch, record.offset, missing.time_us) for batch in own)
 
 
 def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:

@@ -2,7 +2,8 @@
 
 A member owns the partitions that it was assigned until it reports that it has revoked them, or leaves the group. After
 that it is fenced, and its commits are rejected. The check uses the assignments that members received, not the
-coordinator's state, because a fenced coordinator must not send any.
+coordinator's state. As in Kafka, a deposed coordinator cannot commit a new assignment, but it repeats its last one until
+it learns of its successor. Those repetitions are ignored.
 """
 
 from __future__ import annotations
@@ -37,11 +38,18 @@ class OneOwnerAtATime(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._owners: dict[str, dict[str, tuple[str, int]]] = {}
+        self._coordinator_epochs: dict[str, int] = {}
+        self._last: dict[tuple[str, str], tuple[int, int, tuple[str, ...]]] = {}
+        self._released_by: dict[tuple[str, str], str] = {}
 
     def on_event(self, traced: Traced) -> None:
         """Check each assignment against the current owners, and release revoked partitions."""
         event = traced.event
         if isinstance(event, ConsumerAssigned):
+            if self._is_from_deposed_coordinator(traced.node, event):
+                return
+            self._coordinator_epochs[event.group] = event.coordinator_epoch
+            self._last[event.group, event.member] = event.coordinator_epoch, event.epoch, event.partitions
             owners = self._owners.setdefault(event.group, {})
             for partition in event.partitions:
                 owner, epoch = owners.get(partition, (event.member, event.epoch))
@@ -53,14 +61,21 @@ class OneOwnerAtATime(Invariant):
                     self.violated(Violation(traced.time_us, f"{event.group}: {message}"))
                 owners[partition] = (event.member, event.epoch)
         elif isinstance(event, ConsumerReported):
-            self._release(event.group, event.member, event.partitions)
+            self._release(traced.node, event.group, event.member, event.partitions)
         elif isinstance(event, ConsumerGone) or (isinstance(event, MemberEpochChanged) and event.epoch < 0):
             # A static member that leaves stays in the group, with epoch -2, but owns nothing.
-            self._release(event.group, event.member, ())
+            self._release(traced.node, event.group, event.member, ())
         elif isinstance(event, GroupStateChanged) and event.state == _DELETED:
             self._owners.pop(event.group, None)
 
-    def _release(self, group: str, member: str, kept: tuple[str, ...]) -> None:
+    def _is_from_deposed_coordinator(self, node: str, event: ConsumerAssigned) -> bool:
+        key = event.group, event.member
+        is_repeated = self._last.get(key) == (event.coordinator_epoch, event.epoch, event.partitions)
+        has_older_epoch = event.coordinator_epoch < self._coordinator_epochs.get(event.group, -1)
+        return has_older_epoch or (is_repeated and self._released_by.get(key, node) != node)
+
+    def _release(self, node: str, group: str, member: str, kept: tuple[str, ...]) -> None:
+        self._released_by[group, member] = node
         owners = self._owners.get(group, {})
         self._owners[group] = {
             partition: owner for partition, owner in owners.items() if owner[0] != member or partition in kept

@@ -64,6 +64,8 @@ def explain_move(
         return replace(move, cause="out-of-range", previous=invalid, lookup=listing.timestamp)
     if move.offset < move.previous and is_truncated(cursor, log):
         return replace(move, cause="truncation")
+    if offer is not None and _diverges_at(log, move.offset, offer.offset):
+        return replace(move, cause="truncation", previous=offer.offset)
     if listing is not None:
         return replace(move, lookup=listing.timestamp)
     is_repeated_request = bool(cursor.last_fetch) and move.offset == cursor.last_fetch.start
@@ -80,7 +82,8 @@ def passing_event(cursor: Cursor, moves: Sequence[Move], offset: int, appended_u
         events: list[Move | Commit] = [one for one in (next(jumps, None), next(commits, None)) if one is not None]
         if events:
             return min(events, key=lambda one: one.time_us)
-    return None
+    is_ahead = cursor.commit is not None and cursor.commit.offset > offset
+    return cursor.commit if is_ahead else None  # it was committed before the record existed
 
 
 def is_truncated(cursor: Cursor, log: PartitionLog) -> bool:
@@ -89,3 +92,9 @@ def is_truncated(cursor: Cursor, log: PartitionLog) -> bool:
         return False
     last = cursor.deliveries[-1]
     return last.origin not in log.leaders or not log.survives(last.origin, last.end - 1)
+
+
+def _diverges_at(log: PartitionLog, offset: int, committed: int) -> bool:
+    """Whether a log was truncated to an offset below a committed one, so that a consumer resumes there (KIP-320)."""
+    is_divergence = offset < committed and any(one.inherited.end == offset for one in log.leaders)
+    return is_divergence and any(not log.survives(one, committed - 1) for one in log.appenders(committed - 1))

@@ -58,6 +58,8 @@ class Reads:
         """The groups that have reported processing since the last mark."""
         self.unattributed: list[RecordProcessed] = []
         """Reports that fit no group's partition, or several."""
+        self.listed: defaultdict[tuple[str, TopicPartition], set[int]] = defaultdict(set)
+        """The offsets that each client has looked up."""
         self.members = Members(timeline, connections, self.cursor)
         self._streams: dict[tuple[Connection, TopicPartition], _Stream] = {}
         self._offers: defaultdict[tuple[str, TopicPartition], dict[Cursor, Offer]] = defaultdict(dict)
@@ -248,6 +250,7 @@ class Reads:
         listing = Listing(traced.time_us, connection, event.timestamp, event.offset)
         others = [one for one in self._listings[connection, key] if one.timestamp != event.timestamp]
         self._listings[connection, key] = [*others[-1:], listing]
+        self.listed[event.client, key].add(event.offset)
         if event.timestamp not in (EARLIEST, LATEST):
             return
         self._reset_invalid_position(key, listing)
@@ -291,9 +294,19 @@ class Reads:
             known = self.cursors[partition_key(event.topic, event.partition)].values()
             cursors = [one for one in known if one.is_active] or [one for one in known if one.clients]
         if len(cursors) == 1:
+            self._adopt_only_reader(cursors[0], event.offset)
             self._process(cursors[0], event.offset, traced.time_us, "")
         else:
             self.unattributed.append(event)
+
+    def _adopt_only_reader(self, cursor: Cursor, offset: int) -> None:
+        """Identify a consumer that neither joins nor commits as the only one that fetched a reported record."""
+        if cursor.connection is not None or cursor.owner is not None:
+            return
+        readers = (*self.cursors[cursor.key].values(), *self.ungrouped[cursor.key].values())
+        fetchers = [one for one in readers if one.latest_delivery(offset) is not None]
+        if len(fetchers) == 1 and not fetchers[0].group:
+            self._adopt(cursor, next(iter(fetchers[0].clients)))
 
     def _process(self, cursor: Cursor, offset: int, time_us: int, client: str) -> None:
         self.reporting.add(cursor.group)
@@ -416,5 +429,6 @@ def _continues(cursor: Cursor, log: PartitionLog, offer: Offer | None, offset: i
         return False
     committed = 0 if cursor.commit is None else cursor.commit.offset
     is_retry = offset in cursor.last_fetch and offset >= committed
+    is_rewind = cursor.commit is not None and offset == committed  # as after an aborted transaction
     is_out_of_range = max(cursor.position, committed) < log.start_offset <= offset
-    return offset == cursor.position or is_retry or is_out_of_range or is_truncated(cursor, log)
+    return offset == cursor.position or is_retry or is_rewind or is_out_of_range or is_truncated(cursor, log)

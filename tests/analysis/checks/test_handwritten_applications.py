@@ -1,0 +1,242 @@
+"""Broken applications and their correct twins, for cases that the oracle's generator lacks."""
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
+from aiokafka.errors import KafkaError
+from tests.scenario.run.test_evidence import document, run
+
+from fencepost.analysis.report import terminal_text
+from fencepost.scenario import run_story
+from fencepost.testing.sim import Sim
+
+ORDERS = TopicPartition("orders", 0)
+
+
+def result_of(story, *checks):
+    return run_story({**document("", *checks), "duration": "5m"}, lambda lab: story(Sim(lab, 1))).result
+
+
+def assert_outcome(result, outcome, *causes):
+    assert result.checks[0].outcome == outcome, terminal_text(result)
+    assert [one.cause for one in result.anomalies] == list(causes), terminal_text(result)
+
+
+async def feed(sim, first, end, topic="orders"):
+    async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="feeder", acks="all") as producer:
+        for number in range(first, end):
+            await producer.send_and_wait(topic, b"%d" % number)
+
+
+def consumer_of(sim, *topics, **options):
+    defaults = {"group_id": "billing", "auto_offset_reset": "earliest", "enable_auto_commit": False}
+    return AIOKafkaConsumer(*topics, bootstrap_servers=sim.bootstrap, client_id="billing", **defaults | options)
+
+
+async def drain(sim, consumer, *, reports=True):
+    """Process records until none arrives for two seconds, and return them."""
+    done = []
+    while polled := await consumer.getmany(timeout_ms=2000):
+        done += [record for records in polled.values() for record in records]
+    for record in done if reports else ():
+        sim.processed(record, group="billing")
+    return done
+
+
+class SeekOnAssignment(ConsumerRebalanceListener):
+    def __init__(self, seek):
+        self._seek = seek
+
+    def on_partitions_revoked(self, revoked):
+        """Nothing is committed."""
+
+    async def on_partitions_assigned(self, assigned):
+        await self._seek()
+
+
+@pytest.mark.parametrize("subscribes", [True, False])
+@pytest.mark.parametrize(("start", "outcome", "causes"), [(0, "holds", ()), (1, "violated", ("seek",))])
+def test_first_seek_past_a_backlog_skips_it(subscribes, start, outcome, causes):
+    async def story(sim):
+        await feed(sim, 0, 5)
+        async with consumer_of(sim) as consumer:
+
+            async def seek():
+                consumer.seek(ORDERS, start)
+
+            if subscribes:
+                consumer.subscribe(["orders"], listener=SeekOnAssignment(seek))
+            else:
+                consumer.assign([ORDERS])
+                await seek()
+            await drain(sim, consumer)
+
+    assert_outcome(result_of(story, "worked-at-least-once"), outcome, *causes)
+
+
+@pytest.mark.parametrize("reports", [True, False])
+@pytest.mark.parametrize(("ahead", "outcome", "causes"), [(0, "holds", ()), (1, "violated", ("committed-offset",))])
+def test_commit_beyond_the_log_end_skips_a_later_record(reports, ahead, outcome, causes):
+    async def story(sim):
+        await feed(sim, 0, 5)
+        async with consumer_of(sim, "orders") as consumer:
+            await drain(sim, consumer, reports=reports)
+            await consumer.commit({ORDERS: 5 + ahead})
+        await feed(sim, 5, 8)
+
+    assert_outcome(result_of(story, "worked-at-least-once"), outcome, *causes)
+
+
+@pytest.mark.parametrize("reports", [True, False])
+@pytest.mark.parametrize("seeks", [True, False])
+def test_seek_to_the_end_after_a_restart_skips_the_backlog(reports, seeks):
+    async def story(sim):
+        for first in (0, 5):
+            await feed(sim, first, first + 5)
+            async with consumer_of(sim) as consumer:
+                listener = SeekOnAssignment(consumer.seek_to_end) if seeks and first else None
+                consumer.subscribe(["orders"], listener=listener)
+                await drain(sim, consumer, reports=reports)
+                await feed(sim, 100 + first, 102 + first)
+                await drain(sim, consumer, reports=reports)
+                await consumer.commit()
+
+    expected = ("violated", "seek") if seeks else ("holds",)
+    result = result_of(story, "worked-at-least-once")
+    assert_outcome(result, *(("unknown",) if not (seeks or reports) else expected))
+
+
+@pytest.mark.parametrize(("topic", "outcome"), [("orders", "holds"), ("ordres", "unknown")])
+def test_feeder_does_not_vouch_for_a_service_that_writes_to_a_missing_topic(topic, outcome):
+    async def story(sim):
+        await feed(sim, 0, 3)
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", request_timeout_ms=1000) as shop:
+            with suppress(KafkaError):
+                await shop.send_and_wait(topic, b"tea")
+
+    plan = {**document("", "no-lost-acks"), "duration": "5m"}
+    plan["cluster"]["config"]["auto.create.topics.enable"] = False
+    assert_outcome(run_story(plan, lambda lab: story(Sim(lab, 1))).result, outcome)
+
+
+@pytest.mark.parametrize("reports", [True, False])
+def test_rewind_to_the_committed_offset_at_a_new_leader_stays_with_its_group(reports):
+    async def story(sim):
+        async with consumer_of(sim) as consumer:
+            consumer.assign([ORDERS])
+            for first in (0, 2, 4):
+                await feed(sim, first, first + 2)
+                await drain(sim, consumer, reports=reports and not first)
+                await consumer.commit({ORDERS: 2})
+            await sim.kill("leader(orders-0)")
+            consumer.seek(ORDERS, 2)
+            await asyncio.sleep(3)
+            await feed(sim, 6, 8)
+            await drain(sim, consumer, reports=reports)
+            await consumer.commit()
+
+    result = result_of(story, "worked-at-least-once")
+    assert_outcome(result, "holds")
+    assert result.groups[0].processed + result.groups[0].delivered == 8
+
+
+@pytest.mark.parametrize("reports", [True, False])
+def test_consumer_that_keeps_its_position_in_a_recreated_topic_skips_records(reports):
+    async def story(sim):
+        await feed(sim, 0, 3)
+        async with consumer_of(sim) as consumer:
+            consumer.assign([ORDERS])
+            await drain(sim, consumer, reports=reports)
+            await consumer.commit()
+        await sim.fault("delete-topic", "orders")
+        await sim.create_topic("orders")
+        await feed(sim, 10, 16)
+        async with consumer_of(sim) as consumer:
+            consumer.assign([ORDERS])
+            consumer.seek(ORDERS, 3)
+            await drain(sim, consumer, reports=reports)
+            await consumer.commit()
+
+    result = result_of(story, "worked-at-least-once")
+    assert (result.checks[0].outcome, result.groups[0].skipped) == ("violated", 3), terminal_text(result)
+
+
+@pytest.mark.parametrize("second", ["billing", "billing-2"])
+def test_second_topic_whose_records_are_dropped_is_not_covered_by_the_first(second):
+    async def story(sim):
+        await sim.create_topic("refunds")
+        await feed(sim, 0, 3)
+        await feed(sim, 0, 3, "refunds")
+        async with consumer_of(sim, "orders", "refunds") as consumer:
+            for record in await drain(sim, consumer, reports=False):
+                sim.processed(record, group="billing" if record.topic == "orders" else second)
+            await consumer.commit()
+
+    result = result_of(story, "worked-at-least-once")
+    assert (result.checks[0].outcome == "holds") == (second == "billing"), terminal_text(result)
+
+
+@pytest.mark.parametrize("scope", [{"topic": "ordres"}, {"client": "biling"}, {"group": "biling"}])
+def test_misspelled_scope_does_not_pass(scope):
+    async def story(sim):
+        await feed(sim, 0, 3)
+        async with consumer_of(sim, "orders") as consumer:
+            await drain(sim, consumer)
+        sim.check("scoped", finally_="worked-at-least-once", **scope)
+
+    assert_outcome(result_of(story), "unknown")
+
+
+@pytest.mark.parametrize("level", ["read_committed", "read_uncommitted"])
+def test_aborted_records_are_not_skipped_and_no_claim_is_made_about_reading_them(level):
+    async def story(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, transactional_id="shop") as shop:
+            for number in range(3):
+                await shop.begin_transaction()
+                await shop.send_and_wait("orders", b"%d" % number)
+                await (shop.abort_transaction if number == 1 else shop.commit_transaction)()
+        async with consumer_of(sim, "orders", isolation_level=level) as consumer:
+            await drain(sim, consumer)
+            await consumer.commit()
+
+    result = result_of(story, "worked-at-least-once", "aborted-never-read")
+    assert [one.outcome for one in result.checks[:2]] == ["holds", "unknown"], terminal_text(result)
+
+
+@pytest.mark.parametrize(("commits", "outcome"), [(True, "holds"), (False, "violated")])
+def test_restart_with_latest_before_the_first_commit_skips_records(commits, outcome):
+    async def story(sim):
+        for first in (0, 10):
+            async with consumer_of(sim, "orders", auto_offset_reset="latest") as consumer:
+                await drain(sim, consumer)
+                if first:
+                    await feed(sim, 20, 22)
+                    await drain(sim, consumer)
+                if commits:
+                    await consumer.commit()
+            await feed(sim, first, first + 3)
+
+    assert result_of(story, "worked-at-least-once").checks[0].outcome == outcome
+
+
+def test_retries_of_requests_that_no_broker_had_read_explain_reordering():
+    text = """
+clients: {p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: false}}}
+steps:
+  - {id: lag, at: 500ms, hold: followers(orders-0) -> leader(orders-0), for: 1s}
+  - {id: crash, at: 1s, kill: leader(orders-0)}
+"""
+    result = run(text, "per-partition-order", overrides=("lab=v2", "duration=3s"))
+    assert [one.cause for one in result.anomalies if one.name == "nonmonotonic-send"] == ["retry"]
+
+
+def test_retention_may_delete_the_last_value_of_a_key_in_a_compacted_topic():
+    text = "clients: {p1: {produce: orders, rate: 10/s, count: 12, keys: 12}}"
+    overrides = (
+        "cluster/topics/orders/config={cleanup.policy: 'compact,delete', segment.ms: 200, retention.ms: 1200}",
+        "cluster/config={log.retention.check.interval.ms: 200, log.initial.task.delay.ms: 0}",
+    )
+    result = run(text, "compaction-keeps-the-latest", overrides=overrides)
+    assert (result.checks[0].outcome, result.records[0].removed > 0) == ("holds", True), terminal_text(result)
