@@ -12,6 +12,7 @@ from pathlib import Path
 import httpx2 as httpx
 import jsonschema
 import pytest
+from confluent_kafka import Consumer, Producer
 from tests.clients.java_tools import java_command
 
 pytestmark = [pytest.mark.live, pytest.mark.thorough]
@@ -117,6 +118,25 @@ def test_unmet_wait_or_check_returns_409(api, client) -> None:
 def test_an_invalid_request_is_rejected(api, path: str, body: object, cause: str) -> None:
     assert cause in api("POST", path, body, 400)["cause"]
     assert api("GET", "faults") == []
+
+
+@pytest.mark.parametrize(("reported", "status"), [((0, 1, 2), 200), ((0, 2), 409)])
+def test_reported_processing_decides_the_check(api, environment, reported, status) -> None:
+    servers, group = {"bootstrap.servers": environment["BOOTSTRAP_SERVERS"]}, f"billing-{status}"
+    api("POST", "faults", {"verb": "create-topic", "targets": group})
+    api("POST", "mark")
+    producer = Producer(servers)
+    for value in ("tea", "jam", "pie"):
+        producer.produce(group, value)
+    assert producer.flush(30) == 0
+    consumer = Consumer({**servers, "group.id": group, "auto.offset.reset": "earliest"})
+    consumer.subscribe([group])
+    assert len(consumer.consume(3, 30)) == 3
+    for offset in reported:
+        api("POST", "processed", {"topic": group, "partition": 0, "offset": offset, "group": group})
+    consumer.close()
+    result = api("POST", "checks", {"checks": ["worked-at-least-once"]}, status)
+    assert f"{group}: {len(reported)} processed, {3 - len(reported)} skipped" in json.dumps(result)
 
 
 def test_curl_example_passes(environment) -> None:

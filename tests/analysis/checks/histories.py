@@ -13,10 +13,10 @@ Row = dict[str, Any]
 
 def send(process: str, value: str, offset: int | None, key: str = "k-0", how: str = "ok", **more: object) -> list[Row]:
     """Return a send's invocation and completion. `offset` is None if it is unknown. `more` extends the invocation."""
-    told: list[object] = [key, value] if offset is None else [key, value, offset]
+    completed: list[object] = [key, value] if offset is None else [key, value, offset]
     return [
         {"process": process, "type": "invoke", "operation": "send", "send": [[key, value]], **more},
-        {"process": process, "type": how, "send": [told]},
+        {"process": process, "type": how, "send": [completed]},
     ]
 
 

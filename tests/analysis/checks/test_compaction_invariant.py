@@ -41,7 +41,7 @@ SOON_US, LATE_US = 500, 100_000
 Step = tuple[str, TraceEvent]
 
 
-def judge(
+def check_invariant(
     history: Sequence[Step | list[Step]],
     *,
     setting: Setting = SETTING,
@@ -82,7 +82,7 @@ ACCEPTED = {
     "nothing was compacted": [stored("a", 0), stored("b", 1), read("a", 0), read("b", 1), *OTHER],
     "an attempt came after the last that was acknowledged": [stored("a", 0), unknown("b"), read("b", 5), *OTHER],
     "an attempt that came to nothing": [stored("a", 0), unknown("b"), read("a", 0), *OTHER],
-    "what an attempt superseded, which a tombstone that nobody was told of superseded": [
+    "what an attempt superseded, which a tombstone that was never acknowledged superseded": [
         stored("a", 0),
         unknown("t", tombstone=True),
         *OTHER,
@@ -108,7 +108,7 @@ ACCEPTED = {
         read("c", 2),
         *OTHER,
     ],
-    "a consumer that is placed anew": [
+    "a consumer that is repositioned": [
         stored("a", 0),
         stored("b", 1, "q"),
         read("b", 1, "q", by="r1"),
@@ -154,7 +154,7 @@ BROKEN = {
         read("b", 1, "q"),
         read("a", 2, "q"),
     ],
-    "a value that nobody sent": [stored("a", 0), read("a", 0), read("ghost", 3), *OTHER],
+    "a value that no client sent": [stored("a", 0), read("a", 0), read("ghost", 3), *OTHER],
     "a tombstone that was a value": [stored("a", 0), read("a", 0, "k", True), *OTHER],
     "a key goes back in time": [stored("a", 0), stored("b", 1), read("b", 1), read("a", 2), *OTHER],
     "offsets go back": [stored("a", 0), stored("b", 1), read("b", 1), read("a", 0), *OTHER],
@@ -174,28 +174,28 @@ NOT_IDEMPOTENT = replace(SETTING, clients={"p2": ClientSetting(idempotence=False
 
 @pytest.mark.parametrize("case", ACCEPTED)
 def test_legal_compaction_is_accepted(case: str) -> None:
-    assert judge(ACCEPTED[case], setting=NOT_IDEMPOTENT).violations == []
+    assert check_invariant(ACCEPTED[case], setting=NOT_IDEMPOTENT).violations == []
 
 
 @pytest.mark.parametrize("case", BROKEN)
 def test_illegal_compaction_is_detected(case: str) -> None:
-    invariant = judge(BROKEN[case])
+    invariant = check_invariant(BROKEN[case])
     assert invariant.count == len(invariant.violations) == 1, invariant.violations
     assert invariant.violations[0].message
 
 
 def test_expired_tombstone_may_be_removed_but_older_values_must_not_reappear() -> None:
     history = [stored("a", 0), stored("t", 1, tombstone=True), *OTHER]
-    assert judge(history, end_us=LATE_US).violations == []
+    assert check_invariant(history, end_us=LATE_US).violations == []
     back = [stored("a", 0), stored("t", 1, tombstone=True), read("a", 0), *OTHER]
-    invariant = judge(back, end_us=LATE_US)
+    invariant = check_invariant(back, end_us=LATE_US)
     assert [violation.offset for violation in invariant.violations] == [0]
     assert "reappeared" in invariant.violations[0].message
 
 
 def test_early_tombstone_removal_is_accepted_after_clock_fault() -> None:
     wrong = ("lab", StepFired("early", "clock", ("b1",)))
-    assert judge([stored("a", 0), stored("t", 1, tombstone=True), wrong, *OTHER]).violations == []
+    assert check_invariant([stored("a", 0), stored("t", 1, tombstone=True), wrong, *OTHER]).violations == []
 
 
 # --- replicas --------------------------------------------------------------------------------------
@@ -244,7 +244,7 @@ def test_replicas_may_have_compacted_at_different_times() -> None:
     history = [*WRITTEN, *SHOWN]
     for other in (WHOLE, WHOLE[1:], WHOLE[1:2]):
         evidence = replicas(WHOLE, other)
-        assert judge(history, end_us=LATE_US, evidence=evidence).violations == []
+        assert check_invariant(history, end_us=LATE_US, evidence=evidence).violations == []
 
 
 @pytest.mark.parametrize(
@@ -258,19 +258,19 @@ def test_replicas_may_have_compacted_at_different_times() -> None:
     ids=["an older value", "another value", "a newer value", "a key that was deleted"],
 )
 def test_replicas_that_disagree_about_a_key_are_detected(other: Sequence[Stored]) -> None:
-    invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE, other))
+    invariant = check_invariant([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE, other))
     assert invariant.count >= 1
     assert any("b2" in violation.message for violation in invariant.violations)
 
 
 def test_missing_latest_value_is_reported_for_each_replica() -> None:
-    invariant = judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE[:1], WHOLE[:1]))
+    invariant = check_invariant([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=replicas(WHOLE[:1], WHOLE[:1]))
     assert invariant.count == 2
 
 
 def test_above_the_high_watermark_replicas_may_differ() -> None:
     evidence = replicas(WHOLE, (*WHOLE, Stored(9, "k", "later")))
-    assert judge([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=evidence).violations == []
+    assert check_invariant([*WRITTEN, *SHOWN], end_us=LATE_US, evidence=evidence).violations == []
 
 
 # --- no-lost-acks ----------------------------------------------------------------------------------
@@ -288,10 +288,10 @@ def test_above_the_high_watermark_replicas_may_differ() -> None:
 )
 def test_records_removed_by_compaction_are_not_lost(policy: str, history: list[list[Step]], lost: list[str]) -> None:
     setting = replace(SETTING, topics={"prices": replace(COMPACTED, cleanup_policy=policy)})
-    invariant = judge(history, setting=setting, name="no-lost-acks")
+    invariant = check_invariant(history, setting=setting, name="no-lost-acks")
     assert [violation.value for violation in invariant.violations] == lost
 
 
 def test_expired_tombstone_is_not_lost() -> None:
     history = [stored("a", 0), stored("t", 1, tombstone=True)]
-    assert judge(history, end_us=LATE_US, name="no-lost-acks").violations == []
+    assert check_invariant(history, end_us=LATE_US, name="no-lost-acks").violations == []

@@ -196,8 +196,8 @@ def test_a_trace_becomes_the_history_of_its_clients() -> None:
         (12, "reader", RecordConsumed("k", 0, 0, "a", final=True)),
     ]
     history = history_of(Traced(*event) for event in events)
-    told = [(one.process, one.name, one.outcome, one.invoked_us, one.ended_us) for one in history]
-    assert told == [
+    observed = [(one.process, one.name, one.outcome, one.invoked_us, one.ended_us) for one in history]
+    assert observed == [
         ("p1", "send", "ok", 1, 3),
         ("p1", "send", "unknown", 2, 4),
         ("p1", "send", "fail", 5, 6),

@@ -51,7 +51,9 @@ class Batch:
     is_intact: bool = True
 
 
-def judge(name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None) -> Invariant:
+def check_invariant(
+    name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None
+) -> Invariant:
     panel = InvariantSet([INVARIANTS[name]()], SETTING)
     for number, (node, event) in enumerate(history):
         panel.on_event(Traced(number, node, event))
@@ -104,13 +106,13 @@ def group_is(state: str) -> tuple[str, TraceEvent]:
     return "b1", GroupStateChanged("g", state, 1, (), "")
 
 
-def asked_to_commit(offset: int) -> tuple[str, TraceEvent]:
+def commit_request(offset: int) -> tuple[str, TraceEvent]:
     return "b1", OffsetCommitAsked("g", "orders", 0, offset)
 
 
 def committed(epoch: int, offset: int) -> list[tuple[str, TraceEvent]]:
     return [
-        asked_to_commit(offset),
+        commit_request(offset),
         ("b1", OffsetCommitted("g", 1, "orders", 0, offset, epoch)),
     ]
 
@@ -119,7 +121,7 @@ def generation(number: int) -> tuple[str, TraceEvent]:
     return "b1", GroupStateChanged("g", "Stable", number, ("m1",), "m1")
 
 
-def told(member: str, epoch: int, *partitions: str) -> tuple[str, TraceEvent]:
+def consumer_assigned(member: str, epoch: int, *partitions: str) -> tuple[str, TraceEvent]:
     return "b1", ConsumerAssigned("g", member, epoch, partitions)
 
 
@@ -163,14 +165,14 @@ ACCEPTED = {
         owns("m3", 1, "orders-0"),
     ],
     "one-owner-at-a-time": [
-        told("m1", 1, "orders-0", "orders-1"),
-        told("m1", 1, "orders-0"),
+        consumer_assigned("m1", 1, "orders-0", "orders-1"),
+        consumer_assigned("m1", 1, "orders-0"),
         ("b1", ConsumerReported("g", "m1", 1, ("orders-0",))),
-        told("m2", 2, "orders-1"),
+        consumer_assigned("m2", 2, "orders-1"),
         ("b1", ConsumerGone("g", "m1")),
-        told("m2", 3, "orders-0", "orders-1"),
+        consumer_assigned("m2", 3, "orders-0", "orders-1"),
         group_is("Dead"),
-        told("m3", 1, "orders-0"),
+        consumer_assigned("m3", 1, "orders-0"),
     ],
     "committed-offsets-kept": [
         fetched(1, -1),
@@ -193,10 +195,10 @@ ACCEPTED = {
         *committed(1, 5),  # the coordinator has not reported the group's generation yet
         generation(1),
         *committed(1, 6),
-        asked_to_commit(7),
+        commit_request(7),
         generation(2),
         ("b1", OffsetCommitted("g", 1, "orders", 0, 7, 1)),  # requested before the generation changed
-        asked_to_commit(8),  # rejected
+        commit_request(8),  # rejected
         generation(1),
         *committed(1, 8),
         generation(9),
@@ -221,9 +223,9 @@ BROKEN = {
     "one-owner-per-generation": [owns("m1", 1, "orders-0", "orders-1"), owns("m2", 1, "orders-1")],
     # m1 must revoke orders-1, but has not acknowledged the revocation.
     "one-owner-at-a-time": [
-        told("m1", 1, "orders-0", "orders-1"),
-        told("m1", 1, "orders-0"),
-        told("m2", 2, "orders-1"),
+        consumer_assigned("m1", 1, "orders-0", "orders-1"),
+        consumer_assigned("m1", 1, "orders-0"),
+        consumer_assigned("m2", 2, "orders-1"),
     ],
     "committed-offsets-kept": [
         *committed(1, 5),
@@ -238,12 +240,12 @@ BROKEN = {
 
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_valid_history_is_accepted(name: str) -> None:
-    assert judge(name, ACCEPTED[name]).violations == []
+    assert check_invariant(name, ACCEPTED[name]).violations == []
 
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_invalid_history_is_detected(name: str) -> None:
-    invariant = judge(name, BROKEN[name])
+    invariant = check_invariant(name, BROKEN[name])
     assert invariant.count == len(invariant.violations) == 1
     assert invariant.violations[0].message
 
@@ -275,37 +277,37 @@ def test_every_invariant_is_tested_with_an_invalid_history() -> None:
 
 
 def test_metadata_with_two_leaders_in_one_epoch_is_detected() -> None:
-    assert judge("one-leader-per-epoch", [metadata("b1", 1, 4), metadata("b2", 2, 4)]).count == 1
+    assert check_invariant("one-leader-per-epoch", [metadata("b1", 1, 4), metadata("b2", 2, 4)]).count == 1
 
 
 def test_append_as_leader_counts_as_leadership() -> None:
     append = ("b2", BatchAppended("orders", 0, "leader", 0, 0, 3))
-    assert judge("one-leader-per-epoch", [leads("b1", 3), append]).count == 1
+    assert check_invariant("one-leader-per-epoch", [leads("b1", 3), append]).count == 1
 
 
 def test_a_topic_that_is_created_again_begins_with_new_epochs() -> None:
     history = [leads("b1", 0), metadata("b1", 1, 0), ("b1", TopicDeleted("orders", 5)), leads("b2", 0)]
-    assert judge("one-leader-per-epoch", [*history, metadata("b1", 2, 0, 9)]).violations == []
+    assert check_invariant("one-leader-per-epoch", [*history, metadata("b1", 2, 0, 9)]).violations == []
 
 
 def test_stale_leader_of_deleted_topic_does_not_conflict_with_recreated_topic() -> None:
     slow = ("b1", BatchAppended("orders", 0, "leader", 0, 0, 0))
     history = [leads("b1", 0), metadata("b1", 1, 0), ("b2", TopicDeleted("orders", 5)), slow, metadata("b2", 2, 0, 9)]
-    assert judge("one-leader-per-epoch", [*history, leads("b2", 0)]).violations == []
+    assert check_invariant("one-leader-per-epoch", [*history, leads("b2", 0)]).violations == []
 
 
 def test_replayed_deletion_of_earlier_topic_neither_causes_nor_hides_violations() -> None:
     deleted = TopicDeleted("orders", 5)
     history = [metadata("b1", 1, 0, 3), ("b1", deleted), metadata("b1", 2, 0, 9), leads("b2", 0)]
     replay = [metadata("b3", 1, 0, 3), ("b3", deleted), metadata("b3", 2, 0, 9)]
-    assert judge("one-leader-per-epoch", [*history, *replay]).violations == []
-    assert judge("one-leader-per-epoch", [*history, *replay, leads("b1", 0)]).count == 1
-    assert judge("one-leader-per-epoch", [*history, *replay, metadata("b1", 3, 0, 9)]).count == 1
+    assert check_invariant("one-leader-per-epoch", [*history, *replay]).violations == []
+    assert check_invariant("one-leader-per-epoch", [*history, *replay, leads("b1", 0)]).count == 1
+    assert check_invariant("one-leader-per-epoch", [*history, *replay, metadata("b1", 3, 0, 9)]).count == 1
 
 
 def test_a_tail_above_the_high_watermark_may_differ() -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(0, 4, 0, 7), Batch(5, 5, 1, 9)], 5)
-    assert judge("replicas-identical-below-high-watermark", [], evidence).violations == []
+    assert check_invariant("replicas-identical-below-high-watermark", [], evidence).violations == []
 
 
 @pytest.mark.parametrize(
@@ -315,7 +317,7 @@ def test_a_tail_above_the_high_watermark_may_differ() -> None:
 )
 def test_replicas_that_differ_below_high_watermark_are_detected(other: Sequence[Batch]) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], other, 6)
-    invariant = judge("replicas-identical-below-high-watermark", [], evidence)
+    invariant = check_invariant("replicas-identical-below-high-watermark", [], evidence)
     assert invariant.count == 1
     assert "orders-0@" in invariant.violations[0].message
 
@@ -324,20 +326,20 @@ def test_records_deleted_by_retention_are_not_compared() -> None:
     whole, rest = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(5, 5, 0, 8)]
     for head in (0, 5):  # the segment may or may not have been deleted yet
         evidence = copies(whole, rest, 6, log_start_offset=5, head_offset=head)
-        assert judge("replicas-identical-below-high-watermark", [], evidence).violations == []
+        assert check_invariant("replicas-identical-below-high-watermark", [], evidence).violations == []
 
 
 @pytest.mark.parametrize("facts", [{"head_offset": 5}, {"head_offset": 5, "log_start_offset": 4}, {}])
 def test_replica_missing_its_first_batches_is_detected(facts: Any) -> None:
     evidence = copies([Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)], [Batch(5, 5, 0, 8)], 6, **facts)
-    invariant = judge("replicas-identical-below-high-watermark", [], evidence)
+    invariant = check_invariant("replicas-identical-below-high-watermark", [], evidence)
     assert invariant.count == 1 and invariant.violations[0].offset in (0, 4)
 
 
 @pytest.mark.parametrize("has_gaps", [False, True])
 def test_batch_stored_twice_in_a_log_is_detected(has_gaps: bool) -> None:
     once = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8)]
-    invariant = judge(
+    invariant = check_invariant(
         "replicas-identical-below-high-watermark", [], copies(once, [*once, once[1]], 6, has_gaps=has_gaps)
     )
     assert invariant.count == 1 and "b2" in invariant.violations[0].message
@@ -345,13 +347,13 @@ def test_batch_stored_twice_in_a_log_is_detected(has_gaps: bool) -> None:
 
 def test_offset_gap_in_all_replicas_is_detected() -> None:
     holed = [Batch(0, 4, 0, 7), Batch(6, 6, 0, 8)]
-    assert judge("replicas-identical-below-high-watermark", [], copies(holed, holed, 7)).count == 2
+    assert check_invariant("replicas-identical-below-high-watermark", [], copies(holed, holed, 7)).count == 2
 
 
 def test_compacted_replicas_may_lack_records_but_not_disagree_about_what_both_have() -> None:
     whole = [Batch(0, 4, 0, 7), Batch(5, 5, 0, 8), Batch(6, 6, 1, 9)]
     compacted = [Batch(0, 4, 0, 6), Batch(6, 6, 1, 9)]
     evidence = copies(whole, compacted, 7, has_gaps=True)
-    assert judge("replicas-identical-below-high-watermark", [], evidence).violations == []
+    assert check_invariant("replicas-identical-below-high-watermark", [], evidence).violations == []
     evidence = copies(whole, [Batch(0, 4, 0, 6), Batch(6, 6, 2, 9)], 7, has_gaps=True)
-    assert judge("replicas-identical-below-high-watermark", [], evidence).count == 1
+    assert check_invariant("replicas-identical-below-high-watermark", [], evidence).count == 1

@@ -11,9 +11,9 @@ from tests.analysis.checks.traced_partition import (
     SETTING,
     Step,
     append,
+    check_invariant,
     commit,
     down,
-    judge,
     metadata,
     role,
     up,
@@ -111,7 +111,7 @@ def test_replicas_may_differ_only_in_records_that_the_leader_has_deleted(start, 
     steps = [*RESIGNED, role("b3", "leader", 1, 10), append("b3", "leader", 10, 11, 1), commit("b3", 12, 1)]
     steps += [("b3", LogStartMoved("orders", 0, "leader", start, "delete-records"))]
     steps += [role("b2", "follower", 1, 12), commit("b2", 12, 1, "follower")]
-    assert judge("log-matching", steps).count == violations
+    assert check_invariant("log-matching", steps).count == violations
 
 
 @pytest.mark.parametrize("acks", [0, 1])

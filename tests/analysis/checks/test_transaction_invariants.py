@@ -24,7 +24,9 @@ SETTING = Setting(clients={"r1": ClientSetting(isolation="read_committed")})
 FIRST, SECOND = "p1-1@t1.1", "p1-2@t1.1"
 
 
-def judge(name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None) -> Invariant:
+def check_invariant(
+    name: str, history: Sequence[tuple[str, TraceEvent]], evidence: Evidence | None = None
+) -> Invariant:
     panel = InvariantSet([INVARIANTS[name]()], SETTING)
     for number, (node, event) in enumerate(history):
         panel.on_event(Traced(number, node, event))
@@ -59,10 +61,10 @@ def written(value: str) -> tuple[str, TraceEvent]:
 )
 def test_transaction_is_visible_entirely_or_not_at_all(outcome: str, found: list[str], count: int) -> None:
     history = [resolved(outcome, FIRST, SECOND), *(read(value, offset) for offset, value in enumerate(found))]
-    assert judge("transactions-atomic", history).count == count
+    assert check_invariant("transactions-atomic", history).count == count
 
 
-TOLD = {
+OUTCOME_EVENTS = {
     "aborted": RecordFailed("copies", 0, FIRST, "aborted"),
     "committed": RecordAcknowledged("copies", 0, FIRST, 3),
     "unknown": RecordUnknown("copies", 0, FIRST, "RequestTimedOutError"),
@@ -73,14 +75,14 @@ TOLD = {
 @pytest.mark.parametrize("final", [True, False])
 def test_read_committed_consumer_must_not_receive_aborted_records(outcome: str, count: int, final: bool) -> None:
     given = RecordConsumed("copies", 0, 3, FIRST, final=final, committed_only=not final)
-    history = [("t1", RecordSent("copies", 0, FIRST)), ("r1", given), ("t1", TOLD[outcome])]
-    assert judge("aborted-never-read", history).count == count
+    history = [("t1", RecordSent("copies", 0, FIRST)), ("r1", given), ("t1", OUTCOME_EVENTS[outcome])]
+    assert check_invariant("aborted-never-read", history).count == count
 
 
 def test_read_uncommitted_consumer_may_receive_aborted_records() -> None:
     given = RecordConsumed("copies", 0, 3, FIRST)
-    history = [("t1", RecordSent("copies", 0, FIRST)), ("r2", given), ("t1", TOLD["aborted"])]
-    assert judge("aborted-never-read", history).count == 0
+    history = [("t1", RecordSent("copies", 0, FIRST)), ("r2", given), ("t1", OUTCOME_EVENTS["aborted"])]
+    assert check_invariant("aborted-never-read", history).count == 0
 
 
 def test_record_must_not_be_read_before_its_transaction_is_decided() -> None:
@@ -88,15 +90,15 @@ def test_record_must_not_be_read_before_its_transaction_is_decided() -> None:
     decided = ("t1", TransactionDecided("t1", 1, True))
     other = ("t1", TransactionDecided("t1", 2, True))
     sent = ("t1", RecordSent("copies", 0, FIRST))
-    assert judge("read-committed-below-lso", [sent, decided, given]).count == 0
-    assert judge("read-committed-below-lso", [sent, given, decided]).count == 1
-    assert judge("read-committed-below-lso", [sent, other, given]).count == 1
+    assert check_invariant("read-committed-below-lso", [sent, decided, given]).count == 0
+    assert check_invariant("read-committed-below-lso", [sent, given, decided]).count == 1
+    assert check_invariant("read-committed-below-lso", [sent, other, given]).count == 1
 
 
 @pytest.mark.parametrize(("stable", "count"), [(10, 0), (7, 1)])
 def test_no_transaction_is_left_open(stable: int, count: int) -> None:
     evidence = Evidence(1, True, high_watermarks={COPIES: 10}, stable_offsets={COPIES: stable})
-    assert judge("no-stuck-lso", [], evidence).count == count
+    assert check_invariant("no-stuck-lso", [], evidence).count == count
 
 
 @pytest.mark.parametrize(
@@ -112,10 +114,12 @@ def test_no_transaction_is_left_open(stable: int, count: int) -> None:
 )
 def test_every_record_is_copied_once(found: list[str], count: int) -> None:
     history = [written("p1-1"), written("p1-2"), *(read(value, offset) for offset, value in enumerate(found))]
-    assert judge("copied-exactly-once", history).count == count
+    assert check_invariant("copied-exactly-once", history).count == count
 
 
 def test_a_record_that_was_written_in_a_transaction_must_be_copied_too() -> None:
     originals = [("p1", RecordAcknowledged("orders", 0, f"p1-{n}@job/p1.1", n)) for n in range(2)]
     copy = ("reader", RecordConsumed("copies", 0, 0, "p1-0@job/p1.1@t1.7", final=True))
-    assert [one.value for one in judge("copied-exactly-once", [*originals, copy]).violations] == ["p1-1@job/p1.1"]
+    assert [one.value for one in check_invariant("copied-exactly-once", [*originals, copy]).violations] == [
+        "p1-1@job/p1.1"
+    ]

@@ -12,14 +12,14 @@ from tests.analysis.checks.traced_partition import (
     TEN_COMMITTED,
     UNCOMMITTED,
     Step,
-    answered,
     append,
-    asks,
     broker,
+    check_invariant,
     commit,
     consumed,
     down,
-    judge,
+    isr_request,
+    isr_response,
     metadata,
     role,
     truncate,
@@ -69,13 +69,13 @@ ACCEPTED: dict[str, list[Step]] = {
     ],
     "replication-quorum-superset": [
         *TEN_COMMITTED,
-        asks("b1", 1, 2, at=1),
+        isr_request("b1", 1, 2, at=1),
         metadata("b2", 1, 0, (1, 2), at=2),
-        answered("b1", "NONE", 2),
-        asks("b1", 1, 2, 3, at=2),
+        isr_response("b1", "NONE", 2),
+        isr_request("b1", 1, 2, 3, at=2),
         metadata("b2", 1, 0, (1, 2, 3), at=3),
         commit("b1", 10),
-        answered("b1", "NONE", 3),
+        isr_response("b1", "NONE", 3),
     ],
     "no-committed-record-lost-globally": [*FAILOVER, down("b2", "powered-off"), up("b2"), role("b2", "follower", 1, 0)],
     "min-isr-recovery-quorum": [metadata("b1", 1, 0, at=1), metadata("b1", -1, 1, (), at=2, last_known=(1,))],
@@ -175,9 +175,9 @@ BROKEN: dict[str, list[Step]] = {
     "metadata-log-matching": [metadata("b1", 1, 0, at=1), metadata("b2", 1, 0, (1, 2), at=1)],
     "replication-quorum-superset": [
         *TEN_COMMITTED,
-        asks("b1", 1, 2, at=1),
+        isr_request("b1", 1, 2, at=1),
         metadata("b2", 1, 0, (1, 2, 3), at=2),
-        answered("b1", "NONE", 3),
+        isr_response("b1", "NONE", 3),
         commit("b1", 11),
     ],
     "no-committed-record-lost-globally": [
@@ -269,19 +269,19 @@ MORE_BROKEN: list[tuple[str, list[Step]]] = [
 
 @pytest.mark.parametrize("name", ACCEPTED)
 def test_valid_trace_is_accepted(name: str) -> None:
-    assert judge(name, ACCEPTED[name]).violations == []
+    assert check_invariant(name, ACCEPTED[name]).violations == []
 
 
 @pytest.mark.parametrize("name", BROKEN)
 def test_invalid_trace_is_detected_and_explained(name: str) -> None:
-    invariant = judge(name, BROKEN[name])
+    invariant = check_invariant(name, BROKEN[name])
     assert invariant.count == 1, invariant.violations
     assert len(invariant.violations[0].message) > 20
 
 
 @pytest.mark.parametrize(("name", "trace"), MORE_BROKEN)
 def test_other_invalid_traces_are_detected(name: str, trace: list[Step]) -> None:
-    assert judge(name, trace).count == 1
+    assert check_invariant(name, trace).count == 1
 
 
 def test_every_built_in_invariant_has_an_invalid_trace() -> None:
@@ -291,5 +291,5 @@ def test_every_built_in_invariant_has_an_invalid_trace() -> None:
 @pytest.mark.parametrize("name", sorted(WHITE_BOX))
 @pytest.mark.parametrize("trace", [FAILOVER, UNCOMMITTED], ids=["failover", "uncommitted tail"])
 def test_clean_failover_violates_no_invariant(name: str, trace: list[Step]) -> None:
-    everybody_knows = [metadata(node, 3, 1, (2, 3), at=9) for node in ("b1", "b2", "b3")]
-    assert judge(name, [*trace, *everybody_knows]).violations == []
+    applied_everywhere = [metadata(node, 3, 1, (2, 3), at=9) for node in ("b1", "b2", "b3")]
+    assert check_invariant(name, [*trace, *applied_everywhere]).violations == []

@@ -14,10 +14,10 @@ from tests.analysis.checks.traced_partition import (
     Step,
     append,
     broker,
+    check_invariant,
     commit,
     down,
-    hears,
-    judge,
+    follower_fetch,
     metadata,
     role,
     up,
@@ -38,7 +38,7 @@ DARK_MEMBER = [down("b2", "powered-off"), up("b2"), *RETURNED]
 HELD_BY_ALL = [*TEN_COMMITTED, append("b1", "leader", 10, 10), append("b2", "follower", 10, 10)]
 HELD_BY_ALL.append(append("b3", "follower", 10, 10))
 
-SAID_BY_ALL = [hears("b1", 3, 11), hears("b1", 2, 11)]
+FETCHED_BY_ALL = [follower_fetch("b1", 3, 11), follower_fetch("b1", 2, 11)]
 
 
 @pytest.mark.parametrize(
@@ -51,29 +51,35 @@ SAID_BY_ALL = [hears("b1", 3, 11), hears("b1", 2, 11)]
     ids=["power-off", "torn-write", "wipe"],
 )
 def test_paused_leader_may_commit_record_that_follower_acknowledged_and_then_lost(harm: list[Step]) -> None:
-    assert judge("weak-isr", [*HELD_BY_ALL, *harm, *SAID_BY_ALL, commit("b1", 11)]).count == 0
+    assert check_invariant("weak-isr", [*HELD_BY_ALL, *harm, *FETCHED_BY_ALL, commit("b1", 11)]).count == 0
 
 
 @pytest.mark.parametrize(
     "trace",
     [
         [*HELD_BY_ALL, *DARK_MEMBER, commit("b1", 11)],
-        [*HELD_BY_ALL, *DARK_MEMBER, *SAID_BY_ALL, hears("b1", 2, 6), commit("b1", 11)],
-        [*HELD_BY_ALL, *DARK_MEMBER, hears("b1", 3, 11), hears("b1", 2, 11, epoch=2), commit("b1", 11)],
+        [*HELD_BY_ALL, *DARK_MEMBER, *FETCHED_BY_ALL, follower_fetch("b1", 2, 6), commit("b1", 11)],
+        [
+            *HELD_BY_ALL,
+            *DARK_MEMBER,
+            follower_fetch("b1", 3, 11),
+            follower_fetch("b1", 2, 11, epoch=2),
+            commit("b1", 11),
+        ],
         [
             *UNCOMMITTED,
             append("b2", "follower", 12, 14, 3),
             down("b3"),
             *DARK_MEMBER,
-            hears("b1", 2, 15),
+            follower_fetch("b1", 2, 15),
             commit("b1", 14),
         ],
-        [*UNCOMMITTED, down("b3"), *DARK_MEMBER, hears("b1", 2, 15), commit("b1", 15)],
-        [*HELD_BY_ALL, down("b2"), up("b2"), *RETURNED, *SAID_BY_ALL, commit("b1", 11)],
+        [*UNCOMMITTED, down("b3"), *DARK_MEMBER, follower_fetch("b1", 2, 15), commit("b1", 15)],
+        [*HELD_BY_ALL, down("b2"), up("b2"), *RETURNED, *FETCHED_BY_ALL, commit("b1", 11)],
     ],
     ids=[
         "not acknowledged",
-        "heard that it is lost",
+        "loss already reported",
         "in another epoch",
         "held another record",
         "never held",
@@ -81,24 +87,24 @@ def test_paused_leader_may_commit_record_that_follower_acknowledged_and_then_los
     ],
 )
 def test_leader_must_not_commit_record_that_follower_never_had_or_is_known_to_lack(trace: list[Step]) -> None:
-    assert judge("weak-isr", trace).count == 1
+    assert check_invariant("weak-isr", trace).count == 1
 
 
 def test_power_loss_does_not_excuse_missing_record_of_flushed_topic() -> None:
-    trace = [*HELD_BY_ALL, *DARK_MEMBER, *SAID_BY_ALL, commit("b1", 11)]
+    trace = [*HELD_BY_ALL, *DARK_MEMBER, *FETCHED_BY_ALL, commit("b1", 11)]
     synced = replace(SETTING, topics={"orders": TopicSetting(3, 2, flush_messages=1)})
-    assert judge("weak-isr", trace, synced).count == 1
-    wiped = [*HELD_BY_ALL, ("lab", StepFired("gone", "wipe", ("b2",))), *DARK_MEMBER, *SAID_BY_ALL, commit("b1", 11)]
-    assert judge("weak-isr", wiped, synced).count == 0
+    assert check_invariant("weak-isr", trace, synced).count == 1
+    wiped = [*HELD_BY_ALL, ("lab", StepFired("gone", "wipe", ("b2",))), *DARK_MEMBER, *FETCHED_BY_ALL, commit("b1", 11)]
+    assert check_invariant("weak-isr", wiped, synced).count == 0
 
 
 def test_dynamic_min_isr_change_is_applied() -> None:
     lowered = ("b1", TopicConfigApplied("orders", ("min.insync.replicas=1",), 2))
     alone = [metadata("b1", 1, 0, (1,), at=3), append("b1", "leader", 0, 0), commit("b1", 1)]
-    assert judge("commit-needs-min-isr", [*BEGUN, lowered, *alone]).count == 0
+    assert check_invariant("commit-needs-min-isr", [*BEGUN, lowered, *alone]).count == 0
     restored = ("b1", TopicConfigApplied("orders", (), 4))
     assert (
-        judge(
+        check_invariant(
             "commit-needs-min-isr", [*BEGUN, lowered, *alone, restored, append("b1", "leader", 1, 1), commit("b1", 2)]
         ).count
         == 1
@@ -109,9 +115,9 @@ def test_leader_is_checked_against_the_min_isr_that_it_has_applied() -> None:
     raised = TopicConfigApplied("orders", ("min.insync.replicas=2",), 4)
     alone = [metadata("b1", 1, 0, (1,), at=3), ("b2", raised), append("b1", "leader", 0, 0), commit("b1", 1)]
     one = replace(SETTING, topics={"orders": TopicSetting(3, 1)})
-    assert judge("commit-needs-min-isr", [*BEGUN, *alone], one).count == 0
+    assert check_invariant("commit-needs-min-isr", [*BEGUN, *alone], one).count == 0
     late = [("b1", raised), append("b1", "leader", 1, 1), commit("b1", 2)]
-    assert judge("commit-needs-min-isr", [*BEGUN, *alone, *late], one).count == 1
+    assert check_invariant("commit-needs-min-isr", [*BEGUN, *alone, *late], one).count == 1
 
 
 AGAIN = [
@@ -135,25 +141,27 @@ TOO_MUCH = commit("b2", 3, what="follower")
     ids=["record by record", "from a snapshot", "after a start"],
 )
 def test_replica_is_checked_again_once_it_has_applied_the_deletion(learns: list[Step]) -> None:
-    assert judge("log-matching", [*AGAIN, TOO_MUCH]).count == 0
+    assert check_invariant("log-matching", [*AGAIN, TOO_MUCH]).count == 0
     known = [*AGAIN, *learns, role("b2", "follower", 0, 0)]
-    assert judge("log-matching", [*known, TOO_MUCH]).count == 1
-    assert judge("log-matching", [*known, ("b3", TopicDeleted("orders", 20)), TOO_MUCH]).count == 1
+    assert check_invariant("log-matching", [*known, TOO_MUCH]).count == 1
+    assert check_invariant("log-matching", [*known, ("b3", TopicDeleted("orders", 20)), TOO_MUCH]).count == 1
 
 
 def test_a_topic_that_is_created_again_has_nothing_committed() -> None:
     deleted = [("b1", TopicDeleted("orders", 5)), role("b1", "leader", 0, 0)]
-    assert judge("leader-completeness", [*TEN_COMMITTED, *deleted]).count == 0
+    assert check_invariant("leader-completeness", [*TEN_COMMITTED, *deleted]).count == 0
     late = [append("b2", "follower", 10, 12), commit("b2", 12, what="follower")]
-    assert judge("log-matching", [*TEN_COMMITTED, *deleted, *late]).count == 0, "b2 has not heard of the deletion"
+    assert check_invariant("log-matching", [*TEN_COMMITTED, *deleted, *late]).count == 0, (
+        "b2 has not applied the deletion"
+    )
 
 
 def test_the_last_member_may_stay_in_the_isr_when_there_are_no_eligible_replicas() -> None:
     trace = [metadata("b1", 1, 0, (1,), at=1), broker("b1", 1, "fenced", 2), metadata("b1", -1, 1, (1,), at=2)]
-    assert judge("valid-isr-and-elr", trace, replace(SETTING, eligible_leader_replicas=False)).count == 0
-    assert judge("valid-isr-and-elr", trace).count == 1
+    assert check_invariant("valid-isr-and-elr", trace, replace(SETTING, eligible_leader_replicas=False)).count == 0
+    assert check_invariant("valid-isr-and-elr", trace).count == 1
 
 
 def test_record_acknowledged_with_acks_1_need_not_be_committed() -> None:
     one = replace(SETTING, clients={"p1": ClientSetting("1", False)})
-    assert judge("acks-all-means-committed", BROKEN["acks-all-means-committed"], one).count == 0
+    assert check_invariant("acks-all-means-committed", BROKEN["acks-all-means-committed"], one).count == 0

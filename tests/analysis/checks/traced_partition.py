@@ -31,7 +31,7 @@ SETTING = Setting(
 )
 
 
-def judge(name: str, trace: Sequence[Step], setting: Setting = SETTING) -> Invariant:
+def check_invariant(name: str, trace: Sequence[Step], setting: Setting = SETTING) -> Invariant:
     panel = InvariantSet([INVARIANTS[name]()], setting)
     for number, (node, event) in enumerate(trace):
         panel.on_event(Traced(number, node, event))
@@ -65,7 +65,7 @@ def commit(node: str, offset: int, epoch: int = 0, what: str = "leader") -> Step
     return node, HighWatermarkAdvanced("orders", 0, what, offset, epoch)
 
 
-def hears(node: str, follower: int, end: int, epoch: int = 0) -> Step:
+def follower_fetch(node: str, follower: int, end: int, epoch: int = 0) -> Step:
     return node, FollowerProgressed("orders", 0, follower, end, epoch)
 
 
@@ -77,11 +77,11 @@ def consumed(offset: int) -> Step:
     return "c", RecordConsumed("orders", 0, offset, f"v{offset}")
 
 
-def asks(node: str, *isr: int, at: int) -> Step:
+def isr_request(node: str, *isr: int, at: int) -> Step:
     return node, IsrChangeRequested("orders", 0, isr, 0, at)
 
 
-def answered(node: str, error: str, at: int) -> Step:
+def isr_response(node: str, error: str, at: int) -> Step:
     return node, IsrChangeAnswered("orders", 0, error, at)
 
 

@@ -37,12 +37,12 @@ def test_the_table_has_a_column_for_each_cluster():
 
 def test_permitted_loss_explains_a_difference():
     lossy = result("sim", replace(DURABLE, outcome="violated"), lost=9, anomalies=(ONE_COPY,))
-    told = differences([lossy, result("kafka", DURABLE)])
-    assert [(one.what, one.values) for one in told] == [
+    observed = differences([lossy, result("kafka", DURABLE)])
+    assert [(one.what, one.values) for one in observed] == [
         ("durable", (("sim", "violated"), ("kafka", "holds"))),
         ("lost records", (("sim", "9"), ("kafka", "0"))),
     ]
-    assert all("acks=1" in one.reason for one in told)
+    assert all("acks=1" in one.reason for one in observed)
     forbidden = replace(lossy, anomalies=(replace(ONE_COPY, permitted=False),))
     assert all(not one.reason for one in differences([forbidden, result("kafka", DURABLE)]))
 

@@ -151,8 +151,8 @@ def test_a_metric_is_charted_if_it_changes_and_has_gaps_where_it_is_missing() ->
 def test_diagram_connects_causally_related_events() -> None:
     subject = Subject(1_105_000, ORDERS, 0, "p1-0")
     diagram = draw_second(HISTORY, CLOCK, subject, ["p1"], NAMES)
-    told = [(row.lane, row.title) for row in diagram.rows]
-    messages = [(told[arrow.source], told[arrow.target]) for arrow in diagram.arrows]
+    observed = [(row.lane, row.title) for row in diagram.rows]
+    messages = [(observed[arrow.source], observed[arrow.target]) for arrow in diagram.arrows]
     assert messages == [
         (("p1", "sends p1-0"), ("b1", "appends orders-0@0")),
         (("b1", "appends orders-0@0"), ("b2", "replicates orders-0@0")),
@@ -164,9 +164,9 @@ def test_diagram_connects_causally_related_events() -> None:
 
 def test_diagram_follows_lost_record_to_truncation_and_ignores_reused_offset() -> None:
     diagram = draw_second(HISTORY, CLOCK, Subject(1_203_000, ORDERS, 1, "p1-1"), ["p1"], NAMES)
-    told = [(row.lane, row.title) for row in diagram.rows]
-    assert ("b1", "truncates orders-0@1") in told
-    messages = [(told[arrow.source], told[arrow.target]) for arrow in diagram.arrows]
+    observed = [(row.lane, row.title) for row in diagram.rows]
+    assert ("b1", "truncates orders-0@1") in observed
+    messages = [(observed[arrow.source], observed[arrow.target]) for arrow in diagram.arrows]
     assert (("p1", "sends p1-1"), ("b1", "appends orders-0@1")) in messages
     successor = next(index for index, row in enumerate(diagram.rows) if row.lane == "b2" and "appends" in row.title)
     assert all(arrow.target != successor for arrow in diagram.arrows), "another record was given that offset"

@@ -78,15 +78,15 @@ def browser(report: Path) -> Iterator[Browser]:
 def page(request: pytest.FixtureRequest, browser: Browser, report: Path) -> Iterator[Page]:
     width, scheme = request.param
     opened = browser.new_page(viewport={"width": width, "height": 900}, color_scheme=scheme)
-    said: list[str] = []
-    opened.on("console", lambda message: said.append(message.text))
-    opened.on("pageerror", lambda error: said.append(str(error)))
-    asked: list[str] = []
-    opened.on("request", lambda sent: asked.append(sent.url))
+    messages: list[str] = []
+    opened.on("console", lambda message: messages.append(message.text))
+    opened.on("pageerror", lambda error: messages.append(str(error)))
+    requested: list[str] = []
+    opened.on("request", lambda sent: requested.append(sent.url))
     opened.goto(report.as_uri())
     yield opened
-    assert said == [], "nothing is complained of"
-    assert [url for url in asked if not url.startswith("data:")] == [report.as_uri()], (
+    assert messages == [], "nothing is complained of"
+    assert [url for url in requested if not url.startswith("data:")] == [report.as_uri()], (
         "nothing is loaded from elsewhere"
     )
     opened.close()
@@ -131,8 +131,8 @@ def test_event_text_is_not_clipped(page: Page) -> None:
 
 
 def test_verdicts_are_text_and_images_have_accessible_names(page: Page) -> None:
-    told = page.locator(".verdicts").inner_text()
-    assert "violated" in told and "holds" in told and "as expected" in told
+    verdicts = page.locator(".verdicts").inner_text()
+    assert "violated" in verdicts and "holds" in verdicts and "as expected" in verdicts
     nameless = page.evaluate("[...document.querySelectorAll('[role=img]')].filter(e => !e.ariaLabel).length")
     assert nameless == 0
     unseen = page.evaluate(

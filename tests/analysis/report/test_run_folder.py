@@ -47,7 +47,9 @@ def test_saved_operations_are_a_checkable_history(folder: Path) -> None:
     _, run = reported_runs()[1]
     assert run.result.lost > 0
     assert report.findings.counts["unseen"] == run.result.lost
-    assert reader.setting is not None and reader.setting["clients"]["p1"]["acks"] == "1", "it says what it was promised"
+    assert reader.setting is not None and reader.setting["clients"]["p1"]["acks"] == "1", (
+        "the run stores its configuration"
+    )
 
 
 def test_junit_file_counts_failures_and_errors(folder: Path) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
-from tests.analysis.checks.traced_partition import BEGUN, Step, append, commit, down, judge
+from tests.analysis.checks.traced_partition import BEGUN, Step, append, check_invariant, commit, down
 
 from fencepost.analysis.checks import INVARIANTS, Evidence
 from fencepost.analysis.report import CheckResult, RunResult, terminal_text, variants_text
@@ -231,7 +231,7 @@ def test_order_of_key_that_changed_partition_is_checked_per_consumer(
     read = [
         ("r1", RecordConsumed("orders", *records[value][:2], value, is_final, key=records[value][2])) for value in order
     ]
-    invariant = judge("per-key-order", [*sent, *read])
+    invariant = check_invariant("per-key-order", [*sent, *read])
     assert (invariant.count, bool(invariant.doubts)) == (violations, is_doubted)
 
 

@@ -14,7 +14,7 @@ from fencepost.analysis.report import (
     RunResult,
     Story,
     ViolationLocation,
-    tell_story,
+    build_story,
     terminal_text,
     verdict_of,
 )
@@ -279,7 +279,7 @@ def test_history_of_lost_record_lists_every_event() -> None:
         seconds(20, BatchAppended("orders", 0, "leader", 486, 490, 4), "b2"),
         seconds(31.2, LogTruncated("orders", 0, 500, 486, 4), "b1"),
     ]
-    story = tell_story(trace, TopicPartition("orders", 0), [486], "p1-000486", 0)
+    story = build_story(trace, TopicPartition("orders", 0), [486], "p1-000486", 0)
     assert story.text == (
         "story of orders-0@486 (p1-000486): p1 sends it 9.700 · "
         "b1 appends it at offset 486 as leader (epoch 3) 9.720 · p1 receives the acknowledgement 9.721 · "
@@ -318,7 +318,7 @@ def test_history_ends_with_cause_of_loss(holders: list[str], faults: list[str], 
         *(seconds(4, NodeFaulted("b1", fault)) for fault in faults),
         seconds(5, PartitionRoleChanged("orders", 0, "leader", 1, 5, 0), leader),
     ]
-    assert events(tell_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith(cause)
+    assert events(build_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith(cause)
 
 
 def test_history_omits_earlier_append_of_retried_record_at_same_offset() -> None:
@@ -331,19 +331,19 @@ def test_history_omits_earlier_append_of_retried_record_at_same_offset() -> None
         *again,
         seconds(5, PartitionRoleChanged("orders", 0, "leader", 2, 5, 0), "b1"),
     ]
-    story = tell_story(trace, TopicPartition("orders", 0), [5], "v", 0)
+    story = build_story(trace, TopicPartition("orders", 0), [5], "v", 0)
     assert events(story) == "sent p1 1, appended b2 2, replicated b3 2, acknowledged p1 3, elected b1 5"
 
 
 def test_history_of_surviving_record_has_no_cause_of_loss() -> None:
     trace = [*stored(0, "b1", "b2"), seconds(5, PartitionRoleChanged("orders", 0, "leader", 1, 6, 0), "b2")]
-    assert events(tell_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith("acknowledged p1 3")
+    assert events(build_story(trace, TopicPartition("orders", 0), [5], "v", 0)).endswith("acknowledged p1 3")
 
 
 def test_history_of_duplicated_record_lists_both_offsets() -> None:
     again = seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 1), "b2")
     read = seconds(7, RecordConsumed("orders", 0, 5, "v", final=True), "reader")
-    story = tell_story([*stored(0, "b1"), again, read, read], TopicPartition("orders", 0), [5, 7], "v", 0)
+    story = build_story([*stored(0, "b1"), again, read, read], TopicPartition("orders", 0), [5, 7], "v", 0)
     assert story.text.startswith("story of orders-0@5 and @7 (v): ")
     assert events(story) == "sent p1 1, appended b1 2, acknowledged p1 3, appended b2 6, consumed reader 7"
 
@@ -353,7 +353,7 @@ def test_history_includes_only_faults_active_before_last_append() -> None:
     around = [*over, seconds(0.5, StepFired("lag", "slow", ("b2", "b1"))), seconds(0.9, StepFired("back", "start", ()))]
     turn = [seconds(4, StepEnded("lag", "healed")), seconds(6, BatchAppended("orders", 0, "leader", 7, 7, 0), "b1")]
     later = [seconds(8, NodeFaulted("b1", "killed")), seconds(9, RecordConsumed("orders", 0, 5, "v"), "r1")]
-    story = tell_story([*around, *stored(0, "b1"), *turn, *later], TopicPartition("orders", 0), [5, 7], "v", 0)
+    story = build_story([*around, *stored(0, "b1"), *turn, *later], TopicPartition("orders", 0), [5, 7], "v", 0)
     assert (
         events(story)
         == "fault lab 0.5, sent p1 1, appended b1 2, acknowledged p1 3, healed lab 4, appended b1 6, consumed r1 9"

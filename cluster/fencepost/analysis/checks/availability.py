@@ -146,9 +146,9 @@ class Availability:
 
     def _on_cluster(self, traced: Traced, event: object) -> None:
         model = self._timeline.model
-        away = {name for step in model.in_force.values() if step.action == "isolate" for name in step.targets}
+        away = {name for step in model.active_steps.values() if step.action == "isolate" for name in step.targets}
         away.update(name for name, node in model.nodes.items() if not node.is_running or node.state == "paused")
-        self._faults = ActiveFaults(frozenset(away), frozenset(model.in_force))
+        self._faults = ActiveFaults(frozenset(away), frozenset(model.active_steps))
         self._update(self._timeline.logs, traced.time_us)
         for outages in (self._unreadable, self._unwritable, self._stalled):
             outages.on_faults_changed(traced.time_us, self._faults)

@@ -80,9 +80,9 @@ class Causes:
             return found
         found = [one for one in found if one.appended_us >= sender.invoked_us]
         found = [one for one in found if one.event.client == sender.process] or found
-        answered = [one for one in found if one.acknowledged_us is not None and one.appended_us <= sender.ended_us]
-        if answered and (finding.key, finding.value, offset) in sender.sends:
-            return [max(answered, key=lambda one: one.appended_us)]
+        acknowledged = [one for one in found if one.acknowledged_us is not None and one.appended_us <= sender.ended_us]
+        if acknowledged and (finding.key, finding.value, offset) in sender.sends:
+            return [max(acknowledged, key=lambda one: one.appended_us)]
         return found
 
     def _lost(self, finding: Finding) -> Permission | None:
@@ -204,8 +204,8 @@ class Causes:
         if are_first and original.event.first_record != copy.event.first_record:
             return False
         sender = None if finding.appended_us >= 0 else self._versions[finding.key].senders.get(finding.value)
-        is_unanswered = copy.acknowledged_us is None and copy.event.acks != 0
-        return sender is None or copy.appended_us <= sender.ended_us or is_unanswered
+        is_unacknowledged = copy.acknowledged_us is None and copy.event.acks != 0
+        return sender is None or copy.appended_us <= sender.ended_us or is_unacknowledged
 
     def _is_same_record(self, finding: Finding, original: Batch, copy: Batch) -> bool:
         records = self._evidence.records

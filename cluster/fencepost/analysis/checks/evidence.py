@@ -71,7 +71,7 @@ class Evidence:
 
     `read_back`: a new consumer read every partition of `stable_offsets` up to that offset. `is_running`: nothing was
     healed or read back, because the cluster is still in use. Records written before `since_us` are not evaluated.
-    `replicas` holds logs by partition and node. `stalled` says why each workload that did not recover failed to.
+    `replicas` holds logs by partition and node. `stalled` has the reason for each workload that did not recover.
     """
 
     time_us: int

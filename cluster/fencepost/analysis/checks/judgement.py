@@ -49,8 +49,8 @@ class Judgement:
     def sentence(self) -> str:
         """`3 acknowledged records lost: permitted, acks=1: …`."""
         one, many = _NOUNS.get(self.anomaly, (self.anomaly, self.anomaly))
-        answer = "permitted" if self.permitted else "NOT PERMITTED"
-        return f"{self.count:,} {one if self.count == 1 else many}: {answer}, {self.reason}"
+        verdict = "permitted" if self.permitted else "NOT PERMITTED"
+        return f"{self.count:,} {one if self.count == 1 else many}: {verdict}, {self.reason}"
 
     def to_json(self) -> dict[str, Any]:
         """Return the object that `--json` prints."""

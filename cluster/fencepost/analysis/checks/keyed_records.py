@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from fencepost.analysis.model.setting import Setting
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     RecordAcknowledged,
     RecordConsumed,
@@ -20,9 +21,6 @@ from fencepost.base.trace.events import (
     StepFired,
     Traced,
 )
-
-Place = tuple[str, int]
-"""A topic and a partition number."""
 
 _US_PER_MS = 1000
 
@@ -34,7 +32,7 @@ class KeyedRecord:
     `offset` is where it was acknowledged or first read, and `last_offset` its highest offset if it is duplicated.
     """
 
-    place: Place
+    partition: TopicPartition
     key: str
     value: str
     tombstone: bool
@@ -73,8 +71,8 @@ class KeyedRecords:
     def __init__(self, setting: Setting) -> None:
         self._setting = setting
         self._records: dict[str, KeyedRecord] = {}
-        self._keys: dict[tuple[Place, str], KeyHistory] = {}
-        self._acknowledged: dict[Place, dict[int, KeyedRecord]] = {}
+        self._keys: dict[tuple[TopicPartition, str], KeyHistory] = {}
+        self._acknowledged: dict[TopicPartition, dict[int, KeyedRecord]] = {}
         self._clocks_lie = False
 
     # --- queries -----------------------------------------------------------------------------------
@@ -83,40 +81,40 @@ class KeyedRecords:
         """Return the keyed record with this name, or None."""
         return self._records.get(value)
 
-    def history(self, place: Place, key: str) -> KeyHistory | None:
+    def history(self, partition: TopicPartition, key: str) -> KeyHistory | None:
         """Return the records that were sent to a partition with a key."""
-        return self._keys.get((place, key))
+        return self._keys.get((partition, key))
 
-    def last_records(self, place: Place) -> Iterator[KeyedRecord]:
+    def last_records(self, partition: TopicPartition) -> Iterator[KeyedRecord]:
         """The last known record of every key of a partition, keys in the order of their first records."""
         for (where, _), known in self._keys.items():
-            if where == place and known.last is not None:
+            if where == partition and known.last is not None:
                 yield known.last
 
     @property
-    def places(self) -> tuple[Place, ...]:
+    def partitions(self) -> tuple[TopicPartition, ...]:
         """The partitions that records with keys were sent to."""
-        return tuple(dict.fromkeys(place for place, _ in self._keys))
+        return tuple(dict.fromkeys(partition for partition, _ in self._keys))
 
-    def acknowledged(self, place: Place) -> dict[int, KeyedRecord]:
+    def acknowledged(self, partition: TopicPartition) -> dict[int, KeyedRecord]:
         """A partition's acknowledged records by their offsets."""
-        return self._acknowledged.get(place, {})
+        return self._acknowledged.get(partition, {})
 
     def may_be_gone(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether a record may be missing from a read at `time_us`, given what is known so far."""
-        known = self._keys[(record.place, record.key)]
+        known = self._keys[(record.partition, record.key)]
         if known.last is not None and known.last.last_offset > record.offset:
             return True
         return not self.is_last(record) or (record.tombstone and self._is_old(record, time_us))
 
     def is_last(self, record: KeyedRecord) -> bool:
         """Whether no record of the same key with an unknown offset can come after this one."""
-        known = self._keys[(record.place, record.key)]
+        known = self._keys[(record.partition, record.key)]
         return all(self._lies_before(other, record) for other in known.unplaced.values())
 
     def was_superseded(self, record: KeyedRecord, time_us: int) -> bool:
         """Whether a later record of its key had been sent by `time_us`. Call it at the end, when offsets are known."""
-        known = self._keys[(record.place, record.key)]
+        known = self._keys[(record.partition, record.key)]
         return any(other.sent_us <= time_us and other.last_offset > record.offset for other in known.records)
 
     def _lies_before(self, other: KeyedRecord, record: KeyedRecord) -> bool:
@@ -125,7 +123,7 @@ class KeyedRecords:
         return other is record or (is_ordered and other.number < record.number)
 
     def _is_old(self, record: KeyedRecord, time_us: int) -> bool:
-        retention_us = self._setting.topic(record.place[0]).delete_retention_ms * _US_PER_MS
+        retention_us = self._setting.topic(record.partition.topic).delete_retention_ms * _US_PER_MS
         return self._clocks_lie or time_us - record.sent_us >= retention_us
 
     # --- events ------------------------------------------------------------------------------------
@@ -139,33 +137,33 @@ class KeyedRecords:
             record = self._records.get(event.value)
             if record is not None:
                 record.is_acknowledged = True
-                self._on_place(record, event.offset)
-                self._acknowledged.setdefault(record.place, {}).setdefault(event.offset, record)
+                self._on_offset_known(record, event.offset)
+                self._acknowledged.setdefault(record.partition, {}).setdefault(event.offset, record)
         elif isinstance(event, RecordConsumed):
             record = self._records.get(event.value) if event.key else None
             if record is not None:
-                self._on_place(record, event.offset)
+                self._on_offset_known(record, event.offset)
         elif isinstance(event, RecordFailed):
             record = self._records.get(event.value)
             if record is not None:
-                self._keys[(record.place, record.key)].unplaced.pop(record.value, None)
+                self._keys[(record.partition, record.key)].unplaced.pop(record.value, None)
         elif isinstance(event, StepFired) and event.action == "clock":
             self._clocks_lie = True
 
     def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        place = (event.topic, event.partition)
+        partition = TopicPartition(event.topic, event.partition)
         record = KeyedRecord(
-            place, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us
+            partition, event.key, event.value, event.tombstone, traced.node, len(self._records), traced.time_us
         )
         self._records[event.value] = record
-        known = self._keys.setdefault((place, event.key), KeyHistory())
+        known = self._keys.setdefault((partition, event.key), KeyHistory())
         known.records.append(record)
         known.unplaced[event.value] = record
 
-    def _on_place(self, record: KeyedRecord, offset: int) -> None:
+    def _on_offset_known(self, record: KeyedRecord, offset: int) -> None:
         if offset < 0:
             return  # acks=0: stored at an unknown offset
-        known = self._keys[(record.place, record.key)]
+        known = self._keys[(record.partition, record.key)]
         known.unplaced.pop(record.value, None)
         if record.offset < 0:
             record.offset = offset

@@ -71,7 +71,7 @@ class ClusterView:
         self.groups: dict[str, Group] = {}
         self.transactions: dict[str, TransactionStateChanged] = {}
         self.broker_states: dict[int, BrokerStateChanged] = {}
-        self.in_force: dict[str, StepFired] = {}
+        self.active_steps: dict[str, StepFired] = {}
         """The scenario's active faults, by step ID."""
 
         self.hosted: dict[str, list[Any]] | None = None

@@ -51,10 +51,10 @@ class Phrase(Struct, frozen=True, gc=False):
 def phrase(event: TraceEvent, name: Name) -> Phrase | None:
     """Describe an event. `name` returns a node's name for its ID."""
     describe = _TEXTS.get(type(event))
-    said = None if describe is None else describe(event, name)
-    if said is not None and said.weight and getattr(event, "topic", "").startswith("__"):
-        return replace(said, weight=ROUTINE)
-    return said
+    description = None if describe is None else describe(event, name)
+    if description is not None and description.weight and getattr(event, "topic", "").startswith("__"):
+        return replace(description, weight=ROUTINE)
+    return description
 
 
 def concerns(traced: Traced) -> str:

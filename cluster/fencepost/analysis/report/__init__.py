@@ -16,7 +16,7 @@ from fencepost.analysis.report.result import (
     ViolationLocation,
     verdict_of,
 )
-from fencepost.analysis.report.story import Story, tell_story
+from fencepost.analysis.report.story import Story, build_story
 from fencepost.analysis.report.terminal import summary, terminal_text
 from fencepost.analysis.report.unacknowledged import UnacknowledgedRecords, given_up
 from fencepost.analysis.report.variants import variants_text
@@ -37,13 +37,13 @@ __all__ = [
     "Verdict",
     "ViolationLocation",
     "boil_down",
+    "build_story",
     "comparison_text",
     "differences",
     "given_up",
     "junit_xml",
     "render_page",
     "summary",
-    "tell_story",
     "terminal_text",
     "variants_text",
     "verdict_of",

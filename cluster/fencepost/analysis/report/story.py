@@ -70,7 +70,7 @@ class ObservedAppend:
     time_us: int
 
 
-def tell_story(
+def build_story(
     trace: Sequence[Traced],
     partition: TopicPartition,
     offsets: Sequence[int],
@@ -83,8 +83,8 @@ def tell_story(
 
     The leader epoch of the append distinguishes the record's copies from another record that reuses its offset.
     """
-    places = [_Place(offset, _acknowledged_epoch(trace, partition, offset, value)) for offset in offsets]
-    builder = _HistoryBuilder(partition, places, value, start_us, observed)
+    copies = [_StoredCopy(offset, _acknowledged_epoch(trace, partition, offset, value)) for offset in offsets]
+    builder = _HistoryBuilder(partition, copies, value, start_us, observed)
     for traced in select(trace, *_KINDS):
         builder.on_event(traced)
     return Story(RecordHistory(str(partition), tuple(offsets), value, builder.entries()))
@@ -109,7 +109,7 @@ def _acknowledged_epoch(trace: Iterable[Traced], partition: TopicPartition, offs
 
 
 @dataclass(slots=True)
-class _Place:
+class _StoredCopy:
     """One offset at which the record was stored. `acknowledged` is the epoch of the append that was acknowledged."""
 
     offset: int
@@ -124,13 +124,13 @@ class _HistoryBuilder:
     def __init__(
         self,
         partition: TopicPartition,
-        places: Sequence[_Place],
+        copies: Sequence[_StoredCopy],
         value: str,
         start_us: int,
         observed: ObservedAppend | None,
     ) -> None:
         self._partition = partition
-        self._places = places
+        self._copies = copies
         self._value = value
         self._start_us = start_us
         self._observed = observed
@@ -158,13 +158,13 @@ class _HistoryBuilder:
         elif isinstance(event, _StepEvent):
             self._on_step(traced, event)
         elif isinstance(event, TopicDeleted) and event.topic == self._partition.topic:
-            if any(traced.node in place.holders for place in self._places):
+            if any(traced.node in copy.holders for copy in self._copies):
                 self._add(traced, "deleted", "deletes the topic")
-                self._places = ()
+                self._copies = ()
         elif isinstance(event, _LogEvent) and (event.topic, event.partition) == self._partition:
             has_begun = bool(self._entries) if self._observed is None else traced.time_us >= self._observed.time_us
-            for place in self._places if has_begun else ():
-                self._on_log(traced, event, place)
+            for copy in self._copies if has_begun else ():
+                self._on_log(traced, event, copy)
 
     def _entry(self, traced: Traced, kind: str, node: str, text: str) -> HistoryEntry:
         return HistoryEntry((traced.time_us - self._start_us) / US_PER_SECOND, kind, node, text)
@@ -192,12 +192,12 @@ class _HistoryBuilder:
             self._entries.append(entry)
 
     def _on_fault(self, traced: Traced, event: NodeFaulted) -> None:
-        if not any(event.target in place.holders for place in self._places):
+        if not any(event.target in copy.holders for copy in self._copies):
             return
         if event.state not in _ENDS:
             self._add(traced, "healed", f"is {event.state}", event.target)
             return
-        is_alone = len(self._places) == 1 and not self._places[0].was_replicated
+        is_alone = len(self._copies) == 1 and not self._copies[0].was_replicated
         self._add(
             traced,
             "fault",
@@ -205,30 +205,30 @@ class _HistoryBuilder:
             event.target,
         )
 
-    def _on_log(self, traced: Traced, event: _LogEvent, place: _Place) -> None:
-        is_holder = traced.node in place.holders
+    def _on_log(self, traced: Traced, event: _LogEvent, copy: _StoredCopy) -> None:
+        is_holder = traced.node in copy.holders
         if isinstance(event, BatchAppended):
-            if event.base_offset <= place.offset <= event.last_offset:
-                self._on_append(traced, event, place)
+            if event.base_offset <= copy.offset <= event.last_offset:
+                self._on_append(traced, event, copy)
         elif isinstance(event, ProduceCompleted):
             if (
                 self._observed
-                and event.leader_epoch == place.epoch
-                and 0 <= place.offset - event.base_offset < event.count
+                and event.leader_epoch == copy.epoch
+                and 0 <= copy.offset - event.base_offset < event.count
             ):
                 self._on_completed(traced, event)
         elif isinstance(event, LogTruncated):
-            if is_holder and event.to_offset <= place.offset:
-                place.holders.remove(traced.node)
+            if is_holder and event.to_offset <= copy.offset:
+                copy.holders.remove(traced.node)
                 self._add(traced, "truncated", f"truncates its log to offset {event.to_offset}, removing it")
         elif isinstance(event, LogStartMoved):
-            if is_holder and event.log_start_offset > place.offset:
-                place.holders.remove(traced.node)
+            if is_holder and event.log_start_offset > copy.offset:
+                copy.holders.remove(traced.node)
                 if event.reason != "leader":
                     self._add(traced, "deleted", f"deletes offsets below {event.log_start_offset} ({event.reason})")
-        elif place.epoch is not None and event.log_end_offset <= place.offset:
+        elif copy.epoch is not None and event.log_end_offset <= copy.offset:
             if is_holder:
-                place.holders.remove(traced.node)
+                copy.holders.remove(traced.node)
                 self._add(traced, "truncated", "no longer has it on disk")
             if event.role == "leader":
                 self._add(traced, "elected", f"becomes leader without it (epoch {event.leader_epoch})")
@@ -244,19 +244,19 @@ class _HistoryBuilder:
         else:
             self._add(traced, "unknown", f"sends {client} no response")
 
-    def _on_append(self, traced: Traced, event: BatchAppended, place: _Place) -> None:
-        if place.epoch is None and place.acknowledged not in (None, event.leader_epoch):
+    def _on_append(self, traced: Traced, event: BatchAppended, copy: _StoredCopy) -> None:
+        if copy.epoch is None and copy.acknowledged not in (None, event.leader_epoch):
             return  # an earlier attempt, or another record that had this offset
-        if event.role == "leader" and place.epoch is None:
+        if event.role == "leader" and copy.epoch is None:
             if self._observed is not None and not self._entries:  # a copy may come from another client
                 self._add(traced, "sent", "sends it", shown(self._observed.client))
-            place.epoch = event.leader_epoch
-            place.holders.append(traced.node)
-            self._add(traced, "appended", f"appends it at offset {place.offset} as leader (epoch {place.epoch})")
-        elif event.leader_epoch == place.epoch and traced.node not in place.holders:
-            place.holders.append(traced.node)
-            place.was_replicated = True
-            self._add(traced, "replicated", f"replicates offset {place.offset}")
-        elif event.role == "leader" and event.leader_epoch != place.epoch and not place.is_reused:
-            place.is_reused = True
-            self._add(traced, "overwritten", f"reuses offset {place.offset} for another record")
+            copy.epoch = event.leader_epoch
+            copy.holders.append(traced.node)
+            self._add(traced, "appended", f"appends it at offset {copy.offset} as leader (epoch {copy.epoch})")
+        elif event.leader_epoch == copy.epoch and traced.node not in copy.holders:
+            copy.holders.append(traced.node)
+            copy.was_replicated = True
+            self._add(traced, "replicated", f"replicates offset {copy.offset}")
+        elif event.role == "leader" and event.leader_epoch != copy.epoch and not copy.is_reused:
+            copy.is_reused = True
+            self._add(traced, "overwritten", f"reuses offset {copy.offset} for another record")

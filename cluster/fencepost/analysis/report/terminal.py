@@ -48,7 +48,7 @@ def terminal_text(result: RunResult, *, verbose: bool = False) -> str:
     lines += _check_lines(result.checks, verbose)
     for note in (*result.unfired, *result.warnings):
         lines += wrapped(f"○ {note}")
-    for anomaly in result.anomalies if verbose else told_anomalies(result.anomalies):
+    for anomaly in result.anomalies if verbose else shown_anomalies(result.anomalies):
         lines += wrapped(anomaly.sentence)
         lines += wrapped(f"Cause: {anomaly.event}", 4, 6) if anomaly.event else []
     lines += _history_lines(result, verbose)
@@ -109,7 +109,7 @@ def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     return ["  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
-def told_anomalies(anomalies: Sequence[Anomaly]) -> list[Anomaly]:
+def shown_anomalies(anomalies: Sequence[Anomaly]) -> list[Anomaly]:
     """Return the anomalies, omitting side effects of a listed loss that has the same reason."""
     lost = {anomaly.reason: anomaly.name for anomaly in reversed(anomalies) if anomaly.name in ("vanished", "unseen")}
     return [one for one in anomalies if one.name not in _CONSEQUENCES or lost.get(one.reason, one.name) == one.name]

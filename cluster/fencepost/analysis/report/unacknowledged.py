@@ -67,11 +67,11 @@ def given_up(trace: Sequence[Traced], start_us: int) -> tuple[UnacknowledgedReco
             client,
             outcome,
             error,
-            count=len(told),
-            first_s=round((told[0][0] - start_us) / US_PER_SECOND, 3),
-            last_s=round((told[-1][0] - start_us) / US_PER_SECOND, 3),
-            waited_s=round(median(waited_us for _, waited_us in told) / US_PER_SECOND, 3),
+            count=len(errors),
+            first_s=round((errors[0][0] - start_us) / US_PER_SECOND, 3),
+            last_s=round((errors[-1][0] - start_us) / US_PER_SECOND, 3),
+            waited_s=round(median(waited_us for _, waited_us in errors) / US_PER_SECOND, 3),
             is_at_end=is_at_end,
         )
-        for (client, outcome, error, is_at_end), told in ends.items()
+        for (client, outcome, error, is_at_end), errors in ends.items()
     )

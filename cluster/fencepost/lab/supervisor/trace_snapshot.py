@@ -145,7 +145,7 @@ class TraceCompactor:
     def _obsolete_steps(self) -> set[str]:
         """Return the old steps, and the disk faults that replication has repaired: they must not excuse a loss."""
         fired = (one.event for one in self._latest.values() if isinstance(one.event, events.StepFired))
-        ended = [step for step in fired if step.step not in self._state.in_force]
+        ended = [step for step in fired if step.step not in self._state.active_steps]
         obsolete = ended[:-_ENDED_STEPS_MAX]
         if self._state.isr_full():
             obsolete += [step for step in ended if step.action == "wipe" or _loses_only_unsynced(step.action)]

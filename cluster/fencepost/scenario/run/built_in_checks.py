@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 
 from fencepost.analysis.checks import WHITE_BOX, InvariantSet, Judgement
 from fencepost.analysis.checks.loss_causes import LossCauses
-from fencepost.analysis.report import Anomaly, CheckResult, Story, tell_story
+from fencepost.analysis.report import Anomaly, CheckResult, Story, build_story
 from fencepost.analysis.report.story import ObservedAppend
 from fencepost.base.units import US_PER_SECOND
 from fencepost.scenario.run.verdicts import NOT_READ_BACK, VIOLATIONS_TOLD_MAX
@@ -98,6 +98,6 @@ def story_of(invariants: InvariantSet, start_us: int) -> Story:
         for batch in invariants.ledger.writes.at(finding.partition, finding.offset)
         if batch.appended_us == finding.appended_us
     )
-    return tell_story(
+    return build_story(
         invariants.trace, finding.partition, offsets, str(finding.value), start_us, observed=next(appends, None)
     )

@@ -46,7 +46,7 @@ def _compare_contents(evidence: Evidence, batches: Iterable[Batch]) -> None:
 def _compare_summaries(evidence: Evidence, batches: Iterable[Batch]) -> None:
     """Compare batches whose records are not all on disk by their checksums and first records."""
     copies = CopyFinder[Batch]()
-    unanswered: dict[tuple[str, str], Batch] = {}
+    unacknowledged: dict[tuple[str, str], Batch] = {}
     for batch in batches:
         event, is_complete = batch.event, _is_complete(evidence, batch)
         if found := copies.original_of(batch, batch.log):
@@ -54,14 +54,14 @@ def _compare_summaries(evidence: Evidence, batches: Iterable[Batch]) -> None:
             if not (is_complete and _is_complete(evidence, original)):
                 offsets = original.offsets[:records]
                 evidence.findings.add(_duplicate(evidence, original, offsets, batch, event.base_offset))
-        elif earlier := unanswered.get((event.client, event.topic)):
+        elif earlier := unacknowledged.get((event.client, event.topic)):
             place = f"{earlier.log.key}@{earlier.offsets[0]}"
             reason = f"{shown(event.client)} got no acknowledgement for {place} and may have resent it in another batch"
             evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))
         if is_complete:
             continue
         if batch.acknowledged_us is None and event.acks != 0 and event.producer_id < 0:
-            unanswered.setdefault((event.client, event.topic), batch)
+            unacknowledged.setdefault((event.client, event.topic), batch)
         if evidence.replicas and (event.count > 1 or event.first_record < 0):
             reason = f"{batch.log.key}@{event.base_offset} can no longer be read, so its records cannot be compared"
             evidence.findings.doubt("duplicate", batch_doubt(evidence, reason, batch))

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from fencepost.analysis.checks.history.anomalies import ANOMALIES, Doubt, Finding, Findings
-from fencepost.analysis.checks.history.judge import HistoryReport, check_history
 from fencepost.analysis.checks.history.operations import HistoryError, HistoryReader, Operation, to_lines
+from fencepost.analysis.checks.history.report import HistoryReport, check_history
 from fencepost.analysis.checks.history.trace_history import check_trace, history_of
 
 __all__ = [

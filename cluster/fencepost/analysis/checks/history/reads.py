@@ -17,15 +17,15 @@ def poll_orders(versions: Versions, operations: list[Operation], findings: Findi
     A consumer's position becomes unknown when it gets a new assignment, and when a poll does not succeed. Keys that a
     poll lists as rebalanced are not checked within that poll.
     """
-    judge = _Positions(versions, findings)
+    positions = _Positions(versions, findings)
     for operation in operations:
         if operation.name in ("assign", "subscribe"):
-            judge.placed(operation)
+            positions.placed(operation)
         elif operation.outcome != OK:
             if operation.name in ("poll", "txn") and not operation.is_open:
-                judge.forget(operation.process)
+                positions.forget(operation.process)
         elif operation.polls:
-            judge.polled(operation)
+            positions.polled(operation)
 
 
 class _Positions:

@@ -12,8 +12,8 @@ from itertools import count, groupby
 from operator import attrgetter
 from typing import Any
 
-from fencepost.analysis.checks.history.judge import HistoryReport, check_history
 from fencepost.analysis.checks.history.operations import FAIL, OK, UNKNOWN, Operation, Value
+from fencepost.analysis.checks.history.report import HistoryReport, check_history
 from fencepost.analysis.model.setting import Setting
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (

@@ -13,7 +13,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import CoordinatorUnloaded, NodeStarted, Traced
 from fencepost.base.trace.groups import GroupStateChanged, OffsetCommitAsked, OffsetCommitted
 
-_Asked = tuple[str, str, int, int]
+_CommitKey = tuple[str, str, int, int]
 
 
 class CommitsFencedByGeneration(Invariant):
@@ -32,7 +32,7 @@ class CommitsFencedByGeneration(Invariant):
     def __init__(self) -> None:
         super().__init__()
         self._generations: dict[str, dict[str, int]] = {}
-        self._asked: dict[str, dict[_Asked, dict[int, None]]] = {}
+        self._requested: dict[str, dict[_CommitKey, dict[int, None]]] = {}
 
     def on_event(self, traced: Traced) -> None:
         """Track each coordinator's generations, and check the commits that it acknowledges."""
@@ -46,18 +46,18 @@ class CommitsFencedByGeneration(Invariant):
         elif isinstance(event, OffsetCommitAsked):
             known = self._generations.get(traced.node, {}).get(event.group)
             if known is not None:
-                asked = (event.group, event.topic, event.partition, event.offset)
+                commit_key = (event.group, event.topic, event.partition, event.offset)
                 # After a rejection, the same commit may be retried in the next generation.
-                self._asked.setdefault(traced.node, {}).setdefault(asked, {})[known] = None
+                self._requested.setdefault(traced.node, {}).setdefault(commit_key, {})[known] = None
         elif isinstance(event, OffsetCommitted):
             self._on_committed(traced, event)
         else:  # the coordinator reloads its state from the log
             self._generations.pop(traced.node, None)
-            self._asked.pop(traced.node, None)
+            self._requested.pop(traced.node, None)
 
     def _on_committed(self, traced: Traced, event: OffsetCommitted) -> None:
-        asked = (event.group, event.topic, event.partition, event.offset)
-        known = self._asked.get(traced.node, {}).pop(asked, None)
+        commit_key = (event.group, event.topic, event.partition, event.offset)
+        known = self._requested.get(traced.node, {}).pop(commit_key, None)
         if known is not None and event.generation not in known:
             where = TopicPartition(event.topic, event.partition)
             present = ", ".join(str(generation) for generation in known)

@@ -43,12 +43,12 @@ class _Kept:
     def __init__(self) -> None:
         self.acknowledged: int | None = None
         self.epoch = NO_EPOCH
-        self.asked: list[int] = []
+        self.requested: list[int] = []
 
     def settle(self, offset: int, epoch: int) -> None:
         """Set the acknowledged offset, and discard the commit requests up to the one that it confirms."""
-        if offset in self.asked:
-            del self.asked[: self.asked.index(offset) + 1]
+        if offset in self.requested:
+            del self.requested[: self.requested.index(offset) + 1]
             self.acknowledged, self.epoch = offset, epoch
 
 
@@ -81,9 +81,9 @@ class CommittedOffsetsKept(Invariant):
             if event.state == _DELETED:
                 self._kept = {key: kept for key, kept in self._kept.items() if key[0] != event.group}
         elif isinstance(event, OffsetRemoved):
-            self._of(event).asked.append(-1)
+            self._of(event).requested.append(-1)
         elif isinstance(event, OffsetCommitAsked):
-            self._of(event).asked.append(event.offset)
+            self._of(event).requested.append(event.offset)
         elif isinstance(event, TxnOffsetResolved | TransactionEnded | TransactionStateChanged):
             self._on_transaction(event)
         elif isinstance(event, OffsetCommitted):
@@ -95,7 +95,7 @@ class CommittedOffsetsKept(Invariant):
         producer = event.producer_id
         if isinstance(event, TxnOffsetResolved):
             if event.is_commit:
-                self._of(event).asked.append(event.offset)
+                self._of(event).requested.append(event.offset)
                 self._completing.setdefault(producer, []).append(event)
         elif isinstance(event, TransactionEnded):
             if event.topic == _OFFSETS_TOPIC:
@@ -121,7 +121,7 @@ class CommittedOffsetsKept(Invariant):
     def _on_fetched(self, traced: Traced, event: OffsetFetched, kept: _Kept) -> None:
         if kept.acknowledged is None or event.epoch < kept.epoch or event.offset == kept.acknowledged:
             return
-        if event.offset in kept.asked:
+        if event.offset in kept.requested:
             kept.settle(event.offset, event.epoch)
             return
         partition = TopicPartition(event.topic, event.partition)

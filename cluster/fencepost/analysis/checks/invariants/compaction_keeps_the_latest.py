@@ -28,7 +28,7 @@ from dataclasses import dataclass, field
 
 from fencepost.analysis.checks.evidence import Evidence, ReplicaLog
 from fencepost.analysis.checks.invariant import Invariant, Violation
-from fencepost.analysis.checks.keyed_records import KeyedRecord, KeyedRecords, Place
+from fencepost.analysis.checks.keyed_records import KeyedRecord, KeyedRecords
 from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.checks.subjects import each
 from fencepost.base.ids import TopicPartition
@@ -71,7 +71,7 @@ class CompactionKeepsTheLatest(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._readings: dict[tuple[str, bool, Place], _Reading] = {}
+        self._readings: dict[tuple[str, bool, TopicPartition], _Reading] = {}
         self._missing: list[_Missing] = []
         self._known: KeyedRecords | None = None
 
@@ -87,9 +87,9 @@ class CompactionKeepsTheLatest(Invariant):
         if isinstance(event, LogCompacted):
             self._on_compacted(traced, event)
         elif isinstance(event, ConsumerPlaced):
-            for reader, final, place in list(self._readings):
+            for reader, final, partition in list(self._readings):
                 if reader == traced.node:
-                    del self._readings[(reader, final, place)]
+                    del self._readings[(reader, final, partition)]
         else:
             self._records.on_event(traced)
             if isinstance(event, RecordConsumed):
@@ -97,109 +97,114 @@ class CompactionKeepsTheLatest(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the skipped records, now that all offsets are known, and the replicas' logs."""
-        for place in self._records.places:
-            readings = [(who, one) for (who, final, where), one in self._readings.items() if final and where == place]
+        for partition in self._records.partitions:
+            readings = [
+                (who, one) for (who, final, where), one in self._readings.items() if final and where == partition
+            ]
             for reader, reading in readings or [("the final read", _Reading(-1))]:
-                end = max(self._records.acknowledged(place), default=-1) + 1
-                self._pass_over(place, reading, end, reader, evidence.time_us)
-                self._look_for_revivals(place, reading, reader, evidence.time_us)
-        told: set[str] = set()
+                end = max(self._records.acknowledged(partition), default=-1) + 1
+                self._pass_over(partition, reading, end, reader, evidence.time_us)
+                self._look_for_revivals(partition, reading, reader, evidence.time_us)
+        reported: set[str] = set()
         for missing in self._missing:
             record = missing.record
             is_superseded = self._records.was_superseded(record, missing.time_us)
-            if record.value not in told and not is_superseded and not _was_deleted(evidence, missing):
-                told.add(record.value)
-                self._tell_missing(missing)
+            if record.value not in reported and not is_superseded and not _was_deleted(evidence, missing):
+                reported.add(record.value)
+                self._report_missing(missing)
         for partition, by_node in sorted(evidence.replicas.items()):
-            if tuple(partition) in self._records.places:
+            if partition in self._records.partitions:
                 self._compare(evidence, partition, by_node)
 
     # --- consumers ---------------------------------------------------------------------------------
 
     def _on_consumed(self, traced: Traced, event: RecordConsumed) -> None:
-        place = (event.topic, event.partition)
-        reading = self._readings.get((traced.node, event.final, place))
+        partition = TopicPartition(event.topic, event.partition)
+        reading = self._readings.get((traced.node, event.final, partition))
         if reading is None:
             # Only the read-back is known to start at the beginning of the log.
-            reading = self._readings[(traced.node, event.final, place)] = _Reading(-1 if event.final else None)
+            reading = self._readings[(traced.node, event.final, partition)] = _Reading(-1 if event.final else None)
         if reading.position is not None and event.offset <= reading.position:
-            message = f"{traced.node} received {_at(place, event.offset)} after @{reading.position}"
-            self._violated(traced.time_us, message, place, event.offset, event.value)
+            message = f"{traced.node} received {_at(partition, event.offset)} after @{reading.position}"
+            self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
-        self._pass_over(place, reading, event.offset, traced.node, traced.time_us)
+        self._pass_over(partition, reading, event.offset, traced.node, traced.time_us)
         reading.position = event.offset
         if event.key:
             self._on_keyed(traced, event, reading)
 
     def _on_keyed(self, traced: Traced, event: RecordConsumed, reading: _Reading) -> None:
-        place = (event.topic, event.partition)
+        partition = TopicPartition(event.topic, event.partition)
         record = self._records.record(event.value)
-        if record is None or (record.place, record.key, record.tombstone) != (place, event.key, event.tombstone):
-            if record is not None or self._records.history(place, event.key) is not None:
+        if record is None or (record.partition, record.key, record.tombstone) != (
+            partition,
+            event.key,
+            event.tombstone,
+        ):
+            if record is not None or self._records.history(partition, event.key) is not None:
                 what = f"{event.value or 'nothing'} with key {event.key}"
-                message = f"{traced.node} received {what} at {_at(place, event.offset)}, which no client sent"
-                self._violated(traced.time_us, message, place, event.offset, event.value)
+                message = f"{traced.node} received {what} at {_at(partition, event.offset)}, which no client sent"
+                self._violated(traced.time_us, message, partition, event.offset, event.value)
             return
         reading.latest[record.key] = (event.offset, record.value)
         number, value = reading.numbers.get((record.producer, record.key), (-1, ""))
         if record.number < number and self.setting.client(record.producer).idempotence:
-            message = f"{record.key} went back from {value} to {record.value} at {_at(place, event.offset)}"
-            self._violated(traced.time_us, message, place, event.offset, event.value)
+            message = f"{record.key} went back from {value} to {record.value} at {_at(partition, event.offset)}"
+            self._violated(traced.time_us, message, partition, event.offset, event.value)
         else:
             reading.numbers[(record.producer, record.key)] = (record.number, record.value)
 
-    def _pass_over(self, place: Place, reading: _Reading, end: int, reader: str, time_us: int) -> None:
+    def _pass_over(self, partition: TopicPartition, reading: _Reading, end: int, reader: str, time_us: int) -> None:
         """Record the acknowledged records that a consumer skipped between its position and `end`."""
         if reading.position is None or end == reading.position + 1:
             return
-        acknowledged = self._records.acknowledged(place)
+        acknowledged = self._records.acknowledged(partition)
         for offset in range(reading.position + 1, end):
             record = acknowledged.get(offset)
             if record is not None and not self._records.may_be_gone(record, time_us):
                 self._missing.append(_Missing(record, reader, time_us))
 
-    def _look_for_revivals(self, place: Place, reading: _Reading, reader: str, time_us: int) -> None:
+    def _look_for_revivals(self, partition: TopicPartition, reading: _Reading, reader: str, time_us: int) -> None:
         """Check that the read-back has no earlier value for a key whose tombstone has been removed."""
-        for record in self._records.last_records(place):
+        for record in self._records.last_records(partition):
             offset, value = reading.latest.get(record.key, (record.last_offset, ""))
             if record.tombstone and offset < record.last_offset and self._records.is_last(record):
                 message = (
                     f"{record.key} reappeared: its tombstone at @{record.last_offset} is gone, "
-                    f"and {reader} found {value} at {_at(place, offset)}"
+                    f"and {reader} found {value} at {_at(partition, offset)}"
                 )
-                self._violated(time_us, message, place, offset, value)
+                self._violated(time_us, message, partition, offset, value)
 
-    def _tell_missing(self, missing: _Missing) -> None:
+    def _report_missing(self, missing: _Missing) -> None:
         record = missing.record
         what = "the tombstone" if record.tombstone else "the last value"
-        where = _at(record.place, record.offset)
+        where = _at(record.partition, record.offset)
         message = (
             f"{record.value}, {what} of {record.key}, was acknowledged to {record.producer} at {where}, "
             f"and {missing.reader} did not find it"
         )
-        self._violated(missing.time_us, message, record.place, record.offset, record.value)
+        self._violated(missing.time_us, message, record.partition, record.offset, record.value)
 
     # --- replicas ----------------------------------------------------------------------------------
 
     def _on_compacted(self, traced: Traced, event: LogCompacted) -> None:
-        place = (event.topic, event.partition)
-        high_watermark = self.model.replica_of(*place, traced.node).high_watermark
+        partition = TopicPartition(event.topic, event.partition)
+        high_watermark = self.model.replica_of(*partition, traced.node).high_watermark
         if event.end_offset > high_watermark:
             message = (
-                f"{traced.node} compacted {TopicPartition(*place)} up to @{event.end_offset}, "
+                f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"above its high watermark, {high_watermark}"
             )
-            self._violated(traced.time_us, message, place, event.end_offset, "")
+            self._violated(traced.time_us, message, partition, event.end_offset, "")
         if event.end_offset > event.active_offset:
             message = (
-                f"{traced.node} compacted {TopicPartition(*place)} up to @{event.end_offset}, "
+                f"{traced.node} compacted {partition} up to @{event.end_offset}, "
                 f"and writes to the segment that begins at @{event.active_offset}"
             )
-            self._violated(traced.time_us, message, place, event.end_offset, "")
+            self._violated(traced.time_us, message, partition, event.end_offset, "")
 
     def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
         end = evidence.high_watermarks.get(partition, 0)
-        place = (partition.topic, partition.partition)
         # Each replica applies retention on its own, so only the offsets that none has deleted are compared.
         logs = evidence.ledger.timeline.logs.get(partition, [])[-1:]
         start = max((one.below for log in logs for one in log.deletions), default=0)
@@ -207,29 +212,29 @@ class CompactionKeepsTheLatest(Invariant):
             node: {key: last for key, last in _latest(evidence, partition, replica, end).items() if last[0] >= start}
             for node, replica in sorted(by_node.items())
         }
-        for record in self._records.last_records(place):
+        for record in self._records.last_records(partition):
             if start <= record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
                 for node, found in latest.items():
                     if found.get(record.key, (-1, None))[0] < record.last_offset:
                         message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
-                        message = f"{_at(place, record.last_offset)}: {message}"
-                        self._violated(evidence.time_us, message, place, record.last_offset, record.value)
+                        message = f"{_at(partition, record.last_offset)}: {message}"
+                        self._violated(evidence.time_us, message, partition, record.last_offset, record.value)
         (first, reference), *others = latest.items() or [("", {})]
         for node, found in others:
             for key in dict.fromkeys((*reference, *found)):
                 # One replica may have removed a tombstone that another still has.
                 if _value(reference, key) != _value(found, key):
                     message = f"of {key}, {first} has {_found(reference, key)}, {node} has {_found(found, key)}"
-                    self._violated(evidence.time_us, f"{partition}: {message}", place, -1, "")
+                    self._violated(evidence.time_us, f"{partition}: {message}", partition, -1, "")
 
-    def _violated(self, time_us: int, message: str, place: Place, offset: int, value: str) -> None:
-        self.violated(Violation(time_us, message, TopicPartition(*place), offset, value))
+    def _violated(self, time_us: int, message: str, partition: TopicPartition, offset: int, value: str) -> None:
+        self.violated(Violation(time_us, message, partition, offset, value))
 
 
 def _was_deleted(evidence: Evidence, missing: _Missing) -> bool:
     """Whether a skipped record had been deleted on purpose, or by retention that was due."""
     record, losses = missing.record, LossCauses(evidence.ledger.timeline, evidence.setting, 0)
-    batches = evidence.ledger.writes.at(TopicPartition(*record.place), record.offset)
+    batches = evidence.ledger.writes.at(record.partition, record.offset)
     own = (one for one in batches if one.appended_us >= record.sent_us and one.survives)
     return any(losses.deleted(batch, record.offset, missing.time_us) for batch in own)
 
@@ -260,5 +265,5 @@ def _found(latest: Latest, key: str) -> str:
     return f"{'a tombstone' if value is None else value} at @{offset}"
 
 
-def _at(place: Place, offset: int) -> str:
-    return f"{TopicPartition(*place)}@{offset}"
+def _at(partition: TopicPartition, offset: int) -> str:
+    return f"{partition}@{offset}"

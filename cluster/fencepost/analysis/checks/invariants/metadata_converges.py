@@ -21,8 +21,8 @@ class MetadataConverges(Invariant):
 
     def at_end(self, evidence: Evidence) -> None:
         """Compare each node's metadata with the newest version."""
-        heard_of = [node for node in self.model.nodes.values() if node.has_started or node.beliefs]
-        running = [node for node in heard_of if node.is_running and node.state != "paused"]
+        known_nodes = [node for node in self.model.nodes.values() if node.has_started or node.beliefs]
+        running = [node for node in known_nodes if node.is_running and node.state != "paused"]
         for where, partition in self.model.partitions.items():
             if partition.metadata is None:
                 continue  # the topic was deleted

@@ -36,9 +36,9 @@ class RaftLeaderCompleteness(Invariant):
         elif isinstance(event, RaftRoleChanged):
             self._leads[traced.node] = event.role == "leader"
             if event.role == "leader" and event.last_index >= 0:
-                self._judge(traced, event)
+                self._check(traced, event)
 
-    def _judge(self, traced: Traced, leader: RaftRoleChanged) -> None:
+    def _check(self, traced: Traced, leader: RaftRoleChanged) -> None:
         message = f"{traced.node} leads in term {leader.term}"
         if leader.last_index < self._committed:
             message += f" with {leader.last_index} of {self._committed} entries"

@@ -51,7 +51,7 @@ class OneWriterPerLog(Invariant):
                 role, epoch, end = known
                 is_right = event.role == role and (role != "leader" or event.leader_epoch == epoch)
                 if not is_right or event.base_offset != end:
-                    self._judge(traced, event, known)
+                    self._check(traced, event, known)
                 own[key] = (role, epoch, event.last_offset + 1)
         elif isinstance(event, PartitionRoleChanged):
             own[(event.topic, event.partition)] = (event.role, event.leader_epoch, event.log_end_offset)
@@ -66,7 +66,7 @@ class OneWriterPerLog(Invariant):
         else:
             own.clear()
 
-    def _judge(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
+    def _check(self, traced: Traced, event: BatchAppended, known: tuple[str, int, int]) -> None:
         role, epoch, end = known
         where = TopicPartition(event.topic, event.partition)
         place = f"{where}@{event.base_offset}"

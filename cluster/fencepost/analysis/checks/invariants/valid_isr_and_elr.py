@@ -39,7 +39,7 @@ class ValidIsrAndElr(Invariant):
             return
         assert isinstance(event, (BrokerStateChanged, PartitionMetadataApplied, TopicDeleted))
         if self._unjudged.get(traced.node, event.metadata_offset) < event.metadata_offset:
-            self._judge_fenced(traced.time_us, traced.node)
+            self._check_fenced(traced.time_us, traced.node)
         if isinstance(event, BrokerStateChanged):
             self._on_broker(traced.node, event)
         elif isinstance(event, TopicDeleted):
@@ -50,12 +50,12 @@ class ValidIsrAndElr(Invariant):
             version = (event.topic, event.partition, event.metadata_offset)
             if version not in self._seen:
                 self._seen[version] = None
-                self._judge_version(traced, event)
+                self._check_version(traced, event)
 
     def at_end(self, evidence: Evidence) -> None:
         """Check the fencings that no later metadata followed."""
         for node in list(self._unjudged):
-            self._judge_fenced(evidence.time_us, node)
+            self._check_fenced(evidence.time_us, node)
 
     def _on_broker(self, node: str, event: BrokerStateChanged) -> None:
         fenced = self._fenced.setdefault(node, {})
@@ -65,7 +65,7 @@ class ValidIsrAndElr(Invariant):
         elif event.state == "unfenced":
             fenced.pop(event.broker, None)
 
-    def _judge_fenced(self, time_us: int, node: str) -> None:
+    def _check_fenced(self, time_us: int, node: str) -> None:
         """Check that no fenced broker is in an ISR, once the node has applied the whole batch of its last fencing."""
         del self._unjudged[node]
         fenced = self._fenced.get(node, {})
@@ -81,7 +81,7 @@ class ValidIsrAndElr(Invariant):
     def _is_last_mark(self, view: PartitionMetadataApplied) -> bool:
         return not self.setting.eligible_leader_replicas and len(view.isr) == 1 and view.leader == NO_NODE
 
-    def _judge_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
+    def _check_version(self, traced: Traced, event: PartitionMetadataApplied) -> None:
         where = TopicPartition(event.topic, event.partition)
         isr, elr = self._named(event.isr), self._named(event.elr)
         if any(number not in event.replicas for number in (*event.isr, *event.elr)):

@@ -29,13 +29,13 @@ class WeakIsr(Invariant):
 
     def __init__(self) -> None:
         super().__init__()
-        self._heard: dict[tuple[str, str, int, int], FollowerProgressed] = {}  # by leader, partition and follower
+        self._progress: dict[tuple[str, str, int, int], FollowerProgressed] = {}  # by leader, partition and follower
 
     def on_event(self, traced: Traced) -> None:
         """Track follower fetches, and check a leader that advances its high watermark."""
         event = traced.event
         if isinstance(event, FollowerProgressed):
-            self._heard[(traced.node, event.topic, event.partition, event.follower)] = event
+            self._progress[(traced.node, event.topic, event.partition, event.follower)] = event
             return
         assert isinstance(event, HighWatermarkAdvanced)
         if event.role != "leader" or self.model.is_ignored(traced.node, event.topic):
@@ -48,19 +48,21 @@ class WeakIsr(Invariant):
             member = self.model.member(partition, number)
             if member is None or member is leader or _holds(member.log, last, epoch):
                 continue
-            if self._said_so(traced.node, number, event) and any(_holds(log, last, epoch) for log in member.lost):
+            if self._reported_offset(traced.node, number, event) and any(
+                _holds(log, last, epoch) for log in member.lost
+            ):
                 continue
             where = TopicPartition(event.topic, event.partition)
             message = f"{traced.node} commits {where}@{last}, which {member.node} of its ISR does not hold"
             self.violated(Violation(traced.time_us, message, where, last))
 
-    def _said_so(self, leader: str, follower: int, event: HighWatermarkAdvanced) -> bool:
+    def _reported_offset(self, leader: str, follower: int, event: HighWatermarkAdvanced) -> bool:
         """Whether the follower's last fetch in this leader epoch covers the new high watermark."""
-        heard = self._heard.get((leader, event.topic, event.partition, follower))
+        progress = self._progress.get((leader, event.topic, event.partition, follower))
         return (
-            heard is not None
-            and heard.leader_epoch == event.leader_epoch
-            and heard.log_end_offset >= event.high_watermark
+            progress is not None
+            and progress.leader_epoch == event.leader_epoch
+            and progress.log_end_offset >= event.high_watermark
         )
 
 

@@ -75,9 +75,9 @@ def _on_topic_deleted(cluster: ClusterView, traced: Traced, event: TopicDeleted)
         del beliefs[key]
     cluster.node(traced.node).min_isr.pop(event.topic, None)
     cluster.stale.pop((traced.node, event.topic), None)
-    heard_at = cluster.topic_offsets.pop((traced.node, event.topic), -1)
+    applied_offset = cluster.topic_offsets.pop((traced.node, event.topic), -1)
     deletions = cluster.deleted_at.setdefault(event.topic, [])
-    if any(heard_at < offset <= event.metadata_offset for offset in deletions):
+    if any(applied_offset < offset <= event.metadata_offset for offset in deletions):
         return  # already recorded; a node that sees the deletion in a snapshot reports the snapshot's offset
     deletions.append(event.metadata_offset)
     for key in [key for key in cluster.partitions if key.topic == event.topic]:

@@ -151,7 +151,7 @@ def _on_isr_requested(cluster: ClusterView, traced: Traced, event: IsrChangeRequ
     cluster.replica_of(event.topic, event.partition, traced.node).pending_isr = event.isr
 
 
-def _on_isr_answered(cluster: ClusterView, traced: Traced, event: IsrChangeAnswered) -> None:
+def _on_isr_response(cluster: ClusterView, traced: Traced, event: IsrChangeAnswered) -> None:
     replica = cluster.replica_of(event.topic, event.partition, traced.node)
     if event.error != "NONE":
         cluster.mark("FailedIsrUpdatesPerSec", traced.node)
@@ -176,6 +176,6 @@ UPDATES: Updates = {
     HighWatermarkAdvanced.kind: _on_high_watermark,
     FollowerProgressed.kind: _on_follower,
     IsrChangeRequested.kind: _on_isr_requested,
-    IsrChangeAnswered.kind: _on_isr_answered,
+    IsrChangeAnswered.kind: _on_isr_response,
     LogSizesChanged.kind: _on_log_sizes,
 }

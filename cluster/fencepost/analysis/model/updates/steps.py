@@ -33,7 +33,7 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
 
 def _on_step_fired(cluster: ClusterView, traced: Traced, event: StepFired) -> None:
     if effect(event.action).lasts:
-        cluster.in_force[event.step] = event
+        cluster.active_steps[event.step] = event
     done = effect(event.action)
     if done.damages_disk:
         cluster.damaged.update(dict.fromkeys(event.targets))
@@ -42,7 +42,7 @@ def _on_step_fired(cluster: ClusterView, traced: Traced, event: StepFired) -> No
 
 
 def _on_step_ended(cluster: ClusterView, traced: Traced, event: StepEnded) -> None:
-    cluster.in_force.pop(event.step, None)
+    cluster.active_steps.pop(event.step, None)
 
 
 UPDATES: Updates = {

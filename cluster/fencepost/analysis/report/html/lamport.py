@@ -172,9 +172,9 @@ class _Chooser:
         elif is_later:
             wanted = self._is_fate(event)
         else:
-            wanted = self._is_news(traced, event)
-        if wanted and (said := phrase(event, lambda number: self._names.get(number, str(number)))) is not None:
-            self.events.append(_Chosen(traced, said, self._elided))
+            wanted = self._is_change(traced, event)
+        if wanted and (description := phrase(event, lambda number: self._names.get(number, str(number)))) is not None:
+            self.events.append(_Chosen(traced, description, self._elided))
             self._elided = 0
             self._later += is_later
         return len(self.events) < ROWS_MAX and self._later < LATER_ROWS_MAX
@@ -208,7 +208,7 @@ class _Chooser:
             return event.role == "leader"
         return event.to_offset <= self._subject.offset
 
-    def _is_news(self, traced: Traced, event: TraceEvent) -> bool:
+    def _is_change(self, traced: Traced, event: TraceEvent) -> bool:
         if isinstance(event, _HIDDEN):
             return False
         if isinstance(event, PartitionMetadataApplied):
@@ -326,12 +326,19 @@ def _laid_out(
     before_us = events[0].traced.time_us if events else 0
     for chosen in events:
         traced = chosen.traced
-        said = chosen.phrase
-        lane = "" if isinstance(traced.event, _LAB) else said.subject or traced.node
+        description = chosen.phrase
+        lane = "" if isinstance(traced.event, _LAB) else description.subject or traced.node
         gap_s = (traced.time_us - before_us) / 1e6
         at_s = clock.seconds(traced.time_us)
         rows.append(
-            Row(at_s, lane, str(said) if lane else f"{said.subject} {said}", said.tone, chosen.elided_before, gap_s)
+            Row(
+                at_s,
+                lane,
+                str(description) if lane else f"{description.subject} {description}",
+                description.tone,
+                chosen.elided_before,
+                gap_s,
+            )
         )
         before_us = traced.time_us
     present = [row.lane for row in rows if row.lane]

@@ -45,7 +45,7 @@ from fencepost.analysis.report.player import (
 )
 from fencepost.analysis.report.result import Anomaly, CheckResult, RunResult, ViolationLocation
 from fencepost.analysis.report.run_clock import RunClock
-from fencepost.analysis.report.terminal import summary, told_anomalies
+from fencepost.analysis.report.terminal import shown_anomalies, summary
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     NodeStarted,
@@ -148,7 +148,7 @@ def boil_down(
         partitions_hidden=max(0, len(partitions) - PARTITIONS_MAX),
         diagrams=tuple(diagram for diagram in diagrams if diagram.rows),
         diagrams_hidden=max(0, len(subjects) - DIAGRAMS_MAX),
-        anomalies=tuple(told_anomalies(result.anomalies)),
+        anomalies=tuple(shown_anomalies(result.anomalies)),
         packed=replay.packed,
     )
 
