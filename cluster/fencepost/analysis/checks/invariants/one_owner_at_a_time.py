@@ -2,8 +2,8 @@
 
 A member owns the partitions that it was assigned until it reports that it has revoked them, or leaves the group. After
 that it is fenced, and its commits are rejected. The check uses the assignments that members received, not the
-coordinator's state. As in Kafka, a deposed coordinator cannot commit a new assignment, but it repeats its last one until
-it learns of its successor. Those repetitions are ignored.
+coordinator's state. As in Kafka, a deposed coordinator cannot commit a new assignment, but it repeats its last one
+until it learns of its successor. Those repetitions are ignored.
 """
 
 from __future__ import annotations
