@@ -123,7 +123,7 @@ def test_an_invalid_request_is_rejected(api, path: str, body: object, cause: str
 @pytest.mark.parametrize(("reported", "status"), [((0, 1, 2), 200), ((0, 2), 409)])
 def test_reported_processing_decides_the_check(api, environment, reported, status) -> None:
     servers, group = {"bootstrap.servers": environment["BOOTSTRAP_SERVERS"]}, f"billing-{status}"
-    api("POST", "faults", {"verb": "create-topic", "targets": group})
+    api("POST", "faults", {"verb": "create-topic", "targets": {"topic": group}})
     api("POST", "mark")
     producer = Producer(servers)
     for value in ("tea", "jam", "pie"):

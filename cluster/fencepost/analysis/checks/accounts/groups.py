@@ -225,9 +225,10 @@ class _Account:
         subscribed_us = self._subscribed_us(log)
         deleted = max((one.below for one in log.deletions if one.time_us <= subscribed_us), default=0)
         move = self._first_move
-        # Only a lookup or a stored offset passes over earlier records. A seek to any other offset skips them.
+        # A seek to an offset that was not looked up skips records. Without reports, any late start is a doubt.
         is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
-        start = deleted if move is None or is_seek else move.offset
+        is_skip = is_seek and self._is_reported and not self._is_built_in
+        start = deleted if move is None or is_skip else move.offset
         return _passed(origin, Position(start, subscribed_us))
 
     def _was_listed(self, move: Move) -> bool:
