@@ -113,6 +113,8 @@ def test_answer_that_changes_fixed_parts_is_rejected():
     with pytest.raises(ScenarioError, match="expect: this part of the exercise is fixed"):
         with_parts(document, exercise, {"expect": "[]"})
     document, exercise = exercise_of(2)
+    with pytest.raises(ScenarioError, match="steps/weak: reconfigure is not allowed here"):
+        with_parts(document, exercise, {"steps": "[{id: weak, at: 1s, reconfigure: {client: p1, acks: 0}}]"})
     with pytest.raises(ScenarioError, match="steps/gone: wipe is not allowed here"):
         handed_in(document, exercise, {**document, "steps": [{"id": "gone", "at": "2s", "wipe": "brokers"}]})
 

@@ -13,12 +13,12 @@ from typing import Any
 
 import yaml
 
-from fencepost.base.fault_catalogue import BY_VERB
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_value
 from fencepost.scenario.language.lesson_schema import Exercise
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.solutions import protected_clients, targeted_clients
+from fencepost.scenario.language.steps import ACTIONS
 
 _GRADED = ("duration", "only", "cluster", "clients", "steps", "expect")
 _SETTINGS = ("config", "features")
@@ -178,7 +178,7 @@ def _step_problems(document: Document, exercise: Exercise, steps: Any) -> Iterat
     for step in steps if isinstance(steps, list) else ():
         if not isinstance(step, dict) or step in (document.get("steps") or ()):
             continue
-        for verb in (*BY_VERB, "heal"):
+        for verb in ACTIONS:
             if exercise.verbs and verb in step and verb not in exercise.verbs:
                 yield f"steps/{step.get('id')}: {verb} is not allowed here; allowed: {', '.join(exercise.verbs)}"
         for name in sorted(targeted_clients([step], protected)):
