@@ -91,6 +91,8 @@
 - {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one kind of exit}
 - {tests: tests/parity, keeps: 'planted|simulator_agrees.*\[(generated-00|[^g])', instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
+- {tests: tests/ui/test_playground_in_browser.py, instead: tests/ui/test_playground_session.py}
+- {tests: tests/ui/test_playground_session.py, named: [scenario_has_the_trace], instead: the other tests of that file}
 - {tests: tests/ui/test_site_with_simulator.py, instead: tests/base/test_portable_fallbacks.py}
 - {tests: tests/ui/test_jobs_and_sessions.py, named: [disconnect], instead: the other tests of that file}
 - {tests: tests/ui/test_page_in_browser.py, keeps: stays_text, instead: tests/ui/test_page_server.py}

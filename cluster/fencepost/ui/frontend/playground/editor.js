@@ -141,7 +141,7 @@ export class Editor {
     const sizes = ["any leader accepts acks=all", "one replica may be missing", "no replica may be missing"];
     const choices = sizes.map((hint, i) => ({ text: String(i + 1), hint, act: ["min-isr", String(i + 1)] }));
     this.#drawChip(d, "min.insync.replicas", size, ["min.insync.replicas ", strong(minIsr)], minIsr, choices);
-    this.#drawChip(d, "Unclean leader election", election, ["unclean election ", strong(unclean)], unclean, [
+    this.#drawChip(d, "Unclean election", election, ["unclean election ", strong(unclean)], unclean, [
       { text: "Off", hint: "wait for a replica with all committed records", act: ["unclean", "off"] },
       { text: "On", hint: "elect any replica, even if that loses records", act: ["unclean", "on"] },
     ]);

@@ -84,7 +84,10 @@ function drawReplica(d, { partition, x, width }, row, replica, axis, readers) {
     label("bold loss", [
       {
         text: risk ? `${number(risk.acked)} only here` : `${number(doomed)} will be lost`,
-        x: Math.min(x + width - 6, Math.max(end, axis.x(replica.hw) + 220)),
+        x: Math.min(
+          x + width - 6,
+          Math.max(end, isStaleLeader(partition, replica) || isLeader ? axis.x(replica.hw) + 220 : x + 100),
+        ),
         align: 1,
       },
     ]);

@@ -95,7 +95,10 @@ function consumerOf(player, client, partitions) {
       : position !== undefined ||
         (!client.external && (workload.partition ?? numberOf(one.name)) === numberOf(one.name));
 
-    return isAssigned ? [{ partition: one.name, position, broker: brokerOf(player, name, one) }] : [];
+    // A consumer that has not fetched the new leader's records is still waiting for the old one.
+    const route = position !== undefined && position < one.hw && get(`route/${one.name}/${name}`);
+    /** @type {string | null} */ const broker = route || brokerOf(player, name, one);
+    return isAssigned ? [{ partition: one.name, position, broker }] : [];
   });
   return { ...client, sources };
 }
