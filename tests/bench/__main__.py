@@ -23,10 +23,10 @@ from tests.bench import experiments
 from tests.bench.clusters import Peer, create_topic, delete_topic, fencepost_cluster, kafka_cluster
 from tests.bench.measures import (
     Load,
-    answered_ms,
     consumed_mb_per_s,
-    first_answer,
+    first_response,
     java_produced_mb_per_s,
+    latencies_ms,
     processor_s,
     produced_mb_per_s,
     resident_mb,
@@ -57,7 +57,7 @@ def _throughput(load: Load) -> Row:
 
 
 def _latency(peer: Peer, topic: str) -> tuple[float, ...]:
-    times = answered_ms(peer, topic)
+    times = latencies_ms(peer, topic)
     return times[len(times) // 2], times[len(times) * 99 // 100]
 
 
@@ -138,10 +138,10 @@ def _compare(distribution: KafkaDistribution, rows: Sequence[Row], repeats: int,
         with ExitStack() as stack:
             begun = time.perf_counter()
             ours = stack.enter_context(fencepost_cluster())
-            mine_s = _until_first_answer(ours, begun)
+            mine_s = _until_first_response(ours, begun)
             begun = time.perf_counter()
             theirs = stack.enter_context(kafka_cluster(distribution))
-            starts.add("first response with acks=all, s", mine_s, _until_first_answer(theirs, begun), is_time=True)
+            starts.add("first response with acks=all, s", mine_s, _until_first_response(theirs, begun), is_time=True)
             starts.add("memory once started, MB", resident_mb(ours), resident_mb(theirs), is_time=True)
             cold.measure((ours, theirs), rows, "cold")
             if repeat == repeats - 1:
@@ -157,9 +157,9 @@ def _compare(distribution: KafkaDistribution, rows: Sequence[Row], repeats: int,
     print(warm.table(f"after {warm_up_s:g} s of load"))
 
 
-def _until_first_answer(peer: Peer, begun: float) -> float:
+def _until_first_response(peer: Peer, begun: float) -> float:
     create_topic(peer, "first")
-    first_answer(peer)
+    first_response(peer)
     return time.perf_counter() - begun
 
 

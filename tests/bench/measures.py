@@ -36,7 +36,7 @@ class DeliveryFailed(Exception):
     """A benchmark lost records, so its result is invalid."""
 
 
-def _refuse_errors(error: KafkaError | None, message: Message) -> None:
+def _raise_on_error(error: KafkaError | None, message: Message) -> None:
     if error is not None:
         raise DeliveryFailed(f"{message.topic()}-{message.partition()}: {error}")
 
@@ -66,7 +66,7 @@ def produced_mb_per_s(peer: Peer, topic: str, load: Load) -> float:
     begun = time.perf_counter()
     sent = turn = 0
     while time.perf_counter() - begun < MEASURED_S:
-        queued = producer.produce_batch(topic, records, partition=turn % PARTITIONS, on_delivery=_refuse_errors)
+        queued = producer.produce_batch(topic, records, partition=turn % PARTITIONS, on_delivery=_raise_on_error)
         if queued < len(records):
             producer.poll(0.005)
         sent += queued
@@ -86,14 +86,14 @@ def java_produced_mb_per_s(peer: Peer, topic: str) -> float:
     return float(summary[1]) * 1024 / 1e6
 
 
-def answered_ms(peer: Peer, topic: str) -> list[float]:
+def latencies_ms(peer: Peer, topic: str) -> list[float]:
     """Send single records with acks=all, one in flight; return the sorted times until each was acknowledged."""
     producer = _producer(peer, Load("", 1024, 16_384), linger_ms=0)
     producer.list_topics(topic, timeout=10)
     times: list[float] = []
     begun = time.perf_counter()
     while (sent := time.perf_counter()) - begun < MEASURED_S:
-        producer.produce(topic, b"x" * 1024, partition=len(times) % PARTITIONS, on_delivery=_refuse_errors)
+        producer.produce(topic, b"x" * 1024, partition=len(times) % PARTITIONS, on_delivery=_raise_on_error)
         if producer.flush(30) > 0:
             raise DeliveryFailed(f"{topic}: a single record was not acknowledged in 30 s")
         times.append((time.perf_counter() - sent) * 1000)
@@ -110,7 +110,7 @@ def consumed_mb_per_s(peer: Peer, topic: str) -> float:
     for number in range(2 * records):
         while True:
             try:
-                producer.produce(topic, b"x" * 1024, partition=number % PARTITIONS, on_delivery=_refuse_errors)
+                producer.produce(topic, b"x" * 1024, partition=number % PARTITIONS, on_delivery=_raise_on_error)
                 break
             except BufferError:
                 producer.poll(0.005)
@@ -140,12 +140,12 @@ def consumed_mb_per_s(peer: Peer, topic: str) -> float:
     return rounds * records * 1024 / elapsed / 1e6
 
 
-def first_answer(peer: Peer) -> None:
+def first_response(peer: Peer) -> None:
     """Wait until one record with acks=all is acknowledged."""
     producer = _producer(peer, Load("", 1, 16_384), linger_ms=0)
-    producer.produce("first", b"x", on_delivery=_refuse_errors)
+    producer.produce("first", b"x", on_delivery=_raise_on_error)
     if producer.flush(60) > 0:
-        raise DeliveryFailed(f"{peer.name} did not answer in 60 s")
+        raise DeliveryFailed(f"{peer.name} did not respond in 60 s")
 
 
 def resident_mb(peer: Peer) -> float:

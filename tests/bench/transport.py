@@ -36,7 +36,7 @@ async def _serve_grpc() -> None:
     service, method = METHOD.strip("/").split("/")
     handlers = {method: grpc.stream_stream_rpc_method_handler(_echo)}
     server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(service, handlers),))
-    _tell(server.add_insecure_port("127.0.0.1:0"))
+    _announce_port(server.add_insecure_port("127.0.0.1:0"))
     await server.start()
     await server.wait_for_termination()
 
@@ -47,7 +47,7 @@ async def _serve_socket() -> None:
             await _send(writer, await _receive(reader))
 
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    _tell(server.sockets[0].getsockname()[1])
+    _announce_port(server.sockets[0].getsockname()[1])
     await server.serve_forever()
 
 
@@ -62,7 +62,7 @@ async def _receive(reader: asyncio.StreamReader) -> bytes:
     return await reader.readexactly(size_bytes)
 
 
-def _tell(port: int) -> None:
+def _announce_port(port: int) -> None:
     print(port, flush=True)
 
 

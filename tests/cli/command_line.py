@@ -30,17 +30,17 @@ class Shell:
             [*COMMAND, *arguments], env=self.environment, capture_output=True, text=True, check=False, timeout=60
         )
 
-    def ask(self, *arguments: str) -> Any:
+    def run_json(self, *arguments: str) -> Any:
         run = self.run(*arguments, "--json")
         assert run.returncode == 0, run.stderr
         return json.loads(run.stdout)
 
     def partition(self, topic: str) -> Any:
-        return self.ask("topic", "describe", topic)[0]
+        return self.run_json("topic", "describe", topic)[0]
 
 
 def bootstrap(shell: Shell) -> str:
-    servers: str = shell.ask("ps")["bootstrap"]
+    servers: str = shell.run_json("ps")["bootstrap"]
     return servers
 
 
@@ -71,12 +71,12 @@ def lose_nothing_while_leaders_are_broken(shell: Shell, topic: str, verbs: Seque
     written: list[str] = []
     for verb in verbs:
         leader = shell.partition(topic)["leader"]
-        assert shell.ask("break", verb, f"leader({topic}-0)")["targets"] == [leader]
+        assert shell.run_json("break", verb, f"leader({topic}-0)")["targets"] == [leader]
         eventually(lambda leader=leader: shell.partition(topic)["leader"] not in (None, leader))
         values = [f"{verb}-{number}" for number in range(20)]
         produce(shell, topic, values)
         written += values
-        shell.ask("heal", "all")
+        shell.run_json("heal", "all")
         eventually(lambda: len(shell.partition(topic)["isr"]) == 3)
     assert read_all(shell, topic, len(written)) == written
 

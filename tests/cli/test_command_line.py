@@ -134,7 +134,7 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
 
 @pytest.mark.live
 @pytest.mark.parametrize(
-    ("arguments", "exit_code", "said"),
+    ("arguments", "exit_code", "expected_text"),
     [
         (["ps"], 4, "No cluster called default is running.\nStart one: fencepost up."),
         (["down", "--name", "x"], 4, "No cluster called x is running."),
@@ -161,11 +161,11 @@ def test_first_brokers_are_voters_in_combined_mode() -> None:
     ids=lambda value: " ".join(value) if isinstance(value, list) else None,
 )
 def test_user_error_has_cause_remedy_and_exit_code(
-    tmp_path: Path, arguments: list[str], exit_code: int, said: str
+    tmp_path: Path, arguments: list[str], exit_code: int, expected_text: str
 ) -> None:
     run = fencepost(tmp_path, *arguments)
     assert run.returncode == exit_code, run.stderr
-    assert said in run.stderr
+    assert expected_text in run.stderr
     assert "Traceback" not in run.stderr
     assert run.stdout == ""
 

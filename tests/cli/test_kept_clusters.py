@@ -35,8 +35,8 @@ def test_stopped_cluster_is_listed_and_restarts_on_the_same_ports(tmp_path: Path
 @pytest.mark.thorough
 def test_ps_shows_the_url_of_a_running_cluster_and_why_it_ended(tmp_path):
     shell = Shell(tmp_path)
-    ready = shell.ask("up", "-d", "-n", "1", "--combined", "--port", "0", "--http", "0", "--for", "60s")
-    assert shell.ask("ps")["http"] == ready["http"]
+    ready = shell.run_json("up", "-d", "-n", "1", "--combined", "--port", "0", "--http", "0", "--for", "60s")
+    assert shell.run_json("ps")["http"] == ready["http"]
     os.kill(ready["nodes"][0]["pid"], signal.SIGKILL)
     eventually(lambda: "b1 crashed: signal 9" in shell.run("ps").stderr)
     listed = shell.run("ps")

@@ -31,7 +31,7 @@ def test_every_bundled_scenario_is_listed_under_its_own_name() -> None:
     for one in known:
         scenario = check_schema(read_document(one.path.read_text()))
         assert scenario.name == one.name
-        assert scenario.summary, "the list says what it shows"
+        assert scenario.summary, "the list needs a summary"
 
 
 def test_list_shows_each_summary(tmp_path: Path) -> None:

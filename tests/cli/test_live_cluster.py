@@ -34,34 +34,34 @@ def test_killed_leader_loses_nothing_and_rejoins_the_isr(shell: Shell) -> None:
     first = [f"before-{number}" for number in range(50)]
     produce(shell, "orders", first)
     before = shell.partition("orders")
-    fault = shell.ask("break", "kill", "leader(orders-0)")
+    fault = shell.run_json("break", "kill", "leader(orders-0)")
     assert fault["targets"] == [before["leader"]]
-    assert [row["id"] for row in shell.ask("faults")] == [fault["id"]]
+    assert [row["id"] for row in shell.run_json("faults")] == [fault["id"]]
     eventually(lambda: shell.partition("orders")["leader"] not in (None, before["leader"]))
     second = [f"after-{number}" for number in range(50)]
     produce(shell, "orders", second)
     after = shell.partition("orders")
     assert after["leader_epoch"] > before["leader_epoch"]
-    states = {node["name"]: node["state"] for node in shell.ask("ps")["nodes"]}
+    states = {node["name"]: node["state"] for node in shell.run_json("ps")["nodes"]}
     assert states[before["leader"]] == "killed"
-    assert [row["id"] for row in shell.ask("heal", fault["id"])] == [fault["id"]]
+    assert [row["id"] for row in shell.run_json("heal", fault["id"])] == [fault["id"]]
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
     eventually(lambda: {each["high_watermark"] for each in shell.partition("orders")["replicas"]} == {100})
     assert read_all(shell, "orders", 100) == first + second
-    assert shell.ask("faults") == []
+    assert shell.run_json("faults") == []
 
 
 def test_isolated_broker_leaves_the_isr_and_rejoins_when_healed(shell: Shell) -> None:
     victim = shell.partition("orders")["replicas"][0]["node"]
-    shell.ask("break", "isolate", victim)
+    shell.run_json("break", "isolate", victim)
     eventually(lambda: victim not in shell.partition("orders")["isr"])
-    shell.ask("heal", "all")
+    shell.run_json("heal", "all")
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
 def test_externally_killed_node_is_reported(shell: Shell) -> None:
     victim = shell.partition("orders")["leader"]
-    os.kill(next(node["pid"] for node in shell.ask("ps")["nodes"] if node["name"] == victim), signal.SIGKILL)
+    os.kill(next(node["pid"] for node in shell.run_json("ps")["nodes"] if node["name"] == victim), signal.SIGKILL)
     eventually(lambda: f"{victim} exited unexpectedly" in shell.run("heal").stderr)
     assert shell.run("break", "start", victim).returncode == 0
     assert shell.run("faults").stderr == "Nothing is broken.\n"
@@ -69,31 +69,31 @@ def test_externally_killed_node_is_reported(shell: Shell) -> None:
 
 
 def test_fault_with_duration_heals_automatically(shell: Shell) -> None:
-    fault = shell.ask("break", "pause", "one(followers(orders-0))", "--for", "300ms")
+    fault = shell.run_json("break", "pause", "one(followers(orders-0))", "--for", "300ms")
     assert fault["until_ms"] - fault["since_ms"] == 300
-    eventually(lambda: shell.ask("faults") == [])
-    eventually(lambda: {node["state"] for node in shell.ask("ps")["nodes"]} == {"running"})
+    eventually(lambda: shell.run_json("faults") == [])
+    eventually(lambda: {node["state"] for node in shell.run_json("ps")["nodes"]} == {"running"})
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
 def test_topic_describe_reports_no_response_when_all_nodes_are_down(shell: Shell) -> None:
-    shell.ask("break", "kill", "brokers")
+    shell.run_json("break", "kill", "brokers")
     run = shell.run("topic", "describe", "orders")
     assert run.returncode != 0
     assert "No node responds" in run.stderr
-    shell.ask("heal", "all")
+    shell.run_json("heal", "all")
     eventually(lambda: shell.run("topic", "describe", "orders").returncode == 0)
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
 
 
 def test_topic_is_created_listed_and_removed(shell: Shell) -> None:
-    assert shell.ask("topic", "create", "events:2", "--config", "min.insync.replicas=1")["replication_factor"] == 3
+    assert shell.run_json("topic", "create", "events:2", "--config", "min.insync.replicas=1")["replication_factor"] == 3
     rejected = shell.run("topic", "create", "events:2")
     assert rejected.returncode == 2
     assert "TOPIC_ALREADY_EXISTS" in rejected.stderr
-    assert "events" in [row["topic"] for row in shell.ask("topic", "ls")]
-    shell.ask("topic", "rm", "events")
-    eventually(lambda: "events" not in [row["topic"] for row in shell.ask("topic", "ls")])
+    assert "events" in [row["topic"] for row in shell.run_json("topic", "ls")]
+    shell.run_json("topic", "rm", "events")
+    eventually(lambda: "events" not in [row["topic"] for row in shell.run_json("topic", "ls")])
 
 
 def test_invalid_command_is_rejected_with_a_reason(shell: Shell) -> None:

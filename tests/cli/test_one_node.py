@@ -96,7 +96,7 @@ def test_nodes_that_share_a_security_dir_use_sasl_and_tls(tmp_path: Path) -> Non
 
         eventually(knows_user)
         assert asyncio.run(responding_nodes(str(tmp_path / "shared" / "nodes.pem"))) == ["b1", "c1"]
-        assert asyncio.run(responding_nodes("")) == [], "nobody without the nodes' key hears anything"
+        assert asyncio.run(responding_nodes("")) == [], "a caller without the nodes' key gets no response"
         broker.terminate()
         assert broker.wait(SOON_S) == 0
         controller.terminate()

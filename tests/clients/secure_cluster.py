@@ -18,7 +18,7 @@ TOPIC = "orders"
 
 
 class SecureCluster:
-    """A one-broker cluster in a subprocess. `told` is the output of `up --json`."""
+    """A one-broker cluster in a subprocess. `ready` is the output of `up --json`."""
 
     def __init__(self, home: Path, *options: str) -> None:
         command = [sys.executable, "-m", "fencepost", "up", "-n", "1", "-c", "1", "--port", "0", "--rm", "--json"]
@@ -34,13 +34,13 @@ class SecureCluster:
             lines.append(line)
             if line == "}\n":
                 break
-        self.told: dict[str, Any] = json.loads("".join(lines))
-        self.bootstrap: str = self.told["bootstrap"]
-        self.data = Path(self.told["data_directory"])
+        self.ready: dict[str, Any] = json.loads("".join(lines))
+        self.bootstrap: str = self.ready["bootstrap"]
+        self.data = Path(self.ready["data_directory"])
 
     def properties(self, kind: str, **others: str) -> dict[str, str]:
         """Return the generated properties for a client library, with overrides."""
-        return {**self.told["client_properties"][kind], **others}
+        return {**self.ready["client_properties"][kind], **others}
 
     def close(self) -> None:
         self._process.terminate()

@@ -74,7 +74,7 @@ class ConfluentWriter(SteadyWriter):
         while not self._stopping.is_set():
             producer.produce(self._to.topic, self._next(), partition=self._to.partition, on_delivery=self._on_delivery)
             producer.poll(PACE_S)
-        assert producer.flush(TIMEOUT_S) == 0, "librdkafka did not hear about all records"
+        assert producer.flush(TIMEOUT_S) == 0, "librdkafka did not get a result for every record"
 
     def _on_delivery(self, error: Any, message: Any) -> None:
         if error is None:

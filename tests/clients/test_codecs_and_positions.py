@@ -81,8 +81,8 @@ def test_a_client_reads_from_a_timestamp(cluster: ThreeBrokers, client: Client) 
     records = [Given(b"%d" % number, b"k", (), first_ms + number * 1000) for number in range(20)]
     for half in (records[:10], records[10:]):  # at least two batches, to search within one and across them
         Confluent().produce(cluster.bootstrap, partition, half)
-    for asked_ms, expected in ((first_ms + 5000, 5), (first_ms + 11_001, 12), (first_ms - 1, 0)):
-        got = client.read(cluster.bootstrap, partition, Start("time", asked_ms), 20 - expected)
+    for timestamp_ms, expected in ((first_ms + 5000, 5), (first_ms + 11_001, 12), (first_ms - 1, 0)):
+        got = client.read(cluster.bootstrap, partition, Start("time", timestamp_ms), 20 - expected)
         assert [record.offset for record in got] == list(range(expected, 20))
         assert [record.timestamp_ms for record in got] == [record.timestamp_ms for record in records[expected:]]
 

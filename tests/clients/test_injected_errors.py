@@ -73,14 +73,14 @@ def consume(cluster: fencepost.Cluster) -> None:
     reader = consumer(cluster, "reader")
     reader.assign([TopicPartition("orders", 0, OFFSET_BEGINNING)])
     message = reader.poll(SOON_S)
-    assert message is not None, "nothing was told"
+    assert message is not None, "no error was reported"
     if message.error():
         raise KafkaException(message.error())
 
 
 def fetch_metadata(cluster: fencepost.Cluster) -> None:
     result = consumer(cluster, "g").list_topics("orders", timeout=SOON_S)
-    assert len(result.brokers) == 3, "who else could be asked?"
+    assert len(result.brokers) == 3, "the other brokers are still listed"
     if result.topics["orders"].error is not None:
         raise KafkaException(result.topics["orders"].error)
 

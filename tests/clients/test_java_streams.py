@@ -72,7 +72,7 @@ def test_words_are_counted_exactly_once_while_brokers_and_an_instance_die(
             seen = counts(cluster, counts_topic, right)
             assert all(
                 before.get(word, 0) <= count for before, after in pairwise(seen) for word, count in after.items()
-            ), "no count is told anew"
+            ), "no count is emitted twice"
             if turn == 0:
                 cluster.kill(cluster.leader(TopicPartition(lines_topic, 0)))
             elif turn == 1:

@@ -124,8 +124,8 @@ def test_deleted_records_are_gone_from_every_replica(cluster: ThreeBrokers, clie
         results = admin.delete_records({kafka.TopicPartition(topic, 0): 30})
         assert [result["low_watermark"] for result in results.values()] == [30]
         admin.close()
-    starts = cluster.until("all three replicas answer", lambda now: _starts(now, partition))
-    assert starts == [30, 30, 30], "the answer waited for the followers"
+    starts = cluster.until("all three replicas respond", lambda now: _starts(now, partition))
+    assert starts == [30, 30, 30], "the response waited for the followers"
     assert [offset for offset, _, _ in consume_with_confluent(cluster, topic)] == list(range(30, 50))
 
 

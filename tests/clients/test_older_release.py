@@ -45,7 +45,7 @@ def test_kafka_python_detects_version_2_0_and_consumes(cluster: ThreeBrokers) ->
     consumer.close()
     assert found == [b"%d" % number for number in range(20)]
     with ProtocolClient(cluster.bootstrap, TIMEOUT_S * 1000) as tool:
-        assert tool.coordinator(GROUP_KEY, "g", "asked for one group, as before KIP-699") in tool.nodes()
+        assert tool.coordinator(GROUP_KEY, "g", "a request for one group, as before KIP-699") in tool.nodes()
 
 
 @pytest.mark.skipif(shutil.which("kcat") is None, reason="kcat is not installed")

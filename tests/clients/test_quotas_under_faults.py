@@ -103,12 +103,12 @@ def set_quota(bootstrap: str, key: str, value: float | None) -> None:
     entity = [{"entity_type": "client-id", "entity_name": CLIENT}]
     change = {"key": key, "value": value or 0.0, "remove": value is None}
     with ProtocolClient(bootstrap, TIMEOUT_MS) as client:
-        response = client.ask(49, {"entries": [{"entity": entity, "ops": [change]}], "validate_only": False})
+        response = client.send(49, {"entries": [{"entity": entity, "ops": [change]}], "validate_only": False})
     assert [entry.error_code for entry in response.entries] == [0]
 
 
 @pytest.mark.parametrize(
-    ("is_told", "key"),
+    ("is_throttled", "key"),
     [
         pytest.param(write_with_confluent, "producer_byte_rate", id="confluent-kafka writes"),
         pytest.param(read_with_confluent, "consumer_byte_rate", id="confluent-kafka reads"),
@@ -117,16 +117,16 @@ def set_quota(bootstrap: str, key: str, value: float | None) -> None:
     ],
 )
 def test_quota_set_during_an_outage_is_enforced_by_new_and_restarted_leader(
-    cluster: ThreeBrokers, is_told: ThrottleProbe, key: str
+    cluster: ThreeBrokers, is_throttled: ThrottleProbe, key: str
 ) -> None:
     partition = TopicPartition(cluster.new_topic(), 0)
     first = cluster.leader(partition)
     assert not write_with_confluent(cluster.bootstrap, partition), "there is something to read, and no quota"
-    assert not is_told(cluster.bootstrap, partition)
+    assert not is_throttled(cluster.bootstrap, partition)
 
     def until_throttled(server: str, expected: bool) -> None:
-        what = f"{server} {'asks for' if expected else 'goes without'} patience"  # the change may arrive late
-        cluster.until(what, lambda _: is_told(cluster.bootstrap_of(server), partition) == expected, 2 * MAX_WAIT_S)
+        what = f"{server} {'throttles' if expected else 'does not throttle'} the client"  # the change may arrive late
+        cluster.until(what, lambda _: is_throttled(cluster.bootstrap_of(server), partition) == expected, 2 * MAX_WAIT_S)
 
     cluster.kill(first)
     second = cluster.new_leader(partition, first)

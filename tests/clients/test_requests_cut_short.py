@@ -57,7 +57,7 @@ class RetryingClient:
         living = next(name for name in self.cluster.target.node_names if self.cluster.target.is_running(name))
         with closing(BrokerConnection(self.cluster.bootstrap_of(living))) as connection:
             request = {"key_type": coordinator, "coordinator_keys": [self.name]}
-            [found] = connection.ask("FindCoordinator", 4, request).coordinators
+            [found] = connection.request("FindCoordinator", 4, request).coordinators
         return f"b{found.node_id}" if found.error_code is ErrorCode.NONE else living
 
     @property
@@ -65,20 +65,20 @@ class RetryingClient:
         """The group, and the transactional id."""
         return f"of-{self.partition.topic}"
 
-    def ask(self, api: str, version: int, values: Mapping[str, Any], coordinator: int | None = None) -> Any:
+    def request(self, api: str, version: int, values: Mapping[str, Any], coordinator: int | None = None) -> Any:
         """Send a request, retry on retriable errors as clients do, and return the successful response."""
         deadline_s = time.monotonic() + SOON_S
         while True:
             try:
                 with closing(BrokerConnection(self.cluster.bootstrap_of(self.responsible(coordinator)))) as connection:
-                    response = connection.ask(api, version, values)
+                    response = connection.request(api, version, values)
                 errors = set(errors_in(response))
             except (NoReply, ConnectionError):
                 response, errors = None, {ErrorCode.COORDINATOR_NOT_AVAILABLE}
             if errors <= {ErrorCode.NONE}:
                 return response
-            assert errors - {ErrorCode.NONE} <= RETRIABLE, f"{api} is refused for good: {errors}"
-            assert time.monotonic() < deadline_s, f"{api} goes on being refused: {errors}"
+            assert errors - {ErrorCode.NONE} <= RETRIABLE, f"{api} failed with a fatal error: {errors}"
+            assert time.monotonic() < deadline_s, f"{api} keeps failing: {errors}"
             time.sleep(_RETRY_BACKOFF_S)
 
     def cut_short(self, api: str, version: int, values: Mapping[str, Any], coordinator: int | None = None) -> Any:
@@ -86,19 +86,19 @@ class RetryingClient:
         victim = self.responsible(coordinator)
         self.cluster.slow_down_fetches_from(victim, latency_ms=1_000)
         with closing(BrokerConnection(self.cluster.bootstrap_of(victim))) as connection:
-            connection.tell(api, version, values)
+            connection.send(api, version, values)
             if api in WRITING:
                 self.cluster.until(f"{victim} waits for the others", lambda now: has_uncommitted(now, victim))
             self.cluster.kill(victim)
             with suppress(NoReply):  # only a request that does not wait for replication gets a response
                 assert set(errors_in(connection.listen(api, version))) <= {ErrorCode.NONE}
-        return self.ask(api, version, values, coordinator)
+        return self.request(api, version, values, coordinator)
 
     # --- requests ----------------------------------------------------------------------------------
 
     def become_producer(self, *, transactional: bool = False) -> None:
         request = {"transactional_id": self.name if transactional else None, "transaction_timeout": 60_000}
-        made = self.ask("InitProducerId", 4, request, TRANSACTION if transactional else None)
+        made = self.request("InitProducerId", 4, request, TRANSACTION if transactional else None)
         self.producer_id = made.producer_id
 
     @property
@@ -124,7 +124,7 @@ class RetryingClient:
         # Require_stable waits only for named partitions.
         topics = [{"name": self.partition.topic, "partition_indexes": [0]}]
         request = {"groups": [{"group_id": self.name, "topics": topics}], "require_stable": True}
-        [group] = self.ask("OffsetFetch", 8, request, GROUP).groups
+        [group] = self.request("OffsetFetch", 8, request, GROUP).groups
         return group.topics[0].partitions[0].committed_offset
 
 
@@ -143,15 +143,15 @@ def errors_in(response: Any) -> Iterator[ErrorCode]:
 
 
 @pytest.fixture
-def asker(cluster: ThreeBrokers) -> RetryingClient:
+def client(cluster: ThreeBrokers) -> RetryingClient:
     return RetryingClient(cluster, TopicPartition(cluster.new_topic(), 0))
 
 
 @pytest.mark.parametrize("acks", [-1, 1])
-def test_interrupted_produce_is_written_once(asker: RetryingClient, acks: int) -> None:
-    asker.become_producer()
-    asker.cut_short("Produce", 9, asker.record(acks=acks))
-    assert asker.values() == ["x"]
+def test_interrupted_produce_is_written_once(client: RetryingClient, acks: int) -> None:
+    client.become_producer()
+    client.cut_short("Produce", 9, client.record(acks=acks))
+    assert client.values() == ["x"]
 
 
 def _fetched(response: Any) -> int:
@@ -167,7 +167,7 @@ def _deleted(response: Any) -> int:
 
 
 @pytest.mark.parametrize(
-    ("api", "version", "values", "told"),
+    ("api", "version", "values", "reported"),
     [
         ("Fetch", 11, {"max_wait": 5_000, "min_bytes": 1 << 20, "replica_id": -1}, _fetched),
         ("ListOffsets", 6, {"replica_id": -1}, _listed),
@@ -176,37 +176,37 @@ def _deleted(response: Any) -> int:
     ids=["fetch", "list-offsets", "delete-records"],
 )
 def test_next_leader_serves_acknowledged_records(
-    asker: RetryingClient, api: str, version: int, values: Mapping[str, Any], told: Callable[[Any], int]
+    client: RetryingClient, api: str, version: int, values: Mapping[str, Any], reported: Callable[[Any], int]
 ) -> None:
-    asker.become_producer()
-    asker.ask("Produce", 9, asker.record())
+    client.become_producer()
+    client.request("Produce", 9, client.record())
     topics: Any = {
-        "Fetch": [{"topic": asker.partition.topic, "partitions": [{"partition": 0, "partition_max_bytes": 1 << 20}]}],
-        "ListOffsets": asker.of_topic(timestamp=-1, current_leader_epoch=-1),
-        "DeleteRecords": asker.of_topic(offset=1),
+        "Fetch": [{"topic": client.partition.topic, "partitions": [{"partition": 0, "partition_max_bytes": 1 << 20}]}],
+        "ListOffsets": client.of_topic(timestamp=-1, current_leader_epoch=-1),
+        "DeleteRecords": client.of_topic(offset=1),
     }[api]
-    assert told(asker.cut_short(api, version, {**values, "topics": topics})) == 1
+    assert reported(client.cut_short(api, version, {**values, "topics": topics})) == 1
 
 
-def test_interrupted_offset_commit_succeeds_on_retry(asker: RetryingClient) -> None:
-    topics = asker.of_topic(committed_offset=7, committed_metadata="")
-    request = {"group_id": asker.name, "generation_id_or_member_epoch": -1, "member_id": "", "topics": topics}
-    asker.cut_short("OffsetCommit", 8, request, GROUP)
-    assert asker.committed() == 7
+def test_interrupted_offset_commit_succeeds_on_retry(client: RetryingClient) -> None:
+    topics = client.of_topic(committed_offset=7, committed_metadata="")
+    request = {"group_id": client.name, "generation_id_or_member_epoch": -1, "member_id": "", "topics": topics}
+    client.cut_short("OffsetCommit", 8, request, GROUP)
+    assert client.committed() == 7
 
 
 @pytest.mark.parametrize("cut", ["TxnOffsetCommit", "EndTxn"])
-def test_interrupted_transaction_commits_its_record_and_offset(asker: RetryingClient, cut: str) -> None:
-    asker.become_producer(transactional=True)
-    owner = asker.owner
+def test_interrupted_transaction_commits_its_record_and_offset(client: RetryingClient, cut: str) -> None:
+    client.become_producer(transactional=True)
+    owner = client.owner
     old = {f"v3_and_below_{name}": value for name, value in owner.items()}
-    added = [{"name": asker.partition.topic, "partitions": [0]}]
-    asker.ask("AddPartitionsToTxn", 3, {**old, "v3_and_below_topics": added}, TRANSACTION)
-    asker.ask("AddOffsetsToTxn", 3, {**owner, "group_id": asker.name}, TRANSACTION)
-    asker.ask("Produce", 9, asker.record(transactional=True))
-    offsets = {"group_id": asker.name, "topics": asker.of_topic(committed_offset=1, committed_metadata="")}
+    added = [{"name": client.partition.topic, "partitions": [0]}]
+    client.request("AddPartitionsToTxn", 3, {**old, "v3_and_below_topics": added}, TRANSACTION)
+    client.request("AddOffsetsToTxn", 3, {**owner, "group_id": client.name}, TRANSACTION)
+    client.request("Produce", 9, client.record(transactional=True))
+    offsets = {"group_id": client.name, "topics": client.of_topic(committed_offset=1, committed_metadata="")}
     for api, values, coordinator in (("TxnOffsetCommit", offsets, GROUP), ("EndTxn", {"committed": True}, TRANSACTION)):
-        ask = asker.cut_short if api == cut else asker.ask
-        ask(api, 3, {**owner, **values}, coordinator)
-    assert asker.committed() == 1
-    assert asker.values() == ["x"]
+        send = client.cut_short if api == cut else client.request
+        send(api, 3, {**owner, **values}, coordinator)
+    assert client.committed() == 1
+    assert client.values() == ["x"]

@@ -82,7 +82,7 @@ def test_tls_client_on_plaintext_listener_is_logged(tmp_path: Path, both: Secure
 
 
 def test_node_rpc_requires_the_node_certificate(both: SecureCluster) -> None:
-    nodes = {node["name"]: node["rpc"].rpartition(":") for node in both.told["nodes"]}
+    nodes = {node["name"]: node["rpc"].rpartition(":") for node in both.ready["nodes"]}
     addresses = {name: NodeAddress(host, int(port)) for name, (host, _, port) in nodes.items()}
     folder = both.data / "security"
 
@@ -147,9 +147,9 @@ def test_passwords_are_set_shown_and_removed(
     def run(*words: str) -> tuple[int, str]:
         own = ["--command-config", str(both.data / "security" / "admin.properties")]
         code = command_line(["configs", "--user", "eve", "--bootstrap-server", both.bootstrap, *own, *words])
-        told = capsys.readouterr()
-        assert "se=c,ret" not in told.out + told.err
-        return code, told.out + told.err
+        reported = capsys.readouterr()
+        assert "se=c,ret" not in reported.out + reported.err
+        return code, reported.out + reported.err
 
     given = "SCRAM-SHA-256=[iterations=8192,password=se=c,ret],SCRAM-SHA-512=[password=se=c,ret]"
     assert run("--alter", "--add-config", given) == (0, "Completed updating config for user eve.\n")

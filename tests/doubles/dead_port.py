@@ -7,4 +7,4 @@ import socket
 _HELD = socket.socket()
 _HELD.bind(("127.0.0.1", 0))
 
-NOBODY = f"127.0.0.1:{_HELD.getsockname()[1]}"
+DEAD_ADDRESS = f"127.0.0.1:{_HELD.getsockname()[1]}"

@@ -37,7 +37,7 @@ SEGMENT = "orders-0/00000000000000000000.log"
 SYNCED = "{orders: {partitions: 1, replication-factor: 1, config: {flush.messages: 1}}}"
 
 
-def tell(story: Story, *, on: Any = "sim", seed: int = 1, **changes: str) -> Run:
+def play_story(story: Story, *, on: Any = "sim", seed: int = 1, **changes: str) -> Run:
     """Run a story; `changes` replace parts of the document by other text."""
     logging.disable(logging.CRITICAL)  # lost connections are expected
     try:
@@ -96,8 +96,8 @@ def struck(run: Run) -> str:
 
 def states(run: Run, name: str) -> list[str]:
     """Return the states that the lab put a node through."""
-    told = [traced.event for traced in events(run, NodeFaulted)]
-    return [event.state for event in told if isinstance(event, NodeFaulted) and event.target == name]
+    reported = [traced.event for traced in events(run, NodeFaulted)]
+    return [event.state for event in reported if isinstance(event, NodeFaulted) and event.target == name]
 
 
 def between(traced: Sequence[Traced], start_us: int, end_us: int) -> list[Traced]:

@@ -81,7 +81,7 @@ def keep_the_elr_for_good(patch: pytest.MonkeyPatch) -> None:
     )
 
 
-def answer_before_the_quorum_has_it(patch: pytest.MonkeyPatch) -> None:
+def respond_before_commit(patch: pytest.MonkeyPatch) -> None:
     """The active controller responds before its records are committed."""
 
     async def wait_for_commit(controller: ActiveController, proposal: object) -> None:

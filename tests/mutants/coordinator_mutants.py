@@ -25,11 +25,11 @@ from fencepost.server.transactions.transaction import Transaction
 def respond_at_once(patch: pytest.MonkeyPatch, topic: str) -> None:
     original = HostedShard._respond_when_committed
 
-    def respond(hosted: HostedShard[Any], answers: Sequence[Any]) -> None:
+    def respond(hosted: HostedShard[Any], completions: Sequence[Any]) -> None:
         if hosted.partition.topic_partition.topic == topic:
-            hosted._respond(answers)
+            hosted._respond(completions)
         else:
-            original(hosted, answers)
+            original(hosted, completions)
 
     patch.setattr(HostedShard, "_respond_when_committed", respond)
 

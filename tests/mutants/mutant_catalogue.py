@@ -9,12 +9,12 @@ from compaction_mutants import (
     remove_a_tombstone_at_once,
 )
 from controller_mutants import (
-    answer_before_the_quorum_has_it,
     elect_from_outside_the_isr,
     forget_the_epochs_of_a_proposal,
     keep_a_fenced_broker_in_the_isr,
     keep_the_elr_for_good,
     keep_the_leader_epoch,
+    respond_before_commit,
     trust_a_lost_log,
 )
 from coordinator_mutants import (
@@ -82,7 +82,7 @@ MUTANTS = (
     Mutant(keep_the_leader_epoch, "leader-crash", "one-leader-per-epoch"),
     Mutant(trust_a_lost_log, "last-replica", "no-committed-record-lost-globally"),
     Mutant(keep_the_elr_for_good, "leader-crash", "valid-isr-and-elr"),
-    Mutant(answer_before_the_quorum_has_it, "minority-of-two-kinds", "leader-completeness"),
+    Mutant(respond_before_commit, "minority-of-two-kinds", "leader-completeness"),
     # leaders
     Mutant(acknowledge_before_the_isr_has_it, "leader-crash", "acks-all-means-committed"),
     Mutant(commit_what_the_leader_has, "leader-crash", "leader-candidate-completeness"),

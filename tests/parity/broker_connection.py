@@ -42,25 +42,25 @@ class BrokerConnection:
     def close(self) -> None:
         self._socket.close()
 
-    def ask(self, api: str, version: int, values: Mapping[str, Any], timeout_s: float = TIMEOUT_S) -> Any:
+    def request(self, api: str, version: int, values: Mapping[str, Any], timeout_s: float = TIMEOUT_S) -> Any:
         """Send one request and return its response. Raises NoReply."""
-        self.tell(api, version, values)
+        self.send(api, version, values)
         return self.listen(api, version, timeout_s)
 
-    def tell(self, api: str, version: int, values: Mapping[str, Any]) -> None:
+    def send(self, api: str, version: int, values: Mapping[str, Any]) -> None:
         """Send one request without waiting for a response."""
         schema = load_request_schema(api_key(api), version)
         check_names(api, values)
-        self.tell_bytes(api, version, encoded(schema, values))
+        self.send_bytes(api, version, encoded(schema, values))
 
-    def tell_bytes(self, api: str, version: int, body: bytes) -> None:
+    def send_bytes(self, api: str, version: int, body: bytes) -> None:
         """Send a request with an arbitrary body."""
         flexible = load_request_schema(api_key(api), min(version, versions(api)[-1])).__flexible__
         self._correlation_id += 1
         header = struct.pack(">hhi", api_key(api), version, self._correlation_id) + _text(self._client_id)
-        self.tell_frame(header + (b"\0" if flexible else b"") + body)
+        self.send_frame(header + (b"\0" if flexible else b"") + body)
 
-    def tell_frame(self, frame: bytes) -> None:
+    def send_frame(self, frame: bytes) -> None:
         """Send arbitrary bytes with a length prefix."""
         try:
             self._socket.sendall(struct.pack(">i", len(frame)) + frame)

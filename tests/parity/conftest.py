@@ -8,7 +8,7 @@ from contextlib import closing
 from typing import Any
 
 import pytest
-from conversation import Ask
+from conversation import Probe
 from two_clusters import Fencepost, Kafka, RunningCluster
 
 from fencepost.lab.errors import LabError
@@ -26,9 +26,9 @@ def distribution() -> KafkaDistribution:
 
 def spent_first_id(cluster: Any) -> Any:
     """Use up producer ID 0, which also means 'none' in responses, and return the cluster."""
-    ask = Ask(cluster, "")
-    ask.settled("InitProducerId", transactional_id=None)
-    ask.close_all()
+    probe = Probe(cluster, "")
+    probe.settled("InitProducerId", transactional_id=None)
+    probe.close_all()
     return cluster
 
 

@@ -1,9 +1,9 @@
 """Defines parity cases. Each runs against both clusters, and the responses are compared step by step:
 
 @conversation
-def topics_that_exist_already(ask):
-    topic = ask.new_topic()
-    ask("CreateTopics", topics=[{"name": topic, "num_partitions": 1, "replication_factor": 1}])
+def topics_that_exist_already(probe):
+    topic = probe.new_topic()
+    probe("CreateTopics", topics=[{"name": topic, "num_partitions": 1, "replication_factor": 1}])
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _PASSING = {
     ErrorCode.NOT_COORDINATOR,
     ErrorCode.LEADER_NOT_AVAILABLE,
 }
-_ASKS_A_COORDINATOR = (("DescribeGroups", "groups"), ("DescribeTransactions", "transactional_ids"))
+_COORDINATOR_REQUESTS = (("DescribeGroups", "groups"), ("DescribeTransactions", "transactional_ids"))
 """A read-only API and its key field, for each coordinator type."""
 
 
@@ -55,7 +55,7 @@ class Conversation:
     """A parity case: a function that sends requests, and whether it is in the quick selection."""
 
     name: str
-    hold: Callable[[Ask], None]
+    hold: Callable[[Probe], None]
     is_quick: bool
     breaks: bool = False
     """Whether it kills brokers, which is allowed only on clusters that the tests started."""
@@ -65,31 +65,31 @@ class Conversation:
 CONVERSATIONS: dict[str, Conversation] = {}
 
 
-def conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
+def conversation(hold: Callable[[Probe], None]) -> Callable[[Probe], None]:
     """Register a function as a conversation."""
     enter(hold.__name__, hold)
     return hold
 
 
-def long_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
+def long_conversation(hold: Callable[[Probe], None]) -> Callable[[Probe], None]:
     """Register a conversation that takes seconds. Only `make parity` runs it."""
     enter(hold.__name__, hold, is_quick=False)
     return hold
 
 
-def breaking_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
+def breaking_conversation(hold: Callable[[Probe], None]) -> Callable[[Probe], None]:
     """Register a conversation that kills and restarts brokers."""
     enter(hold.__name__, hold, is_quick=False, breaks=True)
     return hold
 
 
-def acl_conversation(hold: Callable[[Ask], None]) -> Callable[[Ask], None]:
+def acl_conversation(hold: Callable[[Probe], None]) -> Callable[[Probe], None]:
     """Register a conversation that needs an authorizer. Only `make parity` starts that second pair of clusters."""
     CONVERSATIONS[hold.__name__] = Conversation(hold.__name__, hold, is_quick=False, uses_acls=True)
     return hold
 
 
-def enter(name: str, hold: Callable[[Ask], None], *, is_quick: bool = True, breaks: bool = False) -> None:
+def enter(name: str, hold: Callable[[Probe], None], *, is_quick: bool = True, breaks: bool = False) -> None:
     """Register a conversation by name, such as one generated from a table."""
     assert name not in CONVERSATIONS, f"two conversations are called {name}"
     CONVERSATIONS[name] = Conversation(name, hold, is_quick, breaks)
@@ -104,7 +104,7 @@ class Step:
     reply: Any
 
 
-class Ask:
+class Probe:
     """Sends requests to one broker and records the responses. `at` and `coordinator` select another broker."""
 
     unknown_id = UUID("0b5a6c1e-0000-4000-8000-00000000dead")
@@ -118,7 +118,7 @@ class Ask:
         self.topic_ids: dict[str, UUID] = {}
         self._note = [""]
         self._changes = [0]
-        self._everybody = {1: self}
+        self._by_broker = {1: self}
         self._connection: BrokerConnection | None = None
 
     # --- sending requests --------------------------------------------------------------------------
@@ -151,12 +151,12 @@ class Ask:
     def quietly(self, api: str, version: int | None = None, **values: Any) -> Any:
         """Send a request without recording its response for comparison."""
         reply = self._reply(api, newest(api) if version is None else version, values)
-        assert not isinstance(reply, str), f"{self.cluster.kind} is {reply} when asked for {api}"
+        assert not isinstance(reply, str), f"{self.cluster.kind} is {reply} for {api}"
         return reply
 
-    def tell(self, api: str, version: int | None = None, **values: Any) -> None:
+    def send(self, api: str, version: int | None = None, **values: Any) -> None:
         """Send a request that has no response."""
-        self._open().tell(api, newest(api) if version is None else version, values)
+        self._open().send(api, newest(api) if version is None else version, values)
 
     def until(self, claim: Callable[[Any], Any], api: str, version: int | None = None, **values: Any) -> Any:
         """Retry until `claim` accepts the response, and record it. On a timeout, record the last response."""
@@ -172,31 +172,31 @@ class Ask:
         """Retry, as clients do, while the coordinator is unavailable, loading, or busy with the previous request."""
         return self.until(_is_settled, api, version, **values)
 
-    def about(self, note: str) -> Ask:
+    def about(self, note: str) -> Probe:
         """Label the following steps, to distinguish them in a report."""
         self._note[0] = f" ({note})"
         return self
 
     # --- selecting a broker ------------------------------------------------------------------------
 
-    def at(self, broker: int) -> Ask:
-        """Return the `Ask` for a broker, which has its own connection."""
-        if broker not in self._everybody:
+    def at(self, broker: int) -> Probe:
+        """Return the `Probe` for a broker, which has its own connection."""
+        if broker not in self._by_broker:
             other = copy(self)
             other.broker, other._connection = broker, None
-            self._everybody[broker] = other
-        return self._everybody[broker]
+            self._by_broker[broker] = other
+        return self._by_broker[broker]
 
-    def coordinator(self, key: str, kind: int = 0) -> Ask:
-        """Return the `Ask` for the coordinator of a group (0) or transactional ID (1), once it has loaded its log.
+    def coordinator(self, key: str, kind: int = 0) -> Probe:
+        """Return the `Probe` for the coordinator of a group (0) or transactional ID (1), once it has loaded its log.
 
         FindCoordinator can return a broker that is still loading, whose responses then depend on timing.
         """
         found = self._until(_is_settled, "FindCoordinator", key_type=kind, coordinator_keys=[key]).coordinators[0]
         assert found.error_code is ErrorCode.NONE, f"no coordinator for {key}: {found.error_code.name}"
-        api, asked = _ASKS_A_COORDINATOR[kind]
+        api, requested = _COORDINATOR_REQUESTS[kind]
         there = self.at(found.node_id)
-        there._until(_is_settled, api, **{asked: [key]})
+        there._until(_is_settled, api, **{requested: [key]})
         return there
 
     # --- creating resources ------------------------------------------------------------------------
@@ -229,12 +229,12 @@ class Ask:
 
     def _until_served(self, topic: str, partitions: int) -> None:
         """Wait until this broker hosts its replicas. Kafka lists a topic in its metadata before that."""
-        asked = [{"partition_index": at, "timestamp": -1, "current_leader_epoch": -1} for at in range(partitions)]
+        requested = [{"partition_index": at, "timestamp": -1, "current_leader_epoch": -1} for at in range(partitions)]
         self._until(
             lambda reply: _errors(reply) == {ErrorCode.NONE},
             "ListOffsets",
             replica_id=_DEBUGGER,
-            topics=[{"name": topic, "partitions": asked}],
+            topics=[{"name": topic, "partitions": requested}],
         )
 
     def until_configured(self) -> None:
@@ -266,7 +266,7 @@ class Ask:
         """Retry until `claim` accepts the response, and return it without recording it."""
         deadline_s = time.monotonic() + SOON_S
         while not claim(reply := self.quietly(api, **values)):
-            assert time.monotonic() < deadline_s, f"{self.cluster.kind}: broker {self.broker} goes on saying {reply}"
+            assert time.monotonic() < deadline_s, f"{self.cluster.kind}: broker {self.broker} keeps returning {reply}"
             time.sleep(_LOOK_AGAIN_S)
         return reply
 
@@ -276,7 +276,7 @@ class Ask:
 
     def _reply(self, api: str, version: int, values: Mapping[str, Any]) -> Any:
         try:
-            return self._open().ask(api, version, values)
+            return self._open().request(api, version, values)
         except (NoReply, ConnectionRefusedError) as error:
             self.close()
             return str(error) if isinstance(error, NoReply) else "refused"
@@ -288,7 +288,7 @@ class Ask:
 
     def close_all(self) -> None:
         """Close the connections to all brokers."""
-        for each in self._everybody.values():
+        for each in self._by_broker.values():
             each.close()
 
     def close(self) -> None:

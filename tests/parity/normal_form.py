@@ -114,8 +114,8 @@ class NormalForm:
                 return "a port" if api == "FindCoordinator" else f"port of {self._ports[value]}"
             if name in ("total_bytes", "usable_bytes") and value > 0:
                 return "bytes of the disk"
-            if value > 0 and (told := _OF_THE_MOMENT.get(name) or _OF_THE_MOMENT.get((api, name))):
-                return told
+            if value > 0 and (reported := _OF_THE_MOMENT.get(name) or _OF_THE_MOMENT.get((api, name))):
+                return reported
             return "now" if abs(value - time.time() * 1000) < DAY_MS else value
         if isinstance(value, str):
             return _UUID.sub("UUID", _LOG_DIRECTORY.sub("a directory", value.replace(self._own, "")))

@@ -14,16 +14,16 @@ _HEAD = (
 )
 
 
-def row(results: Sequence[RunResult], told: Sequence[Difference]) -> str:
+def row(results: Sequence[RunResult], reported: Sequence[Difference]) -> str:
     """Return the row for two runs: checks observed on both, record counts, leaderless time, and differences."""
     sim, kafka = results
     unseen = [check.id for check in kafka.checks if check.unseen]
     seen = [check for check in sim.checks if check.id not in unseen]
-    different = {one.what for one in told}
+    different = {one.what for one in reported}
     alike = sum(check.id not in different for check in seen)
     figures = (f"{sim.lost} / {kafka.lost}", f"{sim.duplicates} / {kafka.duplicates}")
     times = f"{sim.leaderless_s:.1f} / {kafka.leaderless_s:.1f} s"
-    reasons = "; ".join(f"{one.what}: {one.reason}" for one in told if one.what in {check.id for check in seen})
+    reasons = "; ".join(f"{one.what}: {one.reason}" for one in reported if one.what in {check.id for check in seen})
     name = sim.scenario if sim.variant is None else f"{sim.scenario} [{sim.variant}]"
     return f"| `{name}` | {alike} of {len(seen)} | {' | '.join(figures)} | {times} | {reasons} |"
 

@@ -2,30 +2,34 @@
 
 from __future__ import annotations
 
-from conversation import Ask, acl_conversation
+from conversation import Probe, acl_conversation
 from talk_consumer_groups import FIRST, until_coordinator_knows
 from talk_share_groups import reading_member
 
 from fencepost.base.security.acls import CLUSTER_NAME, Operation, Pattern, Permission, Resource
 
 
-def allow_only(ask: Ask, resource: Resource, name: str, *operations: Operation) -> None:
+def allow_only(probe: Probe, resource: Resource, name: str, *operations: Operation) -> None:
     """Restrict a resource, and wait until every broker has applied the ACLs."""
     acl = {"resource_type": resource, "resource_name": name, "resource_pattern_type": Pattern.LITERAL, "host": "*"}
     grants = [("User:other", Operation.ALL), *(("User:ANONYMOUS", each) for each in operations)]
     creations = [
         {**acl, "principal": who, "operation": what, "permission_type": Permission.ALLOW} for who, what in grants
     ]
-    assert not any(each.error_code for each in ask.quietly("CreateAcls", creations=creations).results)
-    for broker in ask.cluster.brokers:
-        ask.at(broker).until_configured()
+    assert not any(each.error_code for each in probe.quietly("CreateAcls", creations=creations).results)
+    for broker in probe.cluster.brokers:
+        probe.at(broker).until_configured()
 
 
 @acl_conversation
-def acls_on_offsets_and_transactions(ask: Ask) -> None:
-    topics, group, transaction = [ask.new_topic("open"), ask.new_topic("secret")], ask.name("group"), ask.name("txn")
-    named = [{"name": name, "topic_id": ask.topic_ids[name]} for name in topics]
-    groups, transactions = ask.coordinator(group), ask.coordinator(transaction, 1)
+def acls_on_offsets_and_transactions(probe: Probe) -> None:
+    topics, group, transaction = (
+        [probe.new_topic("open"), probe.new_topic("secret")],
+        probe.name("group"),
+        probe.name("txn"),
+    )
+    named = [{"name": name, "topic_id": probe.topic_ids[name]} for name in topics]
+    groups, transactions = probe.coordinator(group), probe.coordinator(transaction, 1)
     commits = [{**each, "partitions": [{"partition_index": 0, "committed_offset": 1}]} for each in named]
     groups.settled("OffsetCommit", group_id=group, topics=commits)
     producer = transactions.settled("InitProducerId", transactional_id=transaction)
@@ -36,54 +40,59 @@ def acls_on_offsets_and_transactions(ask: Ask) -> None:
         "v3_and_below_topics": [{"name": name, "partitions": [0]} for name in topics],
     }
     transactions.settled("AddPartitionsToTxn", 3, **adding)
-    allow_only(ask, Resource.TOPIC, topics[1])
-    allow_only(ask, Resource.TRANSACTIONAL_ID, ask.name("hidden"))
+    allow_only(probe, Resource.TOPIC, topics[1])
+    allow_only(probe, Resource.TRANSACTIONAL_ID, probe.name("hidden"))
     transactions("AddPartitionsToTxn", 3, **adding)
-    transactions("DescribeTransactions", transactional_ids=[transaction, ask.name("hidden")])
+    transactions("DescribeTransactions", transactional_ids=[transaction, probe.name("hidden")])
     wanted = [{**each, "partition_indexes": [0]} for each in named]
     groups.each_version("OffsetFetch", group_id=group, topics=wanted, groups=[{"group_id": group, "topics": wanted}])
     groups.each_version("OffsetCommit", group_id=group, topics=commits)
-    allow_only(ask, Resource.GROUP, ask.name("hidden"))
-    groups("OffsetFetch", 9, groups=[{"group_id": each, "topics": None} for each in (group, ask.name("hidden"))])
-    resources = [(2, topics[1]), (32, ask.name("hidden"))]
-    ask("DescribeConfigs", resources=[{"resource_type": kind, "resource_name": name} for kind, name in resources])
+    allow_only(probe, Resource.GROUP, probe.name("hidden"))
+    groups("OffsetFetch", 9, groups=[{"group_id": each, "topics": None} for each in (group, probe.name("hidden"))])
+    resources = [(2, topics[1]), (32, probe.name("hidden"))]
+    probe("DescribeConfigs", resources=[{"resource_type": kind, "resource_name": name} for kind, name in resources])
 
 
 @acl_conversation
-def acls_on_group_members(ask: Ask) -> None:
-    sharer, secret, group = reading_member(ask, 3), ask.new_topic("secret"), ask.name("consumers")
+def acls_on_group_members(probe: Probe) -> None:
+    sharer, secret, group = reading_member(probe, 3), probe.new_topic("secret"), probe.name("consumers")
     sharer.until_fetched()
-    allow_only(ask, Resource.TOPIC, secret)
-    coordinator = ask.coordinator(group)
+    allow_only(probe, Resource.TOPIC, secret)
+    coordinator = probe.coordinator(group)
     until_coordinator_knows(coordinator, group, sharer.topic)
-    joining = {"group_id": group, "member_id": FIRST, "subscribed_topic_regex": f".*{ask.own}", "topic_partitions": []}
+    joining = {
+        "group_id": group,
+        "member_id": FIRST,
+        "subscribed_topic_regex": f".*{probe.own}",
+        "topic_partitions": [],
+    }
     coordinator.until(
         lambda reply: reply.assignment.topic_partitions, "ConsumerGroupHeartbeat", rebalance_timeout=30_000, **joining
     )
-    allow_only(ask, Resource.TOPIC, sharer.topic)
+    allow_only(probe, Resource.TOPIC, sharer.topic)
     coordinator("ConsumerGroupDescribe", group_ids=[group])
     sharer.describe()
     for topics in (None, [{"topic_name": sharer.topic, "partitions": [0]}]):
-        sharer.ask("DescribeShareGroupOffsets", groups=[{"group_id": sharer.group, "topics": topics}])
+        sharer.probe("DescribeShareGroupOffsets", groups=[{"group_id": sharer.group, "topics": topics}])
     sharer.acknowledge({(0, 0): [1]})
     sharer.fetch({(1, 1): [1]})
 
 
 @acl_conversation
-def acls_on_topics(ask: Ask) -> None:
-    readable, secret, deleted = (ask.new_topic(word) for word in ("readable", "secret", "deleted"))
-    for name in (readable, deleted, ask.name("missing"), ask.name("new")):
-        allow_only(ask, Resource.TOPIC, name, Operation.READ)
-    allow_only(ask, Resource.TOPIC, secret)
+def acls_on_topics(probe: Probe) -> None:
+    readable, secret, deleted = (probe.new_topic(word) for word in ("readable", "secret", "deleted"))
+    for name in (readable, deleted, probe.name("missing"), probe.name("new")):
+        allow_only(probe, Resource.TOPIC, name, Operation.READ)
+    allow_only(probe, Resource.TOPIC, secret)
     by_name = [{"name": name} for name in (readable, secret)]
-    ask("Metadata", topics=by_name, include_topic_authorized_operations=True)
+    probe("Metadata", topics=by_name, include_topic_authorized_operations=True)
     for name in (None, readable):
-        ask("Metadata", topics=[{"name": name, "topic_id": ask.topic_ids[secret]}])
-    ask("DescribeTopicPartitions", topics=by_name)
-    ask.about("with all permissions on the cluster")
-    ask("CreateTopics", topics=[{"name": ask.name("new"), "num_partitions": 1, "replication_factor": 1}])
-    ask("DeleteTopics", topics=[{"name": deleted}])
+        probe("Metadata", topics=[{"name": name, "topic_id": probe.topic_ids[secret]}])
+    probe("DescribeTopicPartitions", topics=by_name)
+    probe.about("with all permissions on the cluster")
+    probe("CreateTopics", topics=[{"name": probe.name("new"), "num_partitions": 1, "replication_factor": 1}])
+    probe("DeleteTopics", topics=[{"name": deleted}])
     kept = (Operation.CLUSTER_ACTION, Operation.CREATE, Operation.ALTER, Operation.ALTER_CONFIGS)
-    allow_only(ask.about("without Delete on the cluster"), Resource.CLUSTER, CLUSTER_NAME, *kept)
-    ask("DeleteTopics", topics=[*by_name, {"name": ask.name("missing")}])
-    ask("DeleteTopics", topics=[{"name": None, "topic_id": ask.topic_ids[secret]}])
+    allow_only(probe.about("without Delete on the cluster"), Resource.CLUSTER, CLUSTER_NAME, *kept)
+    probe("DeleteTopics", topics=[*by_name, {"name": probe.name("missing")}])
+    probe("DeleteTopics", topics=[{"name": None, "topic_id": probe.topic_ids[secret]}])

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Any
 
-from conversation import Ask, conversation, enter
+from conversation import Probe, conversation, enter
 
 from fencepost.base.config.configs import (
     CLIENT_METRICS_DEFINITIONS,
@@ -27,8 +27,8 @@ VALUES = (
 
 def describing(kind: int, name: str, **values: Any) -> dict[str, Any]:
     """DescribeConfigs of one resource."""
-    asked = {"resource_type": kind, "resource_name": name, "configuration_keys": None}
-    return {"resources": [asked], "include_synonyms": True, **values}
+    requested = {"resource_type": kind, "resource_name": name, "configuration_keys": None}
+    return {"resources": [requested], "include_synonyms": True, **values}
 
 
 def altering(kind: int, name: str, key: str, value: str | None, operation: int = SET) -> dict[str, Any]:
@@ -38,16 +38,16 @@ def altering(kind: int, name: str, key: str, value: str | None, operation: int =
 
 
 @conversation
-def what_configs_there_are(ask: Ask) -> None:
-    topic = ask.new_topic(retention_ms="1000")
+def what_configs_there_are(probe: Probe) -> None:
+    topic = probe.new_topic(retention_ms="1000")
     for kind, name in (
         (TOPIC, topic),
         (BROKER, "1"),
-        (GROUP, ask.name("group")),
-        (CLIENT_METRICS, ask.name("metrics")),
+        (GROUP, probe.name("group")),
+        (CLIENT_METRICS, probe.name("metrics")),
     ):
-        ask.about(f"kind {kind}").each_version("DescribeConfigs", **describing(kind, name))
-        ask.about(f"kind {kind}, chosen")(
+        probe.about(f"kind {kind}").each_version("DescribeConfigs", **describing(kind, name))
+        probe.about(f"kind {kind}, chosen")(
             "DescribeConfigs",
             resources=[
                 {
@@ -57,106 +57,118 @@ def what_configs_there_are(ask: Ask) -> None:
                 }
             ],
         )
-    ask.about("defaults of brokers")("DescribeConfigs", **describing(BROKER, ""))
+    probe.about("defaults of brokers")("DescribeConfigs", **describing(BROKER, ""))
 
 
 @conversation
-def resources_without_configs(ask: Ask) -> None:
+def resources_without_configs(probe: Probe) -> None:
     for kind, name in (
-        (TOPIC, ask.name("unknown")), (TOPIC, ""), (TOPIC, "a b"), (BROKER, "9"), (BROKER, "x"), (BROKER, "2"),
+        (TOPIC, probe.name("unknown")), (TOPIC, ""), (TOPIC, "a b"), (BROKER, "9"), (BROKER, "x"), (BROKER, "2"),
         (LOGGER, ""), (GROUP, ""), (CLIENT_METRICS, ""), (0, "x"), (1, "x"), (99, "x"),
     ):  # fmt: skip
-        ask.about(f"{kind} {name}").each_version("DescribeConfigs", **describing(kind, name))
-        ask.each_version("IncrementalAlterConfigs", **altering(kind, name, "retention.ms", "1"), validate_only=True)
+        probe.about(f"{kind} {name}").each_version("DescribeConfigs", **describing(kind, name))
+        probe.each_version("IncrementalAlterConfigs", **altering(kind, name, "retention.ms", "1"), validate_only=True)
         replaced = [{"resource_type": kind, "resource_name": name, "configs": [{"name": "retention.ms", "value": "1"}]}]
-        ask.each_version("AlterConfigs", resources=replaced, validate_only=True)
+        probe.each_version("AlterConfigs", resources=replaced, validate_only=True)
 
 
-def _try(kind: int, key: str, ask: Ask) -> None:
-    name = ask.new_topic() if kind == TOPIC else ask.name("group")
+def _try(kind: int, key: str, probe: Probe) -> None:
+    name = probe.new_topic() if kind == TOPIC else probe.name("group")
     for value in VALUES:
-        ask.about(f"{key}={value!r}")("IncrementalAlterConfigs", **altering(kind, name, key, value))
-        ask.until_configured()
-        ask("DescribeConfigs", resources=[{"resource_type": kind, "resource_name": name, "configuration_keys": [key]}])
+        probe.about(f"{key}={value!r}")("IncrementalAlterConfigs", **altering(kind, name, key, value))
+        probe.until_configured()
+        probe(
+            "DescribeConfigs", resources=[{"resource_type": kind, "resource_name": name, "configuration_keys": [key]}]
+        )
     for operation in (APPEND, SUBTRACT, DELETE, 7):
-        ask.about(f"{key} operation {operation}")(
+        probe.about(f"{key} operation {operation}")(
             "IncrementalAlterConfigs", **altering(kind, name, key, "delete", operation)
         )
 
 
-def _validate(key: str, ask: Ask) -> None:
+def _validate(key: str, probe: Probe) -> None:
     """Validate cluster-wide and per-broker values without applying them, because the clusters are shared."""
     for name in ("", "1"):
         for value in VALUES:
-            ask.about(f"{name} {key}={value!r}")(
+            probe.about(f"{name} {key}={value!r}")(
                 "IncrementalAlterConfigs", **altering(BROKER, name, key, value), validate_only=True
             )
         for operation in (APPEND, SUBTRACT, DELETE):
-            ask.about(f"{name} {key} operation {operation}")(
+            probe.about(f"{name} {key} operation {operation}")(
                 "IncrementalAlterConfigs", **altering(BROKER, name, key, "1", operation), validate_only=True
             )
 
 
 @conversation
-def configs_of_brokers_that_kafka_does_not_know(ask: Ask) -> None:
-    for name, key in (("1", ask.name("own.config.")), ("", ask.name("own.config.")), ("", ask.name("other.config."))):
-        ask.about(f"{name} {key[:5]}")("IncrementalAlterConfigs", **altering(BROKER, name, key, "secret"))
-        ask.until_configured()
-        for asked in ("1", ""):
-            chosen = {"resource_type": BROKER, "resource_name": asked, "configuration_keys": [key]}
+def configs_of_brokers_that_kafka_does_not_know(probe: Probe) -> None:
+    for name, key in (
+        ("1", probe.name("own.config.")),
+        ("", probe.name("own.config.")),
+        ("", probe.name("other.config.")),
+    ):
+        probe.about(f"{name} {key[:5]}")("IncrementalAlterConfigs", **altering(BROKER, name, key, "secret"))
+        probe.until_configured()
+        for requested in ("1", ""):
+            chosen = {"resource_type": BROKER, "resource_name": requested, "configuration_keys": [key]}
             for others in ({}, {"include_synonyms": True, "include_documentation": True}):
-                ask("DescribeConfigs", resources=[chosen], **others)
-    for name, key in (("1", ask.name("own.config.")), ("", ask.name("own.config.")), ("", ask.name("other.config."))):
-        ask("IncrementalAlterConfigs", **altering(BROKER, name, key, None, DELETE))
+                probe("DescribeConfigs", resources=[chosen], **others)
+    for name, key in (
+        ("1", probe.name("own.config.")),
+        ("", probe.name("own.config.")),
+        ("", probe.name("other.config.")),
+    ):
+        probe("IncrementalAlterConfigs", **altering(BROKER, name, key, None, DELETE))
 
 
 @conversation
-def configs_that_only_an_authorizer_reads(ask: Ask) -> None:
+def configs_that_only_an_authorizer_reads(probe: Probe) -> None:
     for key, value in (("super.users", "User:ann"), ("allow.everyone.if.no.acl.found", " Perhaps ")):
         for name in ("1", ""):
-            ask.about(f"{name} {key}")("IncrementalAlterConfigs", **altering(BROKER, name, key, value))
-            ask.until_configured()
-            for asked in ("1", ""):
-                chosen = {"resource_type": BROKER, "resource_name": asked, "configuration_keys": [key]}
-                ask("DescribeConfigs", resources=[chosen], include_synonyms=True)
-            ask("IncrementalAlterConfigs", **altering(BROKER, name, key, None, DELETE))
+            probe.about(f"{name} {key}")("IncrementalAlterConfigs", **altering(BROKER, name, key, value))
+            probe.until_configured()
+            for requested in ("1", ""):
+                chosen = {"resource_type": BROKER, "resource_name": requested, "configuration_keys": [key]}
+                probe("DescribeConfigs", resources=[chosen], include_synonyms=True)
+            probe("IncrementalAlterConfigs", **altering(BROKER, name, key, None, DELETE))
 
 
 @conversation
-def threads_that_change_step_by_step(ask: Ask) -> None:
+def threads_that_change_step_by_step(probe: Probe) -> None:
     for value in ("4", "8", "2", "4", "2", None):
         operation = DELETE if value is None else 0
-        ask.about(str(value))("IncrementalAlterConfigs", **altering(BROKER, "", "background.threads", value, operation))
-        ask.until_configured()
+        probe.about(str(value))(
+            "IncrementalAlterConfigs", **altering(BROKER, "", "background.threads", value, operation)
+        )
+        probe.until_configured()
 
 
 @conversation
-def more_threads_than_have_memory(ask: Ask) -> None:
+def more_threads_than_have_memory(probe: Probe) -> None:
     for name in ("1", ""):
-        ask("IncrementalAlterConfigs", **altering(BROKER, name, "log.cleaner.threads", "2"), validate_only=True)
+        probe("IncrementalAlterConfigs", **altering(BROKER, name, "log.cleaner.threads", "2"), validate_only=True)
 
 
 @conversation
-def all_configs_of_brokers_replaced(ask: Ask) -> None:
+def all_configs_of_brokers_replaced(probe: Probe) -> None:
     for name in ("1", ""):
         for key in ("retention.ms", "log.retention.ms", "min.insync.replicas"):
             configs = [{"name": key, "value": "1"}]
             resource = {"resource_type": BROKER, "resource_name": name, "configs": configs}
-            ask.about(f"{name} {key}").each_version("AlterConfigs", resources=[resource], validate_only=True)
+            probe.about(f"{name} {key}").each_version("AlterConfigs", resources=[resource], validate_only=True)
 
 
 @conversation
-def resources_with_configs(ask: Ask) -> None:
-    topic, other = ask.new_topic(retention_ms="1000"), ask.new_topic("plain")
+def resources_with_configs(probe: Probe) -> None:
+    topic, other = probe.new_topic(retention_ms="1000"), probe.new_topic("plain")
     for kind, name, key in (
-        (CLIENT_METRICS, ask.name("metrics"), "metrics"), (GROUP, ask.name("group"), "consumer.session.timeout.ms")
+        (CLIENT_METRICS, probe.name("metrics"), "metrics"), (GROUP, probe.name("group"), "consumer.session.timeout.ms")
     ):  # fmt: skip
-        ask("IncrementalAlterConfigs", **altering(kind, name, key, "45000"))
-    ask.until_configured()
+        probe("IncrementalAlterConfigs", **altering(kind, name, key, "45000"))
+    probe.until_configured()
     for kinds in ([], [TOPIC], [BROKER], [LOGGER], [CLIENT_METRICS], [GROUP], [TOPIC, GROUP], [0], [99]):
-        ask.about(f"kinds {kinds}").of_own("ListConfigResources", resource_types=kinds)
-    ask.about("old").of_own("ListConfigResources", 0)
-    ask("DeleteTopics", topics=[{"name": name} for name in (topic, other)])
+        probe.about(f"kinds {kinds}").of_own("ListConfigResources", resource_types=kinds)
+    probe.about("old").of_own("ListConfigResources", 0)
+    probe("DeleteTopics", topics=[{"name": name} for name in (topic, other)])
 
 
 for _key in TOPIC_DEFINITIONS:

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
-from conversation import SOON_S, Ask, conversation, enter, newest
+from conversation import SOON_S, Probe, conversation, enter, newest
 from talk_groups import Member, _stable, kept_beside
 
 FIRST = "AAAAAAAAAAAAAAAAAAAAAQ"
@@ -19,7 +19,7 @@ SECOND = "AAAAAAAAAAAAAAAAAAAAAg"
 class Consumer:
     """A member of a consumer protocol group, with its latest epoch."""
 
-    ask: Ask
+    probe: Probe
     group: str
     topic: str
     member_id: str = FIRST
@@ -28,7 +28,7 @@ class Consumer:
 
     def heartbeat(self, epoch: int = 0, **values: Any) -> Any:
         """Send a full heartbeat, as at the start of an epoch. `epoch` is added to the current epoch."""
-        said = {
+        fields = {
             "group_id": self.group,
             "member_id": self.member_id,
             "member_epoch": self.epoch + epoch,
@@ -37,10 +37,10 @@ class Consumer:
             "subscribed_topic_names": [self.topic],
             "topic_partitions": [],
         }
-        told = self.ask.settled("ConsumerGroupHeartbeat", **{**said, **values})
-        if told and told.error_code == 0:
-            self.epoch = told.member_epoch
-        return told
+        reported = self.probe.settled("ConsumerGroupHeartbeat", **{**fields, **values})
+        if reported and reported.error_code == 0:
+            self.epoch = reported.member_epoch
+        return reported
 
     def short_heartbeat(self, epoch: int = 0) -> Any:
         """Send a heartbeat with no changed fields."""
@@ -58,56 +58,56 @@ class Consumer:
 
     def commit(self, epoch: int = 0) -> None:
         partitions = [{"partition_index": 0, "committed_offset": 7, "committed_metadata": "m"}]
-        topics = [{"name": self.topic, "topic_id": self.ask.topic_ids[self.topic], "partitions": partitions}]
+        topics = [{"name": self.topic, "topic_id": self.probe.topic_ids[self.topic], "partitions": partitions}]
         who = {"group_id": self.group, "member_id": self.member_id, "group_instance_id": self.instance_id}
         for version in (2, 8, 9, newest("OffsetCommit")):
-            self.ask("OffsetCommit", version, **who, generation_id_or_member_epoch=self.epoch + epoch, topics=topics)
+            self.probe("OffsetCommit", version, **who, generation_id_or_member_epoch=self.epoch + epoch, topics=topics)
 
     def fetch(self, epoch: int = 0) -> None:
-        topics = [{"name": self.topic, "topic_id": self.ask.topic_ids[self.topic], "partition_indexes": [0, 1]}]
+        topics = [{"name": self.topic, "topic_id": self.probe.topic_ids[self.topic], "partition_indexes": [0, 1]}]
         who = {"group_id": self.group, "member_id": self.member_id, "member_epoch": self.epoch + epoch}
         for version in (7, 8, 9, newest("OffsetFetch")):
-            self.ask("OffsetFetch", version, group_id=self.group, topics=topics, groups=[{**who, "topics": topics}])
+            self.probe("OffsetFetch", version, group_id=self.group, topics=topics, groups=[{**who, "topics": topics}])
 
     def classic_heartbeat(self, epoch: int = 0) -> None:
-        self.ask("Heartbeat", group_id=self.group, member_id=self.member_id, generation_id=self.epoch + epoch)
+        self.probe("Heartbeat", group_id=self.group, member_id=self.member_id, generation_id=self.epoch + epoch)
 
     def delete(self, epoch: int = 0) -> None:
-        self.ask("DeleteGroups", groups_names=[self.group])
+        self.probe("DeleteGroups", groups_names=[self.group])
 
     def describe(self) -> None:
         """Record the state of the group."""
-        self.ask.each_version("ConsumerGroupDescribe", group_ids=[self.group], include_authorized_operations=True)
-        self.ask("DescribeGroups", groups=[self.group])
+        self.probe.each_version("ConsumerGroupDescribe", group_ids=[self.group], include_authorized_operations=True)
+        self.probe("DescribeGroups", groups=[self.group])
 
 
 def _joined(consumer: Consumer) -> None:
     consumer.heartbeat()
-    consumer.ask.until(
+    consumer.probe.until(
         lambda reply: reply.assignment is not None,
         "ConsumerGroupHeartbeat", group_id=consumer.group, member_id=consumer.member_id, member_epoch=consumer.epoch,
         rebalance_timeout=5_000, subscribed_topic_names=[consumer.topic], topic_partitions=[],
     )  # fmt: skip
-    parts = [{"topic_id": consumer.ask.topic_ids[consumer.topic], "partitions": [0, 1]}]
+    parts = [{"topic_id": consumer.probe.topic_ids[consumer.topic], "partitions": [0, 1]}]
     consumer.heartbeat(topic_partitions=parts)
 
 
-def until_coordinator_knows(ask: Ask, group: str, topic: str) -> None:
+def until_coordinator_knows(probe: Probe, group: str, topic: str) -> None:
     """Wait until the group's coordinator can assign the topic. It sees new topics later than its broker does.
 
     The probe uses another group on the same partition of `__consumer_offsets`.
     """
-    other = kept_beside(ask, group)
-    said = {"group_id": other, "member_id": FIRST, "rebalance_timeout": 5_000, "topic_partitions": []}
+    other = kept_beside(probe, group)
+    fields = {"group_id": other, "member_id": FIRST, "rebalance_timeout": 5_000, "topic_partitions": []}
     deadline_s, epoch = time.monotonic() + SOON_S, 0
     while True:
-        told = ask.quietly("ConsumerGroupHeartbeat", **said, member_epoch=epoch, subscribed_topic_names=[topic])
-        if told.assignment and told.assignment.topic_partitions:
+        reported = probe.quietly("ConsumerGroupHeartbeat", **fields, member_epoch=epoch, subscribed_topic_names=[topic])
+        if reported.assignment and reported.assignment.topic_partitions:
             break
-        epoch = max(epoch, told.member_epoch)
-        assert time.monotonic() < deadline_s, f"the coordinator of {group} never hears of {topic}: {told}"
+        epoch = max(epoch, reported.member_epoch)
+        assert time.monotonic() < deadline_s, f"the coordinator of {group} never learns of {topic}: {reported}"
         time.sleep(0.02)
-    ask.quietly("ConsumerGroupHeartbeat", group_id=other, member_id=FIRST, member_epoch=-1, rebalance_timeout=-1)
+    probe.quietly("ConsumerGroupHeartbeat", group_id=other, member_id=FIRST, member_epoch=-1, rebalance_timeout=-1)
 
 
 def _emptied(consumer: Consumer) -> None:
@@ -139,16 +139,16 @@ REQUESTS: Mapping[str, Callable[[Consumer, int], Any]] = {
 }
 
 
-def _hold(state: str, ask: Ask) -> None:
-    topic = ask.new_topic(partitions=2)
+def _hold(state: str, probe: Probe) -> None:
+    topic = probe.new_topic(partitions=2)
     for request, act in REQUESTS.items():
         for epoch in (0,) if request in ("leave", "leave_for_a_while", "delete") else (-1, 0, 1):
-            group = ask.name(f"{request}{epoch + 1}")
-            consumer = Consumer(ask.coordinator(group), group, topic)
-            until_coordinator_knows(consumer.ask, group, topic)
-            ask.about(f"before {request} {epoch:+}")
+            group = probe.name(f"{request}{epoch + 1}")
+            consumer = Consumer(probe.coordinator(group), group, topic)
+            until_coordinator_knows(consumer.probe, group, topic)
+            probe.about(f"before {request} {epoch:+}")
             STATES[state](consumer)
-            ask.about(f"{request} {epoch:+}")
+            probe.about(f"{request} {epoch:+}")
             act(consumer, epoch)
             consumer.describe()
 
@@ -158,10 +158,10 @@ for _state in STATES:
 
 
 @conversation
-def consumers_that_are_refused(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    ask = ask.coordinator(group)
-    until_coordinator_knows(ask, group, topic)
+def rejected_consumers(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    probe = probe.coordinator(group)
+    until_coordinator_knows(probe, group, topic)
     for what, values in {
         "no group": {"group_id": ""},
         "blank group": {"group_id": " "},
@@ -170,7 +170,7 @@ def consumers_that_are_refused(ask: Ask) -> None:
         "odd member id": {"member_id": "me"},
         "no timeout": {"rebalance_timeout": -1},
         "no partitions": {"topic_partitions": None},
-        "partitions": {"topic_partitions": [{"topic_id": ask.topic_ids[topic], "partitions": [0]}]},
+        "partitions": {"topic_partitions": [{"topic_id": probe.topic_ids[topic], "partitions": [0]}]},
         "no subscription": {"subscribed_topic_names": None},
         "empty subscription": {"subscribed_topic_names": []},
         "empty instance": {"instance_id": ""},
@@ -187,21 +187,21 @@ def consumers_that_are_refused(ask: Ask) -> None:
         "leaves for a while, static": {"member_epoch": -2, "instance_id": "i"},
     }.items():
         for version in (0, 1):
-            said = {
+            fields = {
                 "group_id": group, "member_id": FIRST, "member_epoch": 0, "rebalance_timeout": 5_000,
                 "subscribed_topic_names": [topic], "topic_partitions": [],
             }  # fmt: skip
-            ask.about(what)("ConsumerGroupHeartbeat", version, **{**said, **values})
+            probe.about(what)("ConsumerGroupHeartbeat", version, **{**fields, **values})
 
 
 @conversation
-def consumers_with_expressions(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    one = Consumer(ask.coordinator(group), group, topic)
-    until_coordinator_knows(one.ask, group, topic)
-    wanted = {"subscribed_topic_names": None, "subscribed_topic_regex": f"top.*{ask.own}"}
+def consumers_with_expressions(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    one = Consumer(probe.coordinator(group), group, topic)
+    until_coordinator_knows(one.probe, group, topic)
+    wanted = {"subscribed_topic_names": None, "subscribed_topic_regex": f"top.*{probe.own}"}
     one.heartbeat(**wanted)
-    one.ask.until(
+    one.probe.until(
         lambda reply: reply.assignment and reply.assignment.topic_partitions,
         "ConsumerGroupHeartbeat", group_id=group, member_id=one.member_id, member_epoch=one.epoch,
         rebalance_timeout=5_000, topic_partitions=[], **wanted,
@@ -210,71 +210,75 @@ def consumers_with_expressions(ask: Ask) -> None:
 
 
 @conversation
-def two_consumers_share(ask: Ask) -> None:
-    topic, group = ask.new_topic(partitions=4), ask.name("group")
-    topic_id = ask.topic_ids[topic]
-    one = Consumer(ask.coordinator(group), group, topic)
-    two = Consumer(one.ask, group, topic, member_id=SECOND)
-    until_coordinator_knows(one.ask, group, topic)
+def two_consumers_share(probe: Probe) -> None:
+    topic, group = probe.new_topic(partitions=4), probe.name("group")
+    topic_id = probe.topic_ids[topic]
+    one = Consumer(probe.coordinator(group), group, topic)
+    two = Consumer(one.probe, group, topic, member_id=SECOND)
+    until_coordinator_knows(one.probe, group, topic)
     _joined(one)
-    ask.about("the second joins")
+    probe.about("the second joins")
     two.heartbeat()
     two.describe()
-    ask.about("the first is told to revoke")
-    told = one.heartbeat(topic_partitions=[{"topic_id": topic_id, "partitions": [0, 1, 2, 3]}])
-    kept = [each.partitions for each in told.assignment.topic_partitions] if told and told.assignment else [(0, 1)]
+    probe.about("the first must revoke")
+    reported = one.heartbeat(topic_partitions=[{"topic_id": topic_id, "partitions": [0, 1, 2, 3]}])
+    kept = (
+        [each.partitions for each in reported.assignment.topic_partitions]
+        if reported and reported.assignment
+        else [(0, 1)]
+    )
     one.heartbeat(topic_partitions=[{"topic_id": topic_id, "partitions": kept[0]}])
-    ask.about("the second gets them")
+    probe.about("the second gets them")
     two.short_heartbeat()
     two.short_heartbeat()
     two.describe()
-    ask.about("the first leaves")
+    probe.about("the first leaves")
     one.leave()
     two.short_heartbeat()
     two.describe()
 
 
 @conversation
-def static_consumers(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    one = Consumer(ask.coordinator(group), group, topic, instance_id="i1")
-    until_coordinator_knows(one.ask, group, topic)
-    two = Consumer(one.ask, group, topic, instance_id="i1", member_id=SECOND)
+def static_consumers(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    one = Consumer(probe.coordinator(group), group, topic, instance_id="i1")
+    until_coordinator_knows(one.probe, group, topic)
+    two = Consumer(one.probe, group, topic, instance_id="i1", member_id=SECOND)
     one.heartbeat()
-    ask.about("the same instance joins again")
+    probe.about("the same instance joins again")
     two.heartbeat()
-    ask.about("leaves for a while")
+    probe.about("leaves for a while")
     one.leave_for_a_while()
     one.describe()
-    ask.about("the other takes its place")
+    probe.about("the other takes its place")
     two.heartbeat()
     two.describe()
-    ask.about("the first comes back")
+    probe.about("the first comes back")
     one.heartbeat()
     one.short_heartbeat()
-    ask.about("deleted while away")
+    probe.about("deleted while away")
     two.leave_for_a_while()
     two.delete()
     two.describe()
 
 
 @conversation
-def from_classic_to_consumer(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    old = Member(ask.coordinator(group), group, topic)
+def from_classic_to_consumer(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    old = Member(probe.coordinator(group), group, topic)
     _stable(old)
-    ask.about("a consumer joins a classic group")
-    new = Consumer(old.ask, group, topic)
-    until_coordinator_knows(new.ask, group, topic)
+    probe.about("a consumer joins a classic group")
+    new = Consumer(old.probe, group, topic)
+    until_coordinator_knows(new.probe, group, topic)
     new.heartbeat()
-    ask.about("the classic member")
+    probe.about("the classic member")
     old.heartbeat()
     old.commit()
     old.join()
     old.sync()
     old.heartbeat()
     new.describe()
-    ask.about("the consumer leaves")
+    probe.about("the consumer leaves")
     new.leave()
     old.heartbeat()
     old.join()
@@ -284,18 +288,18 @@ def from_classic_to_consumer(ask: Ask) -> None:
 
 
 @conversation
-def from_consumer_to_classic(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    new = Consumer(ask.coordinator(group), group, topic)
-    until_coordinator_knows(new.ask, group, topic)
+def from_consumer_to_classic(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    new = Consumer(probe.coordinator(group), group, topic)
+    until_coordinator_knows(new.probe, group, topic)
     _joined(new)
-    old = Member(new.ask, group, topic)
-    ask.about("a classic member joins a consumer group")
+    old = Member(new.probe, group, topic)
+    probe.about("a classic member joins a consumer group")
     old.join()
     old.sync()
     new.short_heartbeat()
     new.describe()
-    ask.about("an empty consumer group becomes classic")
+    probe.about("an empty consumer group becomes classic")
     old.leave()
     new.leave()
     old.join()
@@ -304,23 +308,23 @@ def from_consumer_to_classic(ask: Ask) -> None:
 
 
 @conversation
-def members_that_time_out(ask: Ask) -> None:
-    topic, group, other = ask.new_topic(), ask.name("group"), ask.name("other")
-    old = Member(ask.coordinator(group), group, topic)
+def members_that_time_out(probe: Probe) -> None:
+    topic, group, other = probe.new_topic(), probe.name("group"), probe.name("other")
+    old = Member(probe.coordinator(group), group, topic)
     old.join = partial(_join_briefly, old)  # type: ignore[method-assign]
     _stable(old)
-    old.ask.until(lambda reply: reply.groups[0].group_state != "Stable", "DescribeGroups", groups=[group])
-    ask.about("after its end")
+    old.probe.until(lambda reply: reply.groups[0].group_state != "Stable", "DescribeGroups", groups=[group])
+    probe.about("after its end")
     old.heartbeat()
     old.sync()
     old.commit()
     configs = [{"name": f"consumer.{name}", "config_operation": 0, "value": value} for name, value in _BRIEF.items()]
     altered = [{"resource_type": 32, "resource_name": other, "configs": configs}]
-    ask("IncrementalAlterConfigs", resources=altered)
-    new = Consumer(ask.coordinator(other), other, topic)
-    until_coordinator_knows(new.ask, other, topic)
+    probe("IncrementalAlterConfigs", resources=altered)
+    new = Consumer(probe.coordinator(other), other, topic)
+    until_coordinator_knows(new.probe, other, topic)
     _joined(new)
-    new.ask.until(lambda reply: reply.groups[0].group_state == "Empty", "ConsumerGroupDescribe", group_ids=[other])
+    new.probe.until(lambda reply: reply.groups[0].group_state == "Empty", "ConsumerGroupDescribe", group_ids=[other])
     new.short_heartbeat()
     new.commit()
 
@@ -330,5 +334,5 @@ _BRIEF = {"session.timeout.ms": "600", "heartbeat.interval.ms": "100"}
 
 def _join_briefly(member: Member) -> None:
     for _ in range(2):
-        joined = member.ask("JoinGroup", **member.joining(session_timeout=600))
+        joined = member.probe("JoinGroup", **member.joining(session_timeout=600))
         member.member_id, member.generation = joined.member_id, joined.generation_id

@@ -8,16 +8,16 @@ from functools import partial
 from itertools import count
 from typing import Any
 
-from conversation import Ask, conversation, enter, newest
+from conversation import Probe, conversation, enter, newest
 
 from fencepost.base.errors import ErrorCode
 
 SUBSCRIPTION = b"\0\0\0\0\0\0\0\0\0\0"
 
 
-def kept_beside(ask: Ask, group: str) -> str:
+def kept_beside(probe: Probe, group: str) -> str:
     """Return the name of another group on the same partition of `__consumer_offsets`."""
-    return next(name for at in count() if _kept_by(name := ask.name(f"asks{at}")) == _kept_by(group))
+    return next(name for at in count() if _kept_by(name := probe.name(f"asks{at}")) == _kept_by(group))
 
 
 def _kept_by(group: str) -> int:
@@ -32,7 +32,7 @@ def _kept_by(group: str) -> int:
 class Member:
     """A member of a classic protocol group, with its latest member ID and generation."""
 
-    ask: Ask
+    probe: Probe
     group: str
     topic: str
     member_id: str = ""
@@ -58,7 +58,7 @@ class Member:
     def join(self, generation: int = 0) -> None:
         """Join, retrying with the member ID from a MEMBER_ID_REQUIRED response."""
         for _ in range(2):
-            joined = self.ask.settled("JoinGroup", **self.joining())
+            joined = self.probe.settled("JoinGroup", **self.joining())
             if not joined or joined.error_code is not ErrorCode.MEMBER_ID_REQUIRED:
                 break
             self.member_id = joined.member_id
@@ -78,53 +78,53 @@ class Member:
         """Send the assignments, as the group leader does."""
         assignments = [{"member_id": self.member_id, "assignment": b"mine"}]
         protocol = {"protocol_type": "consumer", "protocol_name": "range"}
-        self.ask("SyncGroup", **self.identity(generation), assignments=assignments, **protocol)
+        self.probe("SyncGroup", **self.identity(generation), assignments=assignments, **protocol)
 
     def heartbeat(self, generation: int = 0) -> None:
-        self.ask("Heartbeat", **self.identity(generation))
+        self.probe("Heartbeat", **self.identity(generation))
 
     def commit(self, generation: int = 0) -> None:
         """Commit an offset, by name and by id."""
         partitions = [{"partition_index": 0, "committed_offset": 7, "committed_metadata": "m"}]
-        topics = [{"name": self.topic, "topic_id": self.ask.topic_ids[self.topic], "partitions": partitions}]
+        topics = [{"name": self.topic, "topic_id": self.probe.topic_ids[self.topic], "partitions": partitions}]
         who = self.identity(generation)
         who["generation_id_or_member_epoch"] = who.pop("generation_id")
         for version in (2, 9, newest("OffsetCommit")):
-            self.ask("OffsetCommit", version, **who, topics=topics, retention_time=-1)
+            self.probe("OffsetCommit", version, **who, topics=topics, retention_time=-1)
 
     def fetch(self, generation: int = 0) -> None:
         """Fetch the committed offsets."""
         for version in (1, 7, 9, newest("OffsetFetch")):
-            self.ask("OffsetFetch", version, **self.fetching(generation))
+            self.probe("OffsetFetch", version, **self.fetching(generation))
 
     def fetching(self, generation: int = 0) -> dict[str, Any]:
-        topics = [{"name": self.topic, "topic_id": self.ask.topic_ids[self.topic], "partition_indexes": [0, 1]}]
+        topics = [{"name": self.topic, "topic_id": self.probe.topic_ids[self.topic], "partition_indexes": [0, 1]}]
         group = {"group_id": self.group, "member_id": None, "member_epoch": -1, "topics": topics}
         return {**group, "groups": [group]}
 
     def leave(self, generation: int = 0) -> None:
         members = [{"member_id": self.member_id, "group_instance_id": self.instance_id}]
-        self.ask("LeaveGroup", group_id=self.group, member_id=self.member_id, members=members)
+        self.probe("LeaveGroup", group_id=self.group, member_id=self.member_id, members=members)
 
     def delete(self, generation: int = 0) -> None:
-        self.ask("DeleteGroups", groups_names=[self.group])
+        self.probe("DeleteGroups", groups_names=[self.group])
 
     def delete_offsets(self, generation: int = 0) -> None:
         topics = [{"name": self.topic, "partitions": [{"partition_index": 0}]}]
-        self.ask("OffsetDelete", group_id=self.group, topics=topics)
+        self.probe("OffsetDelete", group_id=self.group, topics=topics)
 
     def describe(self) -> None:
         """Record the state of the group.
 
         Kafka exposes a change that writes no record only after the next write to the same partition.
         """
-        Member(self.ask, kept_beside(self.ask, self.group), self.topic).commit_quietly()
-        self.ask("DescribeGroups", groups=[self.group])
+        Member(self.probe, kept_beside(self.probe, self.group), self.topic).commit_quietly()
+        self.probe("DescribeGroups", groups=[self.group])
 
     def commit_quietly(self) -> None:
         partitions = [{"partition_index": 0, "committed_offset": 7, "committed_metadata": "m"}]
         who = {"group_id": self.group, "member_id": "", "generation_id_or_member_epoch": -1}
-        self.ask.quietly("OffsetCommit", 9, **who, topics=[{"name": self.topic, "partitions": partitions}])
+        self.probe.quietly("OffsetCommit", 9, **who, topics=[{"name": self.topic, "partitions": partitions}])
 
 
 def _joined(member: Member) -> None:
@@ -144,7 +144,7 @@ def _emptied(member: Member) -> None:
 
 def _pending(member: Member) -> None:
     """Get a member ID, but do not rejoin with it."""
-    member.member_id = member.ask.settled("JoinGroup", **member.joining()).member_id
+    member.member_id = member.probe.settled("JoinGroup", **member.joining()).member_id
 
 
 STATES: Mapping[str, Callable[[Member], None]] = {
@@ -167,15 +167,15 @@ REQUESTS: Mapping[str, Callable[[Member, int], None]] = {
 }
 
 
-def _hold(state: str, ask: Ask) -> None:
-    topic = ask.new_topic()
+def _hold(state: str, probe: Probe) -> None:
+    topic = probe.new_topic()
     for request, act in REQUESTS.items():
         for generation in (-1, 0, 1) if request in ("sync", "heartbeat", "commit") else (0,):
-            group = ask.name(f"{request}{generation + 1}")
-            member = Member(ask.coordinator(group), group, topic)
-            ask.about(f"before {request} {generation:+}")
+            group = probe.name(f"{request}{generation + 1}")
+            member = Member(probe.coordinator(group), group, topic)
+            probe.about(f"before {request} {generation:+}")
             STATES[state](member)
-            ask.about(f"{request} {generation:+}")
+            probe.about(f"{request} {generation:+}")
             act(member, generation)
             member.describe()
 
@@ -185,11 +185,11 @@ for _state in STATES:
 
 
 @conversation
-def members_that_are_refused(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    there = Member(ask.coordinator(group), group, topic)
+def rejected_members(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    there = Member(probe.coordinator(group), group, topic)
     _stable(there)
-    ask = there.ask
+    probe = there.probe
     for what, values in {
         "session too short": {"session_timeout": 100},
         "session too long": {"session_timeout": 3_600_000},
@@ -201,91 +201,91 @@ def members_that_are_refused(ask: Ask) -> None:
         "no group": {"group_id": ""},
     }.items():
         for version in range(newest("JoinGroup") + 1):
-            joining = Member(ask, group, topic).joining(**values)
-            ask.about(what)("JoinGroup", version, **joining)
+            joining = Member(probe, group, topic).joining(**values)
+            probe.about(what)("JoinGroup", version, **joining)
     there.describe()
 
 
 @conversation
-def groups_that_never_were(ask: Ask) -> None:
-    for group in (ask.name("unknown"), ""):
-        asked = ask.coordinator(group).about(repr(group)[:8])
-        asked.each_version("DescribeGroups", groups=[group], include_authorized_operations=True)
-        asked.each_version("DeleteGroups", groups_names=[group])
-        asked.each_version("Heartbeat", group_id=group, member_id="m")
-        asked.each_version("LeaveGroup", group_id=group, member_id="m", members=[{"member_id": "m"}])
-        asked.each_version("SyncGroup", group_id=group, member_id="m", generation_id=1)
-        asked.each_version("OffsetFetch", group_id=group, groups=[{"group_id": group, "topics": None}], topics=None)
-        asked.each_version("OffsetFetch", group_id=group, groups=[{"group_id": group, "topics": []}], topics=[])
-        asked.each_version("OffsetDelete", group_id=group)
-        asked.each_version("ConsumerGroupDescribe", group_ids=[group], include_authorized_operations=True)
-        asked.each_version("ShareGroupDescribe", group_ids=[group], include_authorized_operations=True)
+def groups_that_never_were(probe: Probe) -> None:
+    for group in (probe.name("unknown"), ""):
+        requested = probe.coordinator(group).about(repr(group)[:8])
+        requested.each_version("DescribeGroups", groups=[group], include_authorized_operations=True)
+        requested.each_version("DeleteGroups", groups_names=[group])
+        requested.each_version("Heartbeat", group_id=group, member_id="m")
+        requested.each_version("LeaveGroup", group_id=group, member_id="m", members=[{"member_id": "m"}])
+        requested.each_version("SyncGroup", group_id=group, member_id="m", generation_id=1)
+        requested.each_version("OffsetFetch", group_id=group, groups=[{"group_id": group, "topics": None}], topics=None)
+        requested.each_version("OffsetFetch", group_id=group, groups=[{"group_id": group, "topics": []}], topics=[])
+        requested.each_version("OffsetDelete", group_id=group)
+        requested.each_version("ConsumerGroupDescribe", group_ids=[group], include_authorized_operations=True)
+        requested.each_version("ShareGroupDescribe", group_ids=[group], include_authorized_operations=True)
 
 
 @conversation
-def static_members(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    first = Member(ask.coordinator(group), group, topic, instance_id="i1")
+def static_members(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    first = Member(probe.coordinator(group), group, topic, instance_id="i1")
     _stable(first)
-    again = Member(first.ask, group, topic, instance_id="i1")
-    ask.about("comes back")
+    again = Member(first.probe, group, topic, instance_id="i1")
+    probe.about("comes back")
     again.join()
-    ask.about("the one before")
+    probe.about("the one before")
     first.heartbeat()
     first.sync()
     first.commit()
-    ask.about("the one that came back")
+    probe.about("the one that came back")
     again.sync()
     again.heartbeat()
     again.describe()
-    ask.about("other subscription")
-    changed = Member(first.ask, group, topic, instance_id="i1", metadata=SUBSCRIPTION + b"x")
+    probe.about("other subscription")
+    changed = Member(first.probe, group, topic, instance_id="i1", metadata=SUBSCRIPTION + b"x")
     changed.join()
     changed.sync()
     changed.describe()
     leaving = [{"member_id": "", "group_instance_id": each} for each in ("i1", "i2")]
-    first.ask.about("leave")("LeaveGroup", group_id=group, members=leaving)
+    first.probe.about("leave")("LeaveGroup", group_id=group, members=leaving)
     changed.describe()
 
 
 @conversation
-def finding_coordinators(ask: Ask) -> None:
+def finding_coordinators(probe: Probe) -> None:
     for kind in (0, 1, 2, 3, -1):
-        for key in ("x", "", "a:b:c", f"g:{ask.unknown_id}:0"):
-            ask.about(f"{kind} {key[:5]}")
+        for key in ("x", "", "a:b:c", f"g:{probe.unknown_id}:0"):
+            probe.about(f"{kind} {key[:5]}")
             for version in range(7):
                 if not (kind < 0 and version == 0):
-                    ask.settled("FindCoordinator", version, key=key, key_type=kind, coordinator_keys=[key])
-    ask.about("several").settled("FindCoordinator", coordinator_keys=["a", "a", "b"])
-    ask.about("none")("FindCoordinator", coordinator_keys=[])
+                    probe.settled("FindCoordinator", version, key=key, key_type=kind, coordinator_keys=[key])
+    probe.about("several").settled("FindCoordinator", coordinator_keys=["a", "a", "b"])
+    probe.about("none")("FindCoordinator", coordinator_keys=[])
 
 
 @conversation
-def lists_of_groups(ask: Ask) -> None:
-    topic = ask.new_topic()
+def lists_of_groups(probe: Probe) -> None:
+    topic = probe.new_topic()
     members = {}
     for state in ("stable", "emptied", "simple"):
-        group = ask.name(state)
-        members[state] = Member(ask.coordinator(group), group, topic)
+        group = probe.name(state)
+        members[state] = Member(probe.coordinator(group), group, topic)
         STATES[state](members[state])
     for states in ([], ["Stable"], ["stable"], ["Empty", "Dead"], ["Nonsense"]):
         for types in ([], ["classic"], ["Consumer"], ["nonsense"]):
-            ask.about(f"{states} {types}")
+            probe.about(f"{states} {types}")
             for version in (0, 3, 4, 5):
-                ask.of_all("ListGroups", version, states_filter=states, types_filter=types)
+                probe.of_all("ListGroups", version, states_filter=states, types_filter=types)
 
 
 @conversation
-def groups_that_another_broker_coordinates(ask: Ask) -> None:
-    topic, group = ask.new_topic(), ask.name("group")
-    there = Member(ask.coordinator(group), group, topic)
+def groups_that_another_broker_coordinates(probe: Probe) -> None:
+    topic, group = probe.new_topic(), probe.name("group")
+    there = Member(probe.coordinator(group), group, topic)
     _stable(there)
-    other = next(ask.at(broker) for broker in ask.cluster.brokers if broker != there.ask.broker)
+    other = next(probe.at(broker) for broker in probe.cluster.brokers if broker != there.probe.broker)
     other.about("another broker")
     fetching = there.fetching()
     leaving = [{"member_id": there.member_id, "group_instance_id": None}]
     parts = [{"partition_index": 0, "committed_offset": 7, "committed_metadata": "m"}]
-    topics = [{"name": topic, "topic_id": ask.topic_ids[topic], "partitions": parts}]
+    topics = [{"name": topic, "topic_id": probe.topic_ids[topic], "partitions": parts}]
     who = {"group_id": group, "member_id": there.member_id}
     other.each_version("JoinGroup", **there.joining())
     other.each_version(

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from conversation import Ask, enter, newest
+from conversation import Probe, enter, newest
 from questions import batch, produce
 
 from fencepost.base.errors import ErrorCode
@@ -29,7 +29,7 @@ CLIENTS = (Client("old", 4, 11, 4), Client("new", newest("EndTxn"), newest("Prod
 class Producer:
     """A transactional producer, with its latest producer ID and epoch."""
 
-    ask: Ask
+    probe: Probe
     client: Client
     topic: str
     transactional_id: str
@@ -39,7 +39,7 @@ class Producer:
 
     def begin(self) -> None:
         """Initialize the transactional ID with InitProducerId."""
-        made = self.ask.settled("InitProducerId", transactional_id=self.transactional_id, transaction_timeout=60_000)
+        made = self.probe.settled("InitProducerId", transactional_id=self.transactional_id, transaction_timeout=60_000)
         self.producer_id, self.epoch, self.sequence = made.producer_id, made.producer_epoch, 0
 
     def identity(
@@ -52,17 +52,17 @@ class Producer:
         """Send AddPartitionsToTxn in version 3, the newest that producers use."""
         topics = [{"name": self.topic, "partitions": [partition]}]
         names = tuple(f"v3_and_below_{each}" for each in ("transactional_id", "producer_id", "producer_epoch"))
-        self.ask.settled("AddPartitionsToTxn", 3, **self.identity(epoch, names), v3_and_below_topics=topics)
+        self.probe.settled("AddPartitionsToTxn", 3, **self.identity(epoch, names), v3_and_below_topics=topics)
 
     def add_offsets(self, epoch: int = 0) -> None:
         """AddOffsetsToTxn."""
-        self.ask.settled("AddOffsetsToTxn", **self.identity(epoch), group_id=self.ask.name("group"))
+        self.probe.settled("AddOffsetsToTxn", **self.identity(epoch), group_id=self.probe.name("group"))
 
     def commit_offsets(self, epoch: int = 0) -> None:
         """TxnOffsetCommit, by a group without members."""
-        group = self.ask.name("group")
+        group = self.probe.name("group")
         offsets = [{"partition_index": 0, "committed_offset": 3, "committed_metadata": ""}]
-        self.ask.coordinator(group).settled(
+        self.probe.coordinator(group).settled(
             "TxnOffsetCommit", self.client.commit_offsets, **self.identity(epoch), group_id=group,
             topics=[{"name": self.topic, "partitions": offsets}],
         )  # fmt: skip
@@ -71,24 +71,24 @@ class Producer:
         """Produce one record."""
         header = {"producer_id": self.producer_id, "producer_epoch": self.epoch + epoch, "base_sequence": self.sequence}
         records = batch(b"x", transactional=True, **header)
-        asked = produce(self.ask, self.topic, records, transactional_id=self.transactional_id)
-        reply = self.ask.at(1).settled("Produce", self.client.produce, **asked)
+        requested = produce(self.probe, self.topic, records, transactional_id=self.transactional_id)
+        reply = self.probe.at(1).settled("Produce", self.client.produce, **requested)
         if reply and reply.responses and _only_partition(reply.responses[0]).error_code is ErrorCode.NONE:
             self.sequence += 1
 
     def end(self, epoch: int = 0, *, committed: bool = True) -> None:
         """Send EndTxn. The response may bump the epoch."""
-        ended = self.ask.settled("EndTxn", self.client.end, **self.identity(epoch), committed=committed)
+        ended = self.probe.settled("EndTxn", self.client.end, **self.identity(epoch), committed=committed)
         if ended and getattr(ended, "producer_epoch", -1) >= 0:
             self.producer_id, self.epoch, self.sequence = ended.producer_id, ended.producer_epoch, 0
 
     def take_over(self, epoch: int = 0) -> None:
         """Send InitProducerId with the current producer ID and epoch, as a client does after an error."""
-        self.ask.settled("InitProducerId", **self.identity(epoch), transaction_timeout=60_000)
+        self.probe.settled("InitProducerId", **self.identity(epoch), transaction_timeout=60_000)
 
     def describe(self) -> None:
         """Wait until the markers are written, and record the state of the transaction."""
-        self.ask.until(
+        self.probe.until(
             lambda reply: not reply.transaction_states[0].transaction_state.startswith("Prepare"),
             "DescribeTransactions", transactional_ids=[self.transactional_id],
         )  # fmt: skip
@@ -131,17 +131,17 @@ REQUESTS: Mapping[str, Callable[..., None]] = {
 }
 
 
-def _hold(client: Client, state: str, ask: Ask) -> None:
-    topic = ask.new_topic()
+def _hold(client: Client, state: str, probe: Probe) -> None:
+    topic = probe.new_topic()
     for request, act in REQUESTS.items():
         for epoch in (-1, 0, 1):
-            producer = Producer(ask, client, topic, ask.name(f"{request}{epoch + 1}"))
-            producer.ask = ask.coordinator(producer.transactional_id, 1).about(f"before {request} {epoch:+}")
+            producer = Producer(probe, client, topic, probe.name(f"{request}{epoch + 1}"))
+            producer.probe = probe.coordinator(producer.transactional_id, 1).about(f"before {request} {epoch:+}")
             STATES[state](producer)
-            ask.about(f"{request} {epoch:+}")
+            probe.about(f"{request} {epoch:+}")
             act(producer, epoch)
             producer.describe()
-            ask.about(f"commit after {request} {epoch:+}")
+            probe.about(f"commit after {request} {epoch:+}")
             producer.end()
             producer.describe()
 

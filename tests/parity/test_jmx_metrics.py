@@ -14,7 +14,7 @@ import pytest
 from aiokafka import AIOKafkaProducer
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
-from conversation import Ask
+from conversation import Probe
 
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.metrics.catalogue import METRICS
@@ -120,10 +120,10 @@ def kafka_stages(cluster: KafkaCluster) -> Iterator[str]:
     yield "healthy"
     cluster.kill_node(cluster.nodes[2])
     yield "b3 killed"
-    ask = Ask(SimpleNamespace(kind="kafka", brokers={1: cluster.nodes[0].address}), "")
+    probe = Probe(SimpleNamespace(kind="kafka", brokers={1: cluster.nodes[0].address}), "")
     move = [{"name": "pair", "partitions": [{"partition_index": 0, "replicas": [1, 3]}]}]
-    ask.settled("AlterPartitionReassignments", timeout=timedelta(seconds=30), topics=move)
-    ask.close_all()
+    probe.settled("AlterPartitionReassignments", timeout=timedelta(seconds=30), topics=move)
+    probe.close_all()
     yield "reassigning to b3"
     cluster.start_node(cluster.nodes[2])
     yield "b3 restarted"

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from conversation import CONVERSATIONS, Ask, Conversation, Step
+from conversation import CONVERSATIONS, Conversation, Probe, Step
 from normal_form import ABSENT, Difference, NormalForm, differences
 from two_clusters import RunningCluster
 
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.live
 
 ALL = os.environ.get("PARITY", "") == "all"
 HELD = [each for each in CONVERSATIONS.values() if ALL or each.is_quick]
-_CANNOT_GO_ON = "cannot go on"
+_CANNOT_CONTINUE = "cannot continue"
 _NUMBER = re.compile(r"\d+")
 _RUN = f"{int(time.time()) & 0xFFFFFF:06x}"
 
@@ -39,16 +39,16 @@ def test_kafka_and_fencepost_responses_match(held: Conversation, request: pytest
     get = request.getfixturevalue
     kafka, fencepost = get("clusters_with_acls") if held.uses_acls else (get("kafka"), get("fencepost"))
     if held.breaks and isinstance(kafka, RunningCluster):
-        pytest.skip("it kills brokers, and these are somebody else's")
+        pytest.skip("it kills brokers, and this cluster is external")
     own = f"-{_RUN}-{list(CONVERSATIONS).index(held.name)}"
     with ThreadPoolExecutor(2) as both:
         theirs, ours = both.map(lambda cluster: _hold(held, cluster, own), (kafka, fencepost))
-    broken_off = [step.name for step, _ in (theirs[-1], ours[-1]) if _CANNOT_GO_ON in step.name]
-    assert len(broken_off) < 2, f"neither of the two can be asked to the end: {broken_off}"
+    broken_off = [step.name for step, _ in (theirs[-1], ours[-1]) if _CANNOT_CONTINUE in step.name]
+    assert len(broken_off) < 2, f"neither cluster completed the conversation: {broken_off}"
     unlisted = [each for each in _compare(held.name, theirs, ours) if not _is_listed(each)]
     _held.add(held.name)
     if unlisted:
-        pytest.fail(f"{held.name}\n{_told(unlisted)}", pytrace=False)
+        pytest.fail(f"{held.name}\n{_describe(unlisted)}", pytrace=False)
 
 
 def test_every_departure_that_is_listed_is_there() -> None:
@@ -59,19 +59,19 @@ def test_every_departure_that_is_listed_is_there() -> None:
 
 
 def _hold(held: Conversation, cluster: Any, own: str) -> Sequence[tuple[Step, Any]]:
-    ask = Ask(cluster, own)
+    probe = Probe(cluster, own)
     try:
-        held.hold(ask)
+        held.hold(probe)
     except AssertionError as error:
-        ask.steps.append(Step(f"{len(ask.steps) + 1} {_CANNOT_GO_ON}: {error}", "", None))
+        probe.steps.append(Step(f"{len(probe.steps) + 1} {_CANNOT_CONTINUE}: {error}", "", None))
     finally:
-        ask.close_all()
+        probe.close_all()
         if held.breaks:
             cluster.restore()
     form = NormalForm({int(address.rpartition(":")[2]): broker for broker, address in cluster.brokers.items()}, own)
-    for name, topic_id in ask.topic_ids.items():
+    for name, topic_id in probe.topic_ids.items():
         form.learn(topic_id, name)
-    return [(step, form.of(step.api, step.reply)) for step in ask.steps]
+    return [(step, form.of(step.api, step.reply)) for step in probe.steps]
 
 
 def _compare(name: str, theirs: Sequence[tuple[Step, Any]], ours: Sequence[tuple[Step, Any]]) -> Iterator[Difference]:
@@ -84,7 +84,7 @@ def _compare(name: str, theirs: Sequence[tuple[Step, Any]], ours: Sequence[tuple
             yield Difference(name, step.name, step.api, path, one, another)
 
 
-def _told(found: Sequence[Difference]) -> str:
+def _describe(found: Sequence[Difference]) -> str:
     """Return one paragraph for each kind of difference. Differences that vary only in numbers are one kind."""
     alike: dict[Sequence[str], list[Difference]] = {}
     for each in found:

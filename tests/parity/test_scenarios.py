@@ -53,7 +53,7 @@ PLANS = list(filter(_is_wanted, _plans())) if WANTED else []
 def test_apache_kafka_gives_the_same_verdicts(plan: Plan, distribution: KafkaDistribution) -> None:
     results = [run_in(world, plan, plan.scenario.seed, "").result for world in ("sim", "kafka")]
     listed = LISTED.get(plan.scenario.name, {}).get(plan.variant or "plain", {})
-    told = [one.because(listed.get(one.what, "")) for one in differences(results)]
-    save_row(row(results, told))
-    unexplained = [one.sentence for one in told if not one.reason]
+    reported = [one.because(listed.get(one.what, "")) for one in differences(results)]
+    save_row(row(results, reported))
+    unexplained = [one.sentence for one in reported if not one.reason]
     assert not unexplained, "\n".join([comparison_text(results), *unexplained])

@@ -173,8 +173,8 @@ def test_detached_cluster_stops_after_duration_or_when_watched_process_exits(hom
     while (home / "timed").exists() or (home / "tied").exists():
         assert time.monotonic() < deadline_s, "it lives on"
         time.sleep(0.05)
-    refused = subprocess.run([*up, "--until-exit-of", "4194304"], env=environment, capture_output=True, check=False)
-    assert refused.returncode == 2 and b"There is no process 4194304." in refused.stderr
+    rejected = subprocess.run([*up, "--until-exit-of", "4194304"], env=environment, capture_output=True, check=False)
+    assert rejected.returncode == 2 and b"There is no process 4194304." in rejected.stderr
 
 
 def test_client_properties_connect_over_sasl_ssl_unless_certificate_is_expired(home: Path) -> None:

@@ -34,7 +34,7 @@ def run(directory: Path, *words: str | Path) -> str:
 def oldest_allowed() -> list[str]:
     wanted = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
     oldest = [re.sub(r">=([^,]+).*", r"==\1", one) for one in wanted]
-    assert all("==" in one for one in oldest), "each says the oldest that passes"
+    assert all("==" in one for one in oldest), "each names the oldest supported version"
     return oldest
 
 
@@ -53,8 +53,8 @@ def test_fresh_install_runs_plugin_scenario_lesson_and_ui(tmp_path: Path, kind: 
     (site / "dataclasses.py").write_text("raise ImportError('an old backport replaced the standard module')")
     application = Path(shutil.copytree(ROOT / "tests" / "application", tmp_path / "application"))
     run(application, *pip, "-r", "requirements.txt")
-    told = run(application, bin_ / "python", "-m", "pytest", "-q", "-W", "error::pytest.PytestWarning")
-    assert "4 passed" in told
+    reported = run(application, bin_ / "python", "-m", "pytest", "-q", "-W", "error::pytest.PytestWarning")
+    assert "4 passed" in reported
     assert "AS EXPECTED" in run(tmp_path, bin_ / "fencepost", "run", "leader-crash-acks-all", "--no-report")
     assert "✔ Correct" in run(tmp_path, bin_ / "fencepost", "learn", "acks-1-loses", "--answer", "b", "--no-report")
     with subprocess.Popen([bin_ / "fencepost", "ui"], cwd=tmp_path, stdout=subprocess.PIPE, text=True) as server:

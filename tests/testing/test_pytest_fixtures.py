@@ -73,10 +73,10 @@ def test_suite_shares_cluster_and_failure_report_shows_cluster_events(tmp_path: 
     run = run_pytest(tmp_path, *workers)
     assert "2 failed, 3 passed" in run.stdout, run.stdout + run.stderr
     assert "`check()` had no effect" in run.stdout
-    told = run.stdout.partition("Fencepost cluster")[2]
-    assert re.search(r"f1: kill (b\d)\n(.*\n)*.* \1 is killed\n(.*\n)*.* leads test_broken-", told)
-    assert re.search(r"b\d logs: INFO .*restarting the fetcher for broker \d", told)
-    assert re.search(r"Partitions now:\n(.*\n)*  test_broken-\d-0: leader b\d, ISR b\d,b\d\n", told)
+    reported = run.stdout.partition("Fencepost cluster")[2]
+    assert re.search(r"f1: kill (b\d)\n(.*\n)*.* \1 is killed\n(.*\n)*.* leads test_broken-", reported)
+    assert re.search(r"b\d logs: INFO .*restarting the fetcher for broker \d", reported)
+    assert re.search(r"Partitions now:\n(.*\n)*  test_broken-\d-0: leader b\d, ISR b\d,b\d\n", reported)
     assert not list((tmp_path / "home").iterdir()), "a cluster was left behind"
 
 

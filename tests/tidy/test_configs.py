@@ -41,8 +41,8 @@ def test_unread_config_is_detected() -> None:
 
 
 def test_config_table_has_all_kafka_broker_configs_with_documentation() -> None:
-    told = [name for name, each in DEFINITIONS.items() if not each.is_hidden and name not in OWN_NAMES]
-    assert len(told) == 320
+    reported = [name for name, each in DEFINITIONS.items() if not each.is_hidden and name not in OWN_NAMES]
+    assert len(reported) == 320
     assert [each.name for each in DEFINITIONS_OF_ALL.values() if not each.documentation] == []
 
 

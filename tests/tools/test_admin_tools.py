@@ -17,7 +17,7 @@ import pytest
 from confluent_kafka import KafkaError
 from confluent_kafka import TopicPartition as KafkaPartition
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost.base.ids import TopicPartition
 from fencepost.cli import _run as command_line
 from fencepost.lab.errors import USAGE, LabError
@@ -175,7 +175,7 @@ def test_replication_table_lists_leader_first_and_observers_last() -> None:
     ],
 )
 def test_invalid_option_combination_is_a_usage_error(words: list[str]) -> None:
-    assert command_line([*words, "--bootstrap-server", NOBODY]) == 2
+    assert command_line([*words, "--bootstrap-server", DEAD_ADDRESS]) == 2
 
 
 @pytest.mark.parametrize("wrong", ["--user-defaults", "--client orders", "--user alice --client orders"])
@@ -183,7 +183,7 @@ def test_scram_credentials_require_a_user_and_errors_hide_the_password(
     wrong: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     words = ["configs", "--alter", *wrong.split(), "--add-config", "SCRAM-SHA-256=[password=secret]"]
-    assert command_line([*words, "--bootstrap-server", NOBODY]) == 2
+    assert command_line([*words, "--bootstrap-server", DEAD_ADDRESS]) == 2
     stderr = capsys.readouterr().err
     assert "can only be set for a user" in stderr and "secret" not in stderr
 
@@ -231,7 +231,7 @@ def test_integer_overflow_in_librdkafka_is_a_usage_error() -> None:
 def test_binary_input_file_is_a_usage_error(tmp_path: Path, words: list[str]) -> None:
     path = tmp_path / "bytes"
     path.write_bytes(b"\xff\xfe\xff")
-    assert command_line([*words, str(path), "--bootstrap-server", NOBODY]) == 2
+    assert command_line([*words, str(path), "--bootstrap-server", DEAD_ADDRESS]) == 2
 
 
 def test_group_listing_timeout_suggests_tls_or_login() -> None:
@@ -285,19 +285,19 @@ def test_connection_closed_by_server_is_reported(capsys: pytest.CaptureFixture[s
 
 
 def test_unreachable_server_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
-    assert command_line(["metadata-quorum", "describe", "--status", "--bootstrap-server", NOBODY]) == 1
-    assert f"No response from a broker at {NOBODY}" in capsys.readouterr().err
+    assert command_line(["metadata-quorum", "describe", "--status", "--bootstrap-server", DEAD_ADDRESS]) == 1
+    assert f"No response from a broker at {DEAD_ADDRESS}" in capsys.readouterr().err
 
 
 def test_bootstrap_server_accepts_listener_prefix(capsys: pytest.CaptureFixture[str]) -> None:
-    servers = f"PLAINTEXT://{NOBODY},SSL://{NOBODY}"
+    servers = f"PLAINTEXT://{DEAD_ADDRESS},SSL://{DEAD_ADDRESS}"
     assert command_line(["metadata-quorum", "describe", "--status", "--bootstrap-server", servers]) == 1
-    assert f"No response from a broker at {NOBODY} (Connection refused)" in capsys.readouterr().err
+    assert f"No response from a broker at {DEAD_ADDRESS} (Connection refused)" in capsys.readouterr().err
 
 
 def test_an_error_is_not_shown_as_an_empty_result() -> None:
     denied = SimpleNamespace(error_code=31, results=())
-    client = SimpleNamespace(nodes=lambda: [SimpleNamespace(node_id=1)], ask_node=lambda *_: denied)
+    client = SimpleNamespace(nodes=lambda: [SimpleNamespace(node_id=1)], send_to=lambda *_: denied)
     with pytest.raises(LabError, match="CLUSTER_AUTHORIZATION_FAILED"):
         describe_log_dirs(client, [], [])
     offsets: Future[SimpleNamespace] = Future()

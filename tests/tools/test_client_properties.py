@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost.cli.tools.kafka_options import bootstrap, client_properties, only_action, spelled_out
 from fencepost.lab import LabError
 from fencepost.lab.security.credentials import java_properties_text
@@ -14,7 +14,7 @@ from fencepost.tools.client.client_properties import Role, translate
 from fencepost.tools.client.clients import make_consumer, make_producer
 from fencepost.tools.property_files import load_properties, parse_pairs, parse_properties
 
-SERVER = {"bootstrap.servers": NOBODY}
+SERVER = {"bootstrap.servers": DEAD_ADDRESS}
 
 
 @pytest.mark.parametrize(
@@ -98,7 +98,7 @@ def test_rejected_property_has_cause_and_remedy(given: dict[str, str], cause: st
 
 
 @pytest.mark.parametrize(
-    ("given", "said"),
+    ("given", "expected_text"),
     [
         ({"send.buffer.bytes": "-1", "connections.max.idle.ms": "-1"}, []),
         ({"linger.ms": "5", "max.in.flight.requests.per.connection": "5"}, []),
@@ -112,10 +112,10 @@ def test_rejected_property_has_cause_and_remedy(given: dict[str, str], cause: st
         ),
     ],
 )
-def test_value_outside_librdkafka_range_is_clamped(given: dict[str, str], said: list[str]) -> None:
+def test_value_outside_librdkafka_range_is_clamped(given: dict[str, str], expected_text: list[str]) -> None:
     notes: list[str] = []
     make_consumer({**SERVER, "group.id": "g", **given}, notes.append).close()
-    assert sorted(note.partition(":")[0] for note in notes if " is clamped to " in note) == sorted(said)
+    assert sorted(note.partition(":")[0] for note in notes if " is clamped to " in note) == sorted(expected_text)
 
 
 def test_librdkafka_accepts_translated_names() -> None:

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost.cli import _run as command_line
 
 pytestmark = pytest.mark.live
@@ -274,30 +274,32 @@ def test_performance_and_dump_log_output_matches_kafka(tools: Tools) -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "exit_code", "said"),
+    ("words", "exit_code", "expected_text"),
     [
         (["console-producer", "--topic", "t"], 2, 'Missing required argument "[bootstrap-server]"'),
         (["console-consumer", "--bootstrap-server", "x:1", "--topic", "t", "--offset", "3"], 2, "partition is requi"),
         (["topics", "--bootstrap-server", "x:1"], 2, "Command must include exactly one action"),
-        (["topics", "--bootstrap-server", NOBODY, "--list", "--timeout", "500"], 1, "a broker is listening"),
+        (["topics", "--bootstrap-server", DEAD_ADDRESS, "--list", "--timeout", "500"], 1, "a broker is listening"),
         (["dump-log"], 2, 'Missing required argument "[files]"'),
     ],
 )  # fmt: skip
-def test_an_error_has_a_remedy_and_an_exit_code(tmp_path: Path, words: list[str], exit_code: int, said: str) -> None:
+def test_an_error_has_a_remedy_and_an_exit_code(
+    tmp_path: Path, words: list[str], exit_code: int, expected_text: str
+) -> None:
     tools = Tools(tmp_path)
     tools.environment.pop("BOOTSTRAP_SERVERS", None)
     done = tools.run(*words, exit_code=exit_code)
-    assert said in done.stderr
+    assert expected_text in done.stderr
     assert done.stdout == ""
 
 
 def test_ctrl_c_discards_buffered_records_if_no_broker_is_reachable(tmp_path: Path) -> None:
-    words = ["console-producer", "--bootstrap-server", NOBODY, "--topic", "t", "--sync"]
+    words = ["console-producer", "--bootstrap-server", DEAD_ADDRESS, "--topic", "t", "--sync"]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
     with subprocess.Popen([*COMMAND, *words], env=Tools(tmp_path).environment, text=True, **pipes) as producer:
         producer.stdin.write("hello\n")
         producer.stdin.flush()
-        assert producer.stderr.readline() == f"No response from a broker at {NOBODY}; retrying.\n"
+        assert producer.stderr.readline() == f"No response from a broker at {DEAD_ADDRESS}; retrying.\n"
         assert "Waiting for 1 records" in producer.stderr.readline()
         producer.send_signal(signal.SIGINT)
         assert producer.wait(20) == 130

@@ -49,7 +49,7 @@ def test_a_line_is_split_by_its_separators(properties: dict[str, str], line: str
 
 
 @pytest.mark.parametrize(
-    ("properties", "line", "said"),
+    ("properties", "line", "expected_text"),
     [
         ({"parse.key": "true"}, "lonely", "No key separator found on line number 7: 'lonely'"),
         ({"parse.headers": "true"}, "lonely", "No headers delimiter found on line number 7: 'lonely'"),
@@ -62,15 +62,17 @@ def test_a_line_is_split_by_its_separators(properties: dict[str, str], line: str
         ),
     ],
 )
-def test_missing_separator_is_reported_with_line_number(properties: dict[str, str], line: str, said: str) -> None:
+def test_missing_separator_is_reported_with_line_number(
+    properties: dict[str, str], line: str, expected_text: str
+) -> None:
     with pytest.raises(LabError) as error:
         LineReader(properties).parse(line, 7)
-    assert error.value.cause.startswith(said)
+    assert error.value.cause.startswith(expected_text)
     assert error.value.exit_code == 1
 
 
 @pytest.mark.parametrize(
-    ("properties", "said"),
+    ("properties", "expected_text"),
     [
         ({"headers.separator": "\t"}, "headers.delimiter and headers.separator may not be equal"),
         ({"headers.key.separator": "\t"}, "headers.delimiter and headers.key.separator may not be equal"),
@@ -80,8 +82,8 @@ def test_missing_separator_is_reported_with_line_number(properties: dict[str, st
         ({"headers.separator": "("}, "headers.separator '(' is not a regular expression"),
     ],
 )
-def test_equal_or_invalid_separators_are_rejected(properties: dict[str, str], said: str) -> None:
+def test_equal_or_invalid_separators_are_rejected(properties: dict[str, str], expected_text: str) -> None:
     with pytest.raises(LabError) as error:
         LineReader(properties)
-    assert error.value.cause.startswith(said)
+    assert error.value.cause.startswith(expected_text)
     assert error.value.exit_code == 2

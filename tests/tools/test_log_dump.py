@@ -110,9 +110,9 @@ def test_unknown_files_are_ignored_and_invalid_logs_rejected(tmp_path: Path) -> 
     other = tmp_path / "leader-epoch-checkpoint"
     other.write_text("0\n")
     assert error_lines(other, ALL) == [f"Ignoring unknown file {other}"]
-    for name, said in (("none.log", "cannot be read"), ("orders.log", "not named after an offset")):
+    for name, expected_text in (("none.log", "cannot be read"), ("orders.log", "not named after an offset")):
         path = tmp_path / name
         if name == "orders.log":
             path.write_bytes(b"")
-        with pytest.raises(LabError, match=said):
+        with pytest.raises(LabError, match=expected_text):
             list(dump_file(path, ALL))

@@ -20,7 +20,7 @@ from confluent_kafka.schema_registry import Schema, SchemaRegistryClient, avro, 
 from confluent_kafka.schema_registry import json_schema as jsons
 from google.protobuf.message_factory import GetMessageClass
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost.lab import LabError
 from fencepost.tools.schemas.protobuf_format import ProtobufSchema
 from fencepost.tools.schemas.registry_client import SchemaRegistry
@@ -34,8 +34,8 @@ pytestmark = pytest.mark.live
 class Registry(BaseHTTPRequestHandler):
     """Serves canned responses and records the requests."""
 
-    asked: ClassVar[list[tuple[str, str, object, str | None]]] = []
-    answers: ClassVar[dict[str, tuple[int, object]]] = {
+    requests: ClassVar[list[tuple[str, str, object, str | None]]] = []
+    responses: ClassVar[dict[str, tuple[int, object]]] = {
         "/subjects/a%2Fb-value/versions": (200, {"id": 7}),
         "/schemas/ids/7": (200, {"schema": '"string"'}),
         "/schemas/ids/8": (
@@ -50,21 +50,21 @@ class Registry(BaseHTTPRequestHandler):
         "/schemas/ids/9": (404, {"error_code": 40403, "message": "Schema 9 not found"}),
     }
 
-    def answer(self) -> None:
+    def respond(self) -> None:
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
-        self.asked.append(
+        self.requests.append(
             (self.command, self.path, json.loads(body) if body else None, self.headers.get("Authorization"))
         )
-        code, content = self.answers[self.path]
+        code, content = self.responses[self.path]
         self.send_response(code)
         self.end_headers()
         self.wfile.write(json.dumps(content).encode())
 
     def do_GET(self) -> None:
-        self.answer()
+        self.respond()
 
     def do_POST(self) -> None:
-        self.answer()
+        self.respond()
 
     def log_message(self, *_: object) -> None:
         """Suppress the request log."""
@@ -79,13 +79,13 @@ def address() -> Iterator[str]:
 
 
 def test_a_schema_is_registered_and_found(address: str) -> None:
-    Registry.asked.clear()
+    Registry.requests.clear()
     registry = SchemaRegistry(f"http://me:secret@{address}/")
     assert registry.register("a/b-value", "AVRO", '"string"', {}) == 7
     assert registry.register("a/b-value", "PROTOBUF", "x", {}) == 7
     assert registry.find(7, "AVRO") == ('"string"', {})
     assert registry.find(8, "JSON") == ("{}", {"b": "[]", "a": '{"$ref": "b"}'})
-    assert Registry.asked[:3] == [
+    assert Registry.requests[:3] == [
         ("POST", "/subjects/a%2Fb-value/versions", {"schema": '"string"'}, "Basic bWU6c2VjcmV0"),
         ("POST", "/subjects/a%2Fb-value/versions", {"schema": "x", "schemaType": "PROTOBUF"}, "Basic bWU6c2VjcmV0"),
         ("GET", "/schemas/ids/7", None, "Basic bWU6c2VjcmV0"),
@@ -98,7 +98,7 @@ def test_errors_include_the_registrys_message(address: str) -> None:
     with pytest.raises(LabError, match="The schema 8 is JSON, not AVRO"):
         SchemaRegistry(f"http://{address}").find(8, "AVRO")
     with pytest.raises(LabError, match="No response from a schema registry"):
-        SchemaRegistry(f"http://{NOBODY}").find(1, "AVRO")
+        SchemaRegistry(f"http://{DEAD_ADDRESS}").find(1, "AVRO")
 
 
 def test_a_chunked_body_is_read_and_the_response_is_not_delayed() -> None:

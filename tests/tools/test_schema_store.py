@@ -110,13 +110,13 @@ class Client:
         on_change = on_change or (lambda store: self.changes.append(store.to_json()))
         self.http = TestClient(make_app(store or SchemaStore(), on_change))
 
-    def ask(self, method: str, path: str, body: object = None, status: int = 200) -> Any:
+    def request(self, method: str, path: str, body: object = None, status: int = 200) -> Any:
         response = self.http.request(method, path, json=body)
         assert response.status_code == status, response.text
         return response.text if path.endswith("/schema") else response.json()
 
     def register(self, subject: str, schema: str, status: int = 200) -> Any:
-        return self.ask("POST", f"/subjects/{subject}/versions", {"schema": schema}, status)
+        return self.request("POST", f"/subjects/{subject}/versions", {"schema": schema}, status)
 
 
 def test_a_schema_has_one_id_and_each_subject_its_own_versions() -> None:
@@ -125,33 +125,33 @@ def test_a_schema_has_one_id_and_each_subject_its_own_versions() -> None:
     assert client.register("a-value", record(ID, NOTE_WITH_DEFAULT))["id"] == 2
     assert client.register("a-value", record(ID).replace(" ", ""))["version"] == 1
     assert client.register("b-value", record(ID, NOTE_WITH_DEFAULT))["id"] == 2
-    assert client.ask("GET", "/subjects") == ["a-value", "b-value"]
-    assert client.ask("GET", "/subjects/a-value/versions") == [1, 2]
-    assert client.ask("GET", "/subjects/a-value/versions/latest")["id"] == 2
-    assert json.loads(client.ask("GET", "/schemas/ids/1?subject=a-value")["schema"]) == json.loads(record(ID))
-    assert client.ask("GET", "/schemas/ids/2/versions") == [
+    assert client.request("GET", "/subjects") == ["a-value", "b-value"]
+    assert client.request("GET", "/subjects/a-value/versions") == [1, 2]
+    assert client.request("GET", "/subjects/a-value/versions/latest")["id"] == 2
+    assert json.loads(client.request("GET", "/schemas/ids/1?subject=a-value")["schema"]) == json.loads(record(ID))
+    assert client.request("GET", "/schemas/ids/2/versions") == [
         {"subject": "a-value", "version": 2},
         {"subject": "b-value", "version": 1},
     ]
-    assert client.ask("POST", "/subjects/a-value?normalize=false", {"schema": record(ID)})["version"] == 1
-    assert client.ask("GET", "/schemas/types") == ["AVRO", "JSON", "PROTOBUF"]
+    assert client.request("POST", "/subjects/a-value?normalize=false", {"schema": record(ID)})["version"] == 1
+    assert client.request("GET", "/schemas/types") == ["AVRO", "JSON", "PROTOBUF"]
 
 
 def test_equivalent_avro_schemas_are_the_same_version() -> None:
     client = Client()
     client.register("s", '{"type": "record", "name": "R", "namespace": "x", "fields": [{"name": "id", "type": "int"}]}')
     same = '{"fields": [{"type": {"type": "int"}, "name": "id"}], "name": "x.R", "type": "record"}'
-    assert client.ask("POST", "/subjects/s", {"schema": same})["version"] == 1
+    assert client.request("POST", "/subjects/s", {"schema": same})["version"] == 1
     assert client.register("s", same)["version"] == 1
 
 
 def test_schema_endpoints_return_the_raw_text() -> None:
     client = Client()
     text = 'syntax = "proto3"; message M { }'
-    client.ask("POST", "/subjects/s/versions", {"schema": text, "schemaType": "PROTOBUF"})
-    assert client.ask("GET", "/subjects/s/versions/1/schema") == text
-    assert client.ask("GET", "/schemas/ids/1/schema") == text
-    assert client.ask("GET", "/schemas/ids/1/subjects") == ["s"]
+    client.request("POST", "/subjects/s/versions", {"schema": text, "schemaType": "PROTOBUF"})
+    assert client.request("GET", "/subjects/s/versions/1/schema") == text
+    assert client.request("GET", "/schemas/ids/1/schema") == text
+    assert client.request("GET", "/schemas/ids/1/subjects") == ["s"]
 
 
 @pytest.mark.parametrize(
@@ -166,13 +166,13 @@ def test_schema_endpoints_return_the_raw_text() -> None:
 )
 def test_compatibility_level_decides_which_changes_are_accepted(level: str, adding: int, removing: int) -> None:
     client = Client()
-    assert client.ask("PUT", "/config", {"compatibility": level}) == {"compatibility": level}
+    assert client.request("PUT", "/config", {"compatibility": level}) == {"compatibility": level}
     client.register("adding", record(ID))
     client.register("removing", record(ID, NOTE))
     body = {"schema": record(ID, NOTE)}
-    result = client.ask("POST", "/compatibility/subjects/adding/versions/latest?verbose=true", body)
+    result = client.request("POST", "/compatibility/subjects/adding/versions/latest?verbose=true", body)
     assert result["is_compatible"] is (adding == 200)
-    assert client.ask("POST", "/compatibility/subjects/new/versions/latest", body) == {"is_compatible": True}
+    assert client.request("POST", "/compatibility/subjects/new/versions/latest", body) == {"is_compatible": True}
     client.register("adding", record(ID, NOTE), adding)
     client.register("removing", record(ID), removing)
 
@@ -181,32 +181,32 @@ def test_transitive_level_checks_every_version() -> None:
     client = Client()
     client.register("s", record(ID))
     client.register("s", record(ID, NOTE_WITH_DEFAULT))
-    client.ask("PUT", "/config/s", {"compatibility": "BACKWARD_TRANSITIVE"})
+    client.request("PUT", "/config/s", {"compatibility": "BACKWARD_TRANSITIVE"})
     client.register("s", record(ID, NOTE), 409)
-    client.ask("PUT", "/config/s", {"compatibility": "BACKWARD"})
+    client.request("PUT", "/config/s", {"compatibility": "BACKWARD"})
     client.register("s", record(ID, NOTE))
-    assert client.ask("GET", "/config/s") == {"compatibilityLevel": "BACKWARD"}
-    client.ask("DELETE", "/config/s")
-    assert client.ask("GET", "/config/s", status=404)["error_code"] == 40408
-    assert client.ask("GET", "/config/s?defaultToGlobal=true") == {"compatibilityLevel": "BACKWARD"}
+    assert client.request("GET", "/config/s") == {"compatibilityLevel": "BACKWARD"}
+    client.request("DELETE", "/config/s")
+    assert client.request("GET", "/config/s", status=404)["error_code"] == 40408
+    assert client.request("GET", "/config/s?defaultToGlobal=true") == {"compatibilityLevel": "BACKWARD"}
 
 
 def test_permanent_delete_requires_soft_delete() -> None:
     client = Client()
     for schema in (record(ID), record(ID, NOTE_WITH_DEFAULT)):
         client.register("s", schema)
-    assert client.ask("DELETE", "/subjects/s/versions/1?permanent=true", status=404)["error_code"] == 40407
-    assert client.ask("DELETE", "/subjects/s/versions/1") == 1
-    assert client.ask("DELETE", "/subjects/s/versions/1", status=404)["error_code"] == 40406
-    assert client.ask("GET", "/subjects/s/versions") == [2]
-    assert client.ask("GET", "/subjects/s/versions?deleted=true") == [1, 2]
-    assert client.ask("DELETE", "/subjects/s/versions/1?permanent=true") == 1
-    assert client.ask("DELETE", "/subjects/s?permanent=true", status=404)["error_code"] == 40405
-    assert client.ask("DELETE", "/subjects/s") == [2]
-    assert client.ask("DELETE", "/subjects/s", status=404)["error_code"] == 40404
-    assert client.ask("GET", "/subjects") == []
+    assert client.request("DELETE", "/subjects/s/versions/1?permanent=true", status=404)["error_code"] == 40407
+    assert client.request("DELETE", "/subjects/s/versions/1") == 1
+    assert client.request("DELETE", "/subjects/s/versions/1", status=404)["error_code"] == 40406
+    assert client.request("GET", "/subjects/s/versions") == [2]
+    assert client.request("GET", "/subjects/s/versions?deleted=true") == [1, 2]
+    assert client.request("DELETE", "/subjects/s/versions/1?permanent=true") == 1
+    assert client.request("DELETE", "/subjects/s?permanent=true", status=404)["error_code"] == 40405
+    assert client.request("DELETE", "/subjects/s") == [2]
+    assert client.request("DELETE", "/subjects/s", status=404)["error_code"] == 40404
+    assert client.request("GET", "/subjects") == []
     assert client.register("s", record(ID))["version"] == 3
-    assert client.ask("GET", "/schemas/ids/2")["schema"]
+    assert client.request("GET", "/schemas/ids/2")["schema"]
 
 
 @pytest.mark.parametrize(
@@ -228,7 +228,7 @@ def test_permanent_delete_requires_soft_delete() -> None:
 def test_errors_have_confluents_codes(method: str, path: str, body: object, code: int) -> None:
     client = Client()
     client.register("s", record(ID))
-    response = client.ask(method, path, body, status=code if code < 1000 else code // 100)
+    response = client.request(method, path, body, status=code if code < 1000 else code // 100)
     assert response["error_code"] == code
     assert len(client.changes) == 1
 
@@ -244,30 +244,30 @@ def test_a_schema_may_refer_to_others() -> None:
     assert (rejected["error_code"], "x.Address" in rejected["message"]) == (42201, True)
     references = [{"name": "x.Address", "subject": "address", "version": 1}]
     body = {"schema": PERSON, "references": references}
-    assert client.ask("POST", "/subjects/person/versions", body)["id"] == 2
-    assert client.ask("POST", "/subjects/person", body)["version"] == 1
-    assert client.ask("GET", "/schemas/ids/2")["references"] == references
-    assert client.ask("GET", "/subjects/address/versions/1/referencedby") == [2]
-    assert client.ask("DELETE", "/subjects/address/versions/1", status=422)["error_code"] == 42206
+    assert client.request("POST", "/subjects/person/versions", body)["id"] == 2
+    assert client.request("POST", "/subjects/person", body)["version"] == 1
+    assert client.request("GET", "/schemas/ids/2")["references"] == references
+    assert client.request("GET", "/subjects/address/versions/1/referencedby") == [2]
+    assert client.request("DELETE", "/subjects/address/versions/1", status=422)["error_code"] == 42206
     client.register("address", ADDRESS.replace('"string"', '["string", "null"]'))
-    client.ask("PUT", "/config/address", {"compatibility": "NONE"})
-    assert client.ask("DELETE", "/subjects/address", status=422)["error_code"] == 42206
-    assert client.ask("GET", "/subjects/address/versions") == [1, 2]
+    client.request("PUT", "/config/address", {"compatibility": "NONE"})
+    assert client.request("DELETE", "/subjects/address", status=422)["error_code"] == 42206
+    assert client.request("GET", "/subjects/address/versions") == [1, 2]
     assert SchemaStore.from_json(json.loads(json.dumps(client.changes[-1]))).to_json() == client.changes[-1]
     gone = [{**references[0], "version": 9}]
-    missing = client.ask("POST", "/subjects/person/versions", {"schema": PERSON, "references": gone}, status=422)
+    missing = client.request("POST", "/subjects/person/versions", {"schema": PERSON, "references": gone}, status=422)
     assert 'No schema reference found for subject "address" and version 9' in missing["message"]
 
 
 def test_compatibility_check_follows_references() -> None:
     client = Client()
     client.register("address", ADDRESS)
-    client.ask("PUT", "/config/address", {"compatibility": "NONE"})
+    client.request("PUT", "/config/address", {"compatibility": "NONE"})
     client.register("address", ADDRESS.replace('"string"', '"int"'))
     body = {"schema": PERSON, "references": [{"name": "x.Address", "subject": "address", "version": 1}]}
-    client.ask("POST", "/subjects/person/versions", body)
+    client.request("POST", "/subjects/person/versions", body)
     body["references"] = [{"name": "x.Address", "subject": "address", "version": 2}]
-    rejected = client.ask("POST", "/subjects/person/versions", body, status=409)
+    rejected = client.request("POST", "/subjects/person/versions", body, status=409)
     assert "/home/city: the reader's type int cannot read the writer's string" in rejected["message"]
 
 
@@ -278,14 +278,14 @@ def test_failed_save_returns_an_error_and_rolls_back() -> None:
     client = Client(fail_to_save)
     content = client.register("s", record(ID), 500)
     assert content["error_code"] == 50001
-    assert client.ask("GET", "/subjects") == []
+    assert client.request("GET", "/subjects") == []
     assert "No space left" in content["message"]
 
 
 def test_store_round_trips_through_json() -> None:
     client = Client()
     client.register("s", record(ID))
-    client.ask("PUT", "/config/s", {"compatibility": "none"})
+    client.request("PUT", "/config/s", {"compatibility": "none"})
     kept = json.loads(json.dumps(client.changes[-1]))
     store = SchemaStore.from_json(kept)
     assert store.to_json() == kept

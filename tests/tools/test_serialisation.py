@@ -158,7 +158,7 @@ def test_message_indexes_round_trip(indexes: list[int]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "schema", "line", "said"),
+    ("name", "schema", "line", "expected_text"),
     [
         ("json", None, "{", "is not valid json: column 2: it ends too early"),
         ("json", None, "", "is not valid json: it is empty"),
@@ -179,12 +179,12 @@ def test_message_indexes_round_trip(indexes: list[int]) -> None:
     ],
 )
 def test_invalid_line_fails_with_its_reason(
-    tmp_path: Path, name: str, schema: str | None, line: str, said: str
+    tmp_path: Path, name: str, schema: str | None, line: str, expected_text: str
 ) -> None:
     chosen = Serialization(name, None if schema is None else schema_file(tmp_path, schema))
     with pytest.raises(LabError) as error:
         make_encoder(chosen, "s")(line)
-    assert said in error.value.cause
+    assert expected_text in error.value.cause
     assert error.value.exit_code == 1
 
 
@@ -211,7 +211,7 @@ def test_invalid_bytes_fail_to_decode(tmp_path: Path, name: str, schema: str | N
 
 
 @pytest.mark.parametrize(
-    ("chosen", "text", "said"),
+    ("chosen", "text", "expected_text"),
     [
         (Serialization("xml"), None, "Unknown format 'xml'"),
         (Serialization("avro"), None, "needs a schema"),
@@ -224,12 +224,12 @@ def test_invalid_bytes_fail_to_decode(tmp_path: Path, name: str, schema: str | N
     ],
 )
 def test_invalid_format_or_schema_is_a_usage_error(
-    tmp_path: Path, chosen: Serialization, text: str | None, said: str
+    tmp_path: Path, chosen: Serialization, text: str | None, expected_text: str
 ) -> None:
     path = chosen.schema_file if text is None else schema_file(tmp_path, text)
     with pytest.raises(LabError) as error:
         make_encoder(Serialization(chosen.format, path, chosen.message, chosen.registry), "s")
-    assert said in error.value.cause
+    assert expected_text in error.value.cause
     assert error.value.exit_code == 2
 
 

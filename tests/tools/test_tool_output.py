@@ -71,12 +71,12 @@ def test_a_topic_may_be_a_pattern() -> None:
 def test_assignments_and_configs_are_read() -> None:
     assert parse_assignment("1:2,2:3") == [[1, 2], [2, 3]]
     assert parse_topic_configs(["a = 1", "b=x=y"]) == {"a": "1", "b": "x=y"}
-    for text, said in (
+    for text, expected_text in (
         ("1:1", "duplicate entries: 1,1"),
         ("1:2,3", "Partition 1 has different"),
         ("a", "not an assign"),
     ):
-        with pytest.raises(LabError, match=said):
+        with pytest.raises(LabError, match=expected_text):
             parse_assignment(text)
     with pytest.raises(LabError, match='format "key=val"'):
         parse_topic_configs(["a"])
@@ -156,7 +156,7 @@ def test_members_and_state_have_their_columns() -> None:
 
 
 @pytest.mark.parametrize(
-    ("state", "said", "has_table"),
+    ("state", "expected_text", "has_table"),
     [
         ("Stable", "", True),
         ("Empty", "Consumer group 'g' has no active members.", True),
@@ -164,8 +164,8 @@ def test_members_and_state_have_their_columns() -> None:
         ("Dead", "Consumer group 'g' does not exist.", False),
     ],
 )
-def test_group_state_selects_warning_and_table(state: str, said: str, has_table: bool) -> None:
-    assert group_text.complaint(Group("g", state)) == (said, has_table)
+def test_group_state_selects_warning_and_table(state: str, expected_text: str, has_table: bool) -> None:
+    assert group_text.complaint(Group("g", state)) == (expected_text, has_table)
 
 
 def test_groups_are_listed_with_type_and_state_on_demand() -> None:

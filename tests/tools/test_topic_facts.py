@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 from confluent_kafka import ConsumerGroupState, KafkaError, KafkaException
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost.lab import LabError
 from fencepost.tools.admin.configs import ConfigCalls, Entity
 from fencepost.tools.admin.group_offsets import Target, new_offsets
@@ -40,7 +40,7 @@ class FakeAdmin:
             ),
             "cleanup.policy": SimpleNamespace(value="compact", is_default=False),
         }  # fmt: skip
-        if "asked" in vars(self):
+        if "was_called" in vars(self):
             entries = {"min.insync.replicas": entries["min.insync.replicas"]}
         return {resource: future(entries) for resource in resources}
 
@@ -56,8 +56,8 @@ def test_topic_description_has_url_safe_id_and_non_default_configs() -> None:
 
 def test_synonyms_include_the_effective_value_that_librdkafka_drops() -> None:
     admin = FakeAdmin()
-    admin.asked = True
-    nobody = ProtocolClient(NOBODY, 1_000)
+    admin.was_called = True
+    nobody = ProtocolClient(DEAD_ADDRESS, 1_000)
     (setting,) = ConfigCalls(admin, nobody, 1_000).settings(Entity("topics", "t"))
     assert setting.synonyms == ((1, "min.insync.replicas", "2"), (5, "min.insync.replicas", "1"))
 
@@ -82,7 +82,7 @@ class Logs(GroupCalls):
 def test_rebalancing_states_produce_a_warning() -> None:
     states = {state_name(state): complaint(Group("g", state_name(state)))[0] for state in ConsumerGroupState}
     rebalancing = "Warning: Consumer group 'g' is rebalancing."
-    assert [state for state, said in states.items() if said == rebalancing] == [
+    assert [state for state, expected_text in states.items() if expected_text == rebalancing] == [
         "Reconciling", "PreparingRebalance", "CompletingRebalance",
     ]  # fmt: skip
 
@@ -91,10 +91,10 @@ class HalfLed:
     """Partition 0 has lost its leader."""
 
     def list_offsets(self, request: dict[object, object], **_: object) -> dict[object, object]:
-        def refused() -> None:
+        def rejected() -> None:
             raise KafkaException(KafkaError(KafkaError.LEADER_NOT_AVAILABLE))
 
-        lost = SimpleNamespace(result=refused)
+        lost = SimpleNamespace(result=rejected)
         return {place: lost if place.partition == 0 else future(SimpleNamespace(offset=7)) for place in request}
 
     def list_topics(self, **_: object) -> object:

@@ -19,7 +19,7 @@ LogRecord = tuple[bytes, bytes | None]
 """A key and its value, or None for a tombstone."""
 
 
-class Answer(Struct, frozen=True):
+class Completion(Struct, frozen=True):
     """The response to the request identified by `token`."""
 
     token: int
@@ -37,7 +37,7 @@ class Decision(Struct, frozen=True):
     """
 
     records: Sequence[LogRecord] = ()
-    answers: Sequence[Answer] = ()
+    completions: Sequence[Completion] = ()
     after: Sequence[tuple[Any, Any]] = ()
     waits_for_commit: bool = True
     traces: Sequence[TraceEvent] = ()
@@ -54,12 +54,12 @@ class Decision(Struct, frozen=True):
 
 def reply_now(token: int, reply: Any) -> Decision:
     """Respond immediately, without writing or changing anything."""
-    return Decision(answers=(Answer(token, reply),), waits_for_commit=False)
+    return Decision(completions=(Completion(token, reply),), waits_for_commit=False)
 
 
 def reply_when_committed(token: int, reply: Any) -> Decision:
     """Respond once everything that was written so far is committed."""
-    return Decision(answers=(Answer(token, reply),))
+    return Decision(completions=(Completion(token, reply),))
 
 
 def _batches_of(records: Sequence[LogRecord], batch_bytes_max: int) -> Iterator[Sequence[LogRecord]]:

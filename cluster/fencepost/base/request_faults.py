@@ -91,7 +91,7 @@ class RequestFaults:
         else:
             release()
 
-    def judge(self, client: str | None, api: str, host: str = "") -> RequestVerdict | None:
+    def verdict_for(self, client: str | None, api: str, host: str = "") -> RequestVerdict | None:
         """Return what happens to a request, or None if nothing does. Call it again when a held request is released."""
         if client == OPERATOR:
             return None

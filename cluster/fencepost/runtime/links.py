@@ -117,7 +117,7 @@ def exponential(mean: float, rng: Rng) -> float:
     return -mean * log(1.0 - rng.random())
 
 
-def judge(rules: Iterable[LinkRule], source: str, target: str, api: str | None) -> LinkVerdict:
+def verdict_for(rules: Iterable[LinkRule], source: str, target: str, api: str | None) -> LinkVerdict:
     """Combine the matching rules into one verdict.
 
     A cut or a drop rate of 1 cuts the link, latencies add up, probabilities combine as independent events, and the

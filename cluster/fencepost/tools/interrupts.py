@@ -13,7 +13,7 @@ from types import FrameType
 from typing import ParamSpec, TypeVar
 
 _Given = ParamSpec("_Given")
-_Answer = TypeVar("_Answer")
+_Result = TypeVar("_Result")
 
 
 class Interrupts:
@@ -33,7 +33,7 @@ class Interrupts:
         for number, handler in self._previous_handlers.items():
             signal.signal(number, handler)
 
-    def call(self, function: Callable[_Given, _Answer], *given: _Given.args, **named: _Given.kwargs) -> _Answer:
+    def call(self, function: Callable[_Given, _Result], *given: _Given.args, **named: _Given.kwargs) -> _Result:
         """Make a short call into the library. Raises KeyboardInterrupt if a signal arrived during the previous call."""
         if self._is_pending:
             self._is_pending = False

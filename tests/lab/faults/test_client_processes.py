@@ -6,7 +6,7 @@ import asyncio
 
 import pytest
 
-from fault_stories import events, tell
+from fault_stories import events, play_story
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.lab import LabError
 from fencepost.lab.targets.client_task import ClientTask
@@ -38,7 +38,7 @@ def test_process_faults_apply_to_a_simulated_client() -> None:
         await lab.stop("clients")
         await running
 
-    run = tell(story, clients="{}")
+    run = play_story(story, clients="{}")
     assert log[:6] == ["start", "start", "work", "clean-up", "start", "clean-up"]
     states = [each.event.state for each in events(run, ClientFaulted)]
     assert states == ["paused", "killed", "started", "stopped", "started", "stopped"]
@@ -61,7 +61,7 @@ def test_an_error_after_a_restart_is_raised_although_nothing_waits() -> None:
         await lab.sleep("100ms")
 
     with pytest.raises(AssertionError, match="the second run fails"):
-        tell(story, clients="{}")
+        play_story(story, clients="{}")
 
 
 def test_a_client_without_a_controlled_process_cannot_be_killed() -> None:
@@ -70,7 +70,7 @@ def test_a_client_without_a_controlled_process_cannot_be_killed() -> None:
             await lab.kill("shop", client_ids=["shop"])
         assert not lab.faults.active
 
-    tell(story, clients="{}")
+    play_story(story, clients="{}")
 
 
 def test_a_client_in_this_process_is_frozen_and_killed_with_its_tasks_and_connections() -> None:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from aiokafka import AIOKafkaProducer
 
-from fault_stories import events, tell
+from fault_stories import events, play_story
 from fencepost.analysis.model.fault_hits import describe_miss, missed_faults
 from fencepost.base.fault_hits import ANY_CLIENT, HitCounter
 from fencepost.base.own_clients import OPERATOR
@@ -22,13 +22,13 @@ from fencepost.lab.faults.parsing import fault_request
 from fencepost.lab.faults.resolved_fault import ResolvedFault
 from fencepost.lab.faults.rules import RuleBuilder
 from fencepost.protocol.wire import ApiKey
-from fencepost.runtime.links import judge
+from fencepost.runtime.links import verdict_for
 from fencepost.scenario import Lab, ScenarioError, make_plan
 
 BACKENDS = ["sim", pytest.param("local", marks=[pytest.mark.live, pytest.mark.thorough])]
 
 
-async def is_answered(client: KafkaClient, address: str, timeout_s: float = 30) -> bool:
+async def gets_response(client: KafkaClient, address: str, timeout_s: float = 30) -> bool:
     try:
         await client.request(address, ApiKey.LIST_GROUPS, {}, timeout_s=timeout_s)
     except NoResponse:
@@ -45,39 +45,39 @@ async def connection_story(lab: Lab) -> None:
     async def main() -> None:
         with KafkaClient("shop") as old, KafkaClient("shop") as new:
             lost = await lab.lose_reply("brokers", apis=["ListGroups"], count=2)
-            assert [await is_answered(old, each) for each in addresses * 2] == [False] * 2 + [True] * (
+            assert [await gets_response(old, each) for each in addresses * 2] == [False] * 2 + [True] * (
                 2 * len(addresses) - 2
             )
             await lab.faults.refresh_hits()
             assert (lost.hits, lab.active(lost.id)) == (2, False)
 
             async with lab.fault("blackhole", "clients -> b1") as silent:
-                assert await is_answered(new, b1)
-                assert not await is_answered(old, b1, 0.5)
-                assert await is_answered(old, b1), "it has reconnected"
+                assert await gets_response(new, b1)
+                assert not await gets_response(old, b1, 0.5)
+                assert await gets_response(old, b1), "it has reconnected"
             assert silent.hits
 
             async with lab.fault("hold", "clients -> b1", apis=["ListGroups"], count=1) as held:
-                assert not await is_answered(old, b1, 0.5)
-                assert await is_answered(old, b1), "the retry passes"
+                assert not await gets_response(old, b1, 0.5)
+                assert await gets_response(old, b1), "the retry passes"
                 assert lab.active(held.id)
             assert held.hits == 1
 
             async with lab.fault("slow", "typo -> b1", id="missed", latency="1h", client_ids=["typo"]):
-                assert await is_answered(old, b1)
+                assert await gets_response(old, b1)
 
             for verb, argument in (("isolate", "b1"), ("partition", ["rest", "nodes"])):
                 async with lab.fault(verb, argument) as cut:
-                    assert not await is_answered(old, b1, 0.5), verb
+                    assert not await gets_response(old, b1, 0.5), verb
                 assert cut.hits
-                assert await is_answered(old, b1)
+                assert await gets_response(old, b1)
 
     await lab.target.spawn_client("shop", main).wait()
 
 
 @pytest.mark.parametrize("on", BACKENDS)
 def test_faults_reach_a_client_that_they_do_not_name(on: str) -> None:
-    run = tell(connection_story, on=on, clients="{}")
+    run = play_story(connection_story, on=on, clients="{}")
     assert [*map(describe_miss, missed_faults(run.trace).values())] == ["missed hit nothing (clients seen: shop)"]
 
 
@@ -90,7 +90,7 @@ def test_link_faults_count_only_affected_messages() -> None:
         await lab.ring("brokers", id="ring")
         await lab.sleep("4s")
 
-    run = tell(story, controllers="3")
+    run = play_story(story, controllers="3")
     hits = {each.event.step: each.event for each in events(run, FaultHits) if each.event.final}
     assert all(0 < hits[verb].hits < hits["all"].hits / 3 for verb in ("drop", "duplicate", "reorder")), hits
     assert hits["throttle"].clients_hit == ("p1",)
@@ -115,18 +115,18 @@ def test_a_held_request_is_executed_after_its_retry_although_the_client_has_left
 
         await lab.client("app", main)
 
-    tell(story, clients="{}")
+    play_story(story, clients="{}")
 
 
 def test_overlapping_request_faults_do_not_spend_each_other() -> None:
     faults = RequestFaults(Random(1), HitCounter())
     errors = [RequestRule("b1", name, error=name, count=1) for name in ("ONE", "TWO")]
     faults.replace([RequestRule("b1", "hold", holds=True), *errors])
-    assert faults.judge("shop", "Produce").holds == ("hold",)
-    assert faults.judge(OPERATOR, "Produce") is None
+    assert faults.verdict_for("shop", "Produce").holds == ("hold",)
+    assert faults.verdict_for(OPERATOR, "Produce") is None
     faults.replace(errors)
-    assert [faults.judge("shop", "Produce").error for _ in errors] == ["ONE", "TWO"]
-    assert faults.judge("shop", "Produce") is None
+    assert [faults.verdict_for("shop", "Produce").error for _ in errors] == ["ONE", "TWO"]
+    assert faults.verdict_for("shop", "Produce") is None
 
 
 def test_a_program_stands_for_its_client_ids() -> None:
@@ -136,7 +136,10 @@ def test_a_program_stands_for_its_client_ids() -> None:
     action = parse_action("partition", {"one": "billing,b1", "other": "rest"}, {})
     rules = builder.build("f1", resolve_action(action, facts, ("c1", "b1", "b2", *ids), Random(1))).links
     cut = [
-        (one, to) for one in ("rdkafka", "", "p1", OPERATOR) for to in facts.brokers if judge(rules, one, to, None).cut
+        (one, to)
+        for one in ("rdkafka", "", "p1", OPERATOR)
+        for to in facts.brokers
+        if verdict_for(rules, one, to, None).cut
     ]
     assert cut == [("rdkafka", "b2"), ("", "b2"), ("p1", "b1")]
     assert not builder.build("f2", ResolvedFault("lose-reply", ("b1",), settings={"clients": ["silent"]})).nodes

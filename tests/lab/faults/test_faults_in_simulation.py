@@ -17,9 +17,9 @@ from fault_stories import (
     assert_recovered,
     consumed,
     events,
+    play_story,
     states,
     struck,
-    tell,
 )
 from fencepost.base.fault_catalogue import DAMAGES
 from fencepost.base.ports import DiskError
@@ -47,7 +47,7 @@ ALONE = "{orders: {partitions: 1, replication-factor: 1}}"
 
 
 def test_crash_loop_kills_repeatedly_until_healed() -> None:
-    run = tell(Times().story("crash-loop", "b2", "5s", up="1s", down="500ms"))
+    run = play_story(Times().story("crash-loop", "b2", "5s", up="1s", down="500ms"))
     assert states(run, "b2")[:4] == ["killed", "started", "killed", "started"]
     assert states(run, "b2")[-1] == "started"
     assert 3 <= states(run, "b2").count("killed") <= 4
@@ -60,9 +60,9 @@ def test_a_rolling_restart_takes_one_node_after_the_other_and_ends_by_itself() -
         while lab.active("roll"):
             await lab.sleep("100ms")
 
-    run = tell(story)
-    told = [traced.event for traced in events(run, NodeFaulted)]
-    assert [(event.target, event.state) for event in told if isinstance(event, NodeFaulted)] == [
+    run = play_story(story)
+    reported = [traced.event for traced in events(run, NodeFaulted)]
+    assert [(event.target, event.state) for event in reported if isinstance(event, NodeFaulted)] == [
         (name, state) for name in ("b1", "b2", "b3") for state in ("stopped", "started")
     ]
     assert [traced.event.step for traced in events(run, StepEnded) if isinstance(traced.event, StepEnded)] == ["roll"]
@@ -70,7 +70,7 @@ def test_a_rolling_restart_takes_one_node_after_the_other_and_ends_by_itself() -
 
 
 def test_all_nodes_can_be_killed_at_once_and_come_back() -> None:
-    run = tell(Times().story("kill", "nodes", "2s"))
+    run = play_story(Times().story("kill", "nodes", "2s"))
     assert all(states(run, name) == ["killed", "started"] for name in ("b1", "b2", "b3", "c1"))
     assert_recovered(run)
 
@@ -79,14 +79,14 @@ def test_all_nodes_can_be_killed_at_once_and_come_back() -> None:
 
 
 def test_a_torn_write_leaves_half_a_batch_that_recovery_cuts_off() -> None:
-    run = tell(Times().story("torn-write", "leader(orders-0)"))
+    run = play_story(Times().story("torn-write", "leader(orders-0)"))
     started = [traced for traced in events(run, NodeStarted, struck(run)) if traced.time_us > 1_000_000]
     assert started, "the leader came back"
     assert_recovered(run)
 
 
 def test_a_wiped_disk_is_filled_again_from_the_other_replicas() -> None:
-    run = tell(Times().story("wipe", "one(followers(orders-0))"))
+    run = play_story(Times().story("wipe", "one(followers(orders-0))"))
     assert_recovered(run)
     invariant = [check for check in run.result.checks if check.id == "recovered"]
     assert invariant[0].outcome == "holds"
@@ -101,12 +101,12 @@ def test_the_metadata_survive_controllers_that_are_wiped_one_after_the_other() -
         await lab.do("kill", "c1", id="gone")  # it was the leader throughout
         await lab.sleep("4s")
 
-    assert_recovered(tell(story, controllers="3"))
+    assert_recovered(play_story(story, controllers="3"))
 
 
 @pytest.mark.parametrize("way", DAMAGES)
 def test_a_leader_with_a_damaged_log_comes_back_and_nothing_is_lost(way: str) -> None:
-    run = tell(Times().story("damage", "leader(orders-0)", files=["orders-0/*.log"], way=way))
+    run = play_story(Times().story("damage", "leader(orders-0)", files=["orders-0/*.log"], way=way))
     assert_recovered(run)
     assert run.result.lost == 0
 
@@ -128,7 +128,7 @@ def test_any_file_except_raft_state_may_be_damaged() -> None:
 
 
 def test_a_lone_replica_whose_disk_is_wiped_loses_everything() -> None:
-    run = tell(Times().story("wipe", "leader(orders-0)"), topics=ALONE)
+    run = play_story(Times().story("wipe", "leader(orders-0)"), topics=ALONE)
     assert run.result.lost > 40
 
 
@@ -143,19 +143,19 @@ def test_a_lone_replica_whose_disk_is_wiped_loses_everything() -> None:
 def test_a_broker_ends_when_its_disk_takes_no_writes_and_comes_back_with_the_heal(
     verb: str, options: dict[str, Any]
 ) -> None:
-    run = tell(Times().story(verb, "leader(orders-0)", **options))
+    run = play_story(Times().story(verb, "leader(orders-0)", **options))
     assert states(run, struck(run)) == ["killed", "started"]
     assert_recovered(run)
 
 
 def test_broker_exits_when_sync_fails() -> None:
-    run = tell(Times().story("disk-error", "leader(orders-0)", operations=["sync"]), topics=SYNCED)
+    run = play_story(Times().story("disk-error", "leader(orders-0)", operations=["sync"]), topics=SYNCED)
     assert len(states(run, struck(run))) == 2
 
 
 def test_a_slow_disk_makes_acknowledgements_of_synced_records_late() -> None:
     times = Times()
-    run = tell(times.story("disk-slow", "leader(orders-0)", latency="200ms"), topics=SYNCED)
+    run = play_story(times.story("disk-slow", "leader(orders-0)", latency="200ms"), topics=SYNCED)
     assert min(ack_delays_ms(run, times.began_us, times.healed_us - 300_000)) >= 200
     assert max(ack_delays_ms(run, times.healed_us + 500_000, times.ended_us)) < 50
     assert_recovered(run)
@@ -174,8 +174,8 @@ def test_skipped_sync_loses_acknowledged_records_on_power_loss() -> None:
 
         return story
 
-    assert tell(story_of(""), topics=SYNCED).result.lost == 0, "what was synced survives"
-    assert tell(story_of("disk-lie"), topics=SYNCED).result.lost > 0
+    assert play_story(story_of(""), topics=SYNCED).result.lost == 0, "what was synced survives"
+    assert play_story(story_of("disk-lie"), topics=SYNCED).result.lost > 0
 
 
 def test_bit_rot_persists_until_healed() -> None:
@@ -188,7 +188,7 @@ def test_bit_rot_persists_until_healed() -> None:
             seen.append(stored(lab, "b2")[: len(before)] == before)
         seen.append(stored(lab, "b2")[: len(before)] == before)
 
-    run = tell(story)
+    run = play_story(story)
     assert seen == [False, True]
     assert_recovered(run)
 
@@ -196,11 +196,11 @@ def test_bit_rot_persists_until_healed() -> None:
 def test_leader_detects_corrupt_read_and_gives_up_leadership() -> None:
     times = Times()
     story = times.story("disk-misread", "leader(orders-0)", files=["orders-0/*.log"])
-    run = tell(story, clients=CONSUMER, controllers="1\n  config: {fencepost.safeguards.enable: true}")
-    told = [traced.event for traced in events(run, PartitionRoleChanged) if traced.time_us > times.began_us]
-    leaders = [(event.role, event.leader_epoch) for event in told if isinstance(event, PartitionRoleChanged)]
+    run = play_story(story, clients=CONSUMER, controllers="1\n  config: {fencepost.safeguards.enable: true}")
+    reported = [traced.event for traced in events(run, PartitionRoleChanged) if traced.time_us > times.began_us]
+    leaders = [(event.role, event.leader_epoch) for event in reported if isinstance(event, PartitionRoleChanged)]
     assert ("leader", 1) in leaders
-    assert consumed(run, times.began_us + 500_000, times.healed_us) > 100, "the consumer goes on at the new leader"
+    assert consumed(run, times.began_us + 500_000, times.healed_us) > 100, "the consumer continues at the new leader"
     assert_recovered(run)
 
 
@@ -230,7 +230,7 @@ def test_a_wrong_clock_shows_in_the_timestamps_of_the_log(options: dict[str, str
         await lab.sleep("3s")
         after.update(stamps(lab))
 
-    run = tell(story, topics=stamped)
+    run = play_story(story, topics=stamped)
     skews = skews_ms(run, during)[-20:]
     assert any(least_ms <= skew <= most_ms for skew in skews), skews
     assert abs(skews_ms(run, after)[-1]) < 100, "the time of day is right again"
@@ -280,7 +280,7 @@ def test_an_operator_changes_a_config_elects_moves_replicas_and_sends_records() 
         await lab.do("reassign", {"partition": "orders-0", "to": ["b3", "b2"]})
         assert await lab.wait("replicas(orders-0).size == 2", timeout="20s")
 
-    run = tell(story)
+    run = play_story(story)
     assert len(events(run, RecordAcknowledged, "extra")) == 3
     assert len(events(run, RecordFailed, "too-large")) == 3
     assert_recovered(run)
@@ -304,7 +304,7 @@ def test_rejected_operation_is_traced() -> None:
     async def story(lab: Lab) -> None:
         await lab.do("reassign", {"partition": "orders-0", "to": ["b1", "b1"]}, id="twice")
 
-    run = tell(story)
+    run = play_story(story)
     ended = [traced.event for traced in events(run, StepEnded)]
     assert [event.outcome for event in ended if isinstance(event, StepEnded)] == ["refused: INVALID_REPLICA_ASSIGNMENT"]
     assert run.result.unfired == ("step twice was refused: INVALID_REPLICA_ASSIGNMENT",)
@@ -322,7 +322,7 @@ def test_a_broker_can_join_and_leave() -> None:
         await lab.do("remove-broker", "b1", id="leave")
         await lab.sleep("1s")
 
-    run = tell(story, brokers="[{id: b1}, {id: b2}, {id: b3}, {id: b4, joins-later: true}]")
+    run = play_story(story, brokers="[{id: b1}, {id: b2}, {id: b3}, {id: b4, joins-later: true}]")
     assert states(run, "b4") == ["started"]
     assert states(run, "b1") == ["stopped"], "it stays away"
     assert_recovered(run)
@@ -338,7 +338,7 @@ def test_a_broker_must_survive_what_its_disk_lost(verb: str, monkeypatch: pytest
         raise DiskError(5, "planted")
 
     with pytest.raises(SimProcessFailed, match="planted"):
-        tell(story)
+        play_story(story)
 
 
 def test_internal_error_fails_run_despite_disk_fault(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -347,4 +347,4 @@ def test_internal_error_fails_run_despite_disk_fault(monkeypatch: pytest.MonkeyP
 
     monkeypatch.setattr("fencepost.server.replication.Replicas.checkpoint_high_watermarks", buggy)
     with pytest.raises(SimProcessFailed, match="planted"):
-        tell(Times().story("disk-slow", "brokers", "10s", latency="1ms"))
+        play_story(Times().story("disk-slow", "brokers", "10s", latency="1ms"))

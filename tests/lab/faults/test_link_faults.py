@@ -6,7 +6,7 @@ import pytest
 
 from fencepost.lab import LabError
 from fencepost.lab.faults import links as link_faults
-from fencepost.runtime.links import LinkRule, judge
+from fencepost.runtime.links import LinkRule, verdict_for
 
 
 def test_a_bridge_reaches_both_sides_that_do_not_reach_each_other() -> None:
@@ -29,7 +29,7 @@ def test_link_named_twice_gets_one_rule() -> None:
 def test_only_total_packet_loss_is_a_cut() -> None:
     for rate, is_cut in ((1.0, True), (0.99, False)):
         rules = link_faults.hamper([("b1", "b2")], drop_rate=rate)
-        assert judge(rules, "b1", "b2", None).cut is is_cut
+        assert verdict_for(rules, "b1", "b2", None).cut is is_cut
 
 
 @pytest.mark.parametrize("verb", ["duplicate", "reorder"])

@@ -1,4 +1,4 @@
-"""The merged trace stays within its limit, and a reader is told when it needs a part that is gone."""
+"""The merged trace stays within its limit, and a reader gets an error when it needs a part that is gone."""
 
 import errno
 import os

@@ -34,16 +34,16 @@ def identity(file: Path) -> str:
     return str(file)
 
 
-def answers(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
+def responses(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
     """Return, for each caller identity, whether the server responds. The lab and a node must get the same result."""
 
-    async def lab_hears(port: int, own: str) -> bool:
+    async def lab_connects(port: int, own: str) -> bool:
         calls = NodeCalls({"b2": NodeAddress("127.0.0.1", port)}, {"b2": NodeId(2)}, own)
         reply = await calls.describe("b2", timeout_s=5)
         await calls.close()
         return reply is not None
 
-    async def node_hears(port: int, own: str) -> bool:
+    async def node_connects(port: int, own: str) -> bool:
         runtime = LiveRuntime("b1", directory / "b1", names=NAMES, identity=own)
         async with runtime.channel(NodeId(2), "127.0.0.1", port) as channel:
             try:
@@ -58,21 +58,21 @@ def answers(directory: Path, of_server: str, *of_callers: str) -> list[bool]:
         server = await LiveRuntime("b2", directory / "b2", names=NAMES, identity=of_server).serve_rpc(
             "127.0.0.1", port, lambda each: inspect_pb2_grpc.add_InspectServicer_to_server(Inspected(), each)
         )
-        heard = [(await lab_hears(port, own), await node_hears(port, own)) for own in of_callers]
+        received = [(await lab_connects(port, own), await node_connects(port, own)) for own in of_callers]
         await server.stop(None)
-        assert all(lab is node for lab, node in heard)
-        return [lab for lab, _ in heard]
+        assert all(lab is node for lab, node in received)
+        return [lab for lab, _ in received]
 
     return asyncio.run(main())
 
 
 def test_server_accepts_only_callers_with_its_identity(tmp_path: Path) -> None:
     own, other = identity(tmp_path / "own.pem"), identity(tmp_path / "other.pem")
-    assert answers(tmp_path, own, own, other, "") == [True, False, False]
+    assert responses(tmp_path, own, own, other, "") == [True, False, False]
 
 
 def test_without_an_identity_links_are_plain(tmp_path: Path) -> None:
-    assert answers(tmp_path, "", "", identity(tmp_path / "own.pem")) == [True, False]
+    assert responses(tmp_path, "", "", identity(tmp_path / "own.pem")) == [True, False]
 
 
 def test_own_certificates_need_no_library_and_then_links_are_plain(
@@ -98,4 +98,4 @@ def test_broker_certificate_changes_with_hosts_and_ca_is_kept(tmp_path: Path) ->
     assert first == again
     assert first[0] == moved[0] and first[1] != moved[1]
     (tmp_path / "security" / "ca-key.pem").unlink()
-    assert files("shop") == moved, "nobody can sign another one"
+    assert files("shop") == moved, "no other certificate can be signed"

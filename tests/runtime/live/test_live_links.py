@@ -123,10 +123,10 @@ def test_call_without_rules_is_not_wrapped(tmp_path: Path) -> None:
 def test_a_cut_holds_a_message_in_its_direction_until_it_is_healed(tmp_path: Path, source: str, target: str) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule(source, target, cut=True))
-        asked = asyncio.create_task(heartbeat(two))
-        assert await is_held(asked)
+        pending = asyncio.create_task(heartbeat(two))
+        assert await is_held(pending)
         two.rule()
-        assert (await asyncio.wait_for(asked, SOON_S)).is_caught_up
+        assert (await asyncio.wait_for(pending, SOON_S)).is_caught_up
 
     with_pair(tmp_path, claim)
 
@@ -144,11 +144,11 @@ def test_a_held_call_ends_with_its_deadline(tmp_path: Path) -> None:
 def test_a_held_call_can_be_cancelled(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True))
-        asked = asyncio.create_task(heartbeat(two))
-        assert await is_held(asked)
-        asked.cancel()
+        pending = asyncio.create_task(heartbeat(two))
+        assert await is_held(pending)
+        pending.cancel()
         with pytest.raises(asyncio.CancelledError):
-            await asked
+            await pending
 
     with_pair(tmp_path, claim)
 
@@ -159,10 +159,10 @@ def test_rule_for_one_rpc_does_not_affect_others(tmp_path: Path) -> None:
         assert (await heartbeat(two, deadline_s=SOON_S)).is_caught_up
         stream = two.replication.Fetch()
         await stream.write(replication_pb2.FetchRequest(max_bytes=1))
-        answered = asyncio.create_task(stream.read())
-        assert await is_held(answered)
+        responded = asyncio.create_task(stream.read())
+        assert await is_held(responded)
         two.rule()
-        assert (await asyncio.wait_for(answered, SOON_S)).error_code == 1
+        assert (await asyncio.wait_for(responded, SOON_S)).error_code == 1
         stream.cancel()
 
     with_pair(tmp_path, claim)
@@ -191,12 +191,12 @@ def test_cut_delays_open_stream_in_order_without_blocking_writes(tmp_path: Path)
         two.rule(LinkRule("b1", "b2", cut=True))
         for number in (2, 3, 4):
             await asyncio.wait_for(stream.write(replication_pb2.FetchRequest(max_bytes=number)), SOON_S)
-        answered = asyncio.create_task(stream.read())
-        assert await is_held(answered)
+        responded = asyncio.create_task(stream.read())
+        assert await is_held(responded)
         two.rule()
         await stream.write(replication_pb2.FetchRequest(max_bytes=5))
         replies = [
-            await asyncio.wait_for(answered, SOON_S),
+            await asyncio.wait_for(responded, SOON_S),
             *[await asyncio.wait_for(stream.read(), SOON_S) for _ in "345"],
         ]
         assert [reply.error_code for reply in replies] == [2, 3, 4, 5]
@@ -213,10 +213,10 @@ def test_replies_of_an_open_stream_are_held_by_the_server(tmp_path: Path) -> Non
         assert (await stream.read()).error_code == 1
         two.server.links.replace([LinkRule("b2", "b1", cut=True)])
         await stream.write(replication_pb2.FetchRequest(max_bytes=2))
-        answered = asyncio.create_task(stream.read())
-        assert await is_held(answered)
+        responded = asyncio.create_task(stream.read())
+        assert await is_held(responded)
         two.rule()
-        assert (await asyncio.wait_for(answered, SOON_S)).error_code == 2
+        assert (await asyncio.wait_for(responded, SOON_S)).error_code == 2
         stream.cancel()
 
     with_pair(tmp_path, claim)
@@ -246,8 +246,8 @@ def test_a_lossy_link_delivers_everything_late(tmp_path: Path) -> None:
 def test_the_lab_reaches_a_node_that_is_cut_off_from_everyone(tmp_path: Path) -> None:
     async def claim(two: Pair) -> None:
         two.rule(LinkRule("b1", "b2", cut=True), LinkRule("b2", "b1", cut=True))
-        asked = asyncio.create_task(heartbeat(two))
-        assert await is_held(asked)
+        pending = asyncio.create_task(heartbeat(two))
+        assert await is_held(pending)
         lab = NodeCalls({"b2": NodeAddress("127.0.0.1", two.port)}, {"b2": NodeId(2)})
         try:
             assert await lab.set_rules("b2", [LinkRule("b2", "b9", latency_ms=3, apis=("Fetch",))])
@@ -256,7 +256,7 @@ def test_the_lab_reaches_a_node_that_is_cut_off_from_everyone(tmp_path: Path) ->
         finally:
             await lab.close()
         two.caller.links.replace(())
-        assert (await asyncio.wait_for(asked, SOON_S)).is_caught_up
+        assert (await asyncio.wait_for(pending, SOON_S)).is_caught_up
 
     with_pair(tmp_path, claim)
 
@@ -282,12 +282,12 @@ def test_non_local_address_is_not_reported_as_in_use(tmp_path: Path) -> None:
 
 def test_lost_message_is_traced_once() -> None:
     async def main() -> None:
-        told: list[object] = []
-        table = LinkTable("b1", random.Random(1), SimpleNamespace(enabled=True, emit=told.append))
+        reported: list[object] = []
+        table = LinkTable("b1", random.Random(1), SimpleNamespace(enabled=True, emit=reported.append))
         table.replace([LinkRule("b1", "b2", cut=True, apis=("Fetch",))])
         table.due_s("b1", "b2", "Fetch")
         table.due_s("b1", "b2", "Deliver")
         table.due_s("b2", "b1", "Fetch")
-        assert told == [MessageLost("b2", "Fetch", False)]
+        assert reported == [MessageLost("b2", "Fetch", False)]
 
     asyncio.run(main())

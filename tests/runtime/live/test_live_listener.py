@@ -112,11 +112,11 @@ def test_a_cut_holds_an_open_connection_in_either_direction(source: str, target:
     async def claim(client: Client) -> None:
         await client.connect("p1")
         client.table.replace([LinkRule(source, target, cut=True)])
-        said = asyncio.create_task(client.say(b"0123456789abcdef"))
-        done, _ = await asyncio.wait({said}, timeout=HELD_S)
+        expected_text = asyncio.create_task(client.say(b"0123456789abcdef"))
+        done, _ = await asyncio.wait({expected_text}, timeout=HELD_S)
         assert not done
         client.table.replace([])
-        assert await asyncio.wait_for(said, SOON_S) == b"0123456789abcdef"
+        assert await asyncio.wait_for(expected_text, SOON_S) == b"0123456789abcdef"
         assert await client.say(b"again") == b"again"
         assert bare_transport(client).get_protocol() is client.server, "the gate has taken itself out"
 

@@ -53,7 +53,7 @@ def with_toys(directory: Path, claim: Callable[[LocalTarget], Awaitable[None]]) 
     asyncio.run(main())
 
 
-async def answered_by(target: LocalTarget, names: list[str]) -> None:
+async def wait_for_responses(target: LocalTarget, names: list[str]) -> None:
     async with asyncio.timeout(SOON_S):
         while True:
             if list((await target.observe(timeout_s=0.5)).replies) == names:
@@ -88,7 +88,7 @@ def test_process_faults_take_effect_and_are_traced(tmp_path: Path) -> None:
         await target.start_node("b1")
         assert target.pid("b1") not in (None, first)
         await target.pause("b2")
-        await answered_by(target, ["b1"])
+        await wait_for_responses(target, ["b1"])
         await target.resume("b2")
         await target.stop("b2")
         assert not target.is_running("b2")
@@ -115,7 +115,7 @@ def test_impossible_fault_is_rejected_with_remedy(tmp_path: Path) -> None:
         with pytest.raises(LabError, match="already paused"):
             await target.pause("b1")
         await target.power_off("b1")
-        assert not target.crashes, "its end was asked for"
+        assert not target.crashes, "it was stopped on purpose"
         with pytest.raises(LabError, match="not running"):
             await target.kill("b1")
 
@@ -139,22 +139,22 @@ def test_failed_rule_update_is_retried_without_blocking_other_heals(tmp_path: Pa
         faults = ManualFaults(target)
         await faults.break_(BreakRequest("slow", ("b1", "b2"), {"latency": 1000}))
         await faults.break_(BreakRequest("kill", ("b1",)))
-        tell, told = target._calls.set_rules, []
+        set_rules, reported = target._calls.set_rules, []
 
-        async def tell_all_but_b2(name: str, *rules: Any) -> bool:
-            told.append(name)
-            return name != "b2" and await tell(name, *rules)
+        async def set_rules_except_on_b2(name: str, *rules: Any) -> bool:
+            reported.append(name)
+            return name != "b2" and await set_rules(name, *rules)
 
-        target._calls.set_rules = tell_all_but_b2  # type: ignore[assignment,method-assign]
+        target._calls.set_rules = set_rules_except_on_b2  # type: ignore[assignment,method-assign]
         for _ in range(2):
             with pytest.raises(LabError, match="b2 does not respond"):
                 await faults.heal("all")
             assert [fault.request.verb for fault in faults.active] == ["slow"]
         assert target.is_running("b1")
-        target._calls.set_rules = tell  # type: ignore[method-assign]
+        target._calls.set_rules = set_rules  # type: ignore[method-assign]
         await faults.heal("all")
         assert faults.active == []
-        assert told.count("b2") == 2
+        assert reported.count("b2") == 2
 
     with_toys(tmp_path / "data", claim)
 
@@ -164,11 +164,11 @@ def test_slow_stop_is_listed_and_can_be_healed(tmp_path: Path) -> None:
         faults, first = ManualFaults(target), target.pid("b1")
         stop, began = target.stop, asyncio.Event()
 
-        async def stop_and_tell(name: str) -> None:
+        async def stop_and_record(name: str) -> None:
             began.set()
             await stop(name)
 
-        target.stop = stop_and_tell  # type: ignore[method-assign]
+        target.stop = stop_and_record  # type: ignore[method-assign]
         breaking = asyncio.create_task(faults.break_(BreakRequest("stop", ("b1",))))
         await began.wait()
         assert [fault.targets for fault in faults.active] == [("b1",)]
@@ -191,7 +191,7 @@ def test_unexpected_node_exit_is_detected(tmp_path: Path) -> None:
         assert (end.name, end.pid, end.status) == ("b1", victim, -signal.SIGKILL)
         assert target.crashes == {"b1": end}
         assert not target.is_running("b1")
-        await answered_by(target, ["b2"])
+        await wait_for_responses(target, ["b2"])
 
     with_toys(tmp_path / "data", claim)
 
@@ -278,5 +278,5 @@ def test_zygote_error_output_is_captured_with_or_without_memfd(
         monkeypatch.delattr(os, "memfd_create", raising=False)
     zygote = start_zygote("nowhere:Node")
     os.waitpid(zygote.pid, 0)
-    assert "No module named 'nowhere'" in zygote.said()
+    assert "No module named 'nowhere'" in zygote.output()
     zygote.abandon()

@@ -40,24 +40,24 @@ def test_a_message_that_was_sent_before_a_voter_listened_is_not_lost(tmp_path: P
             message = Message(NodeId(1), NodeId(2), term, RequestVoteReply(pre_vote=True, granted=True))
             asyncio.get_running_loop().call_later(term * 0.01, peer.send, message)
         await asyncio.sleep(0.3)
-        heard: list[int] = []
-        has_heard_all = asyncio.Event()
+        received: list[int] = []
+        has_received_all = asyncio.Event()
 
         def receive(message: Message) -> None:
-            heard.append(message.term)
-            if set(heard) >= set(terms):
-                has_heard_all.set()
+            received.append(message.term)
+            if set(received) >= set(terms):
+                has_received_all.set()
 
         def register(server: grpc.aio.Server) -> None:
             add_RaftServicer_to_server(RaftService(receive), server)
 
         server = await runtime.serve_rpc("127.0.0.1", voter.rpc_port, register)
         with suppress(TimeoutError):
-            await asyncio.wait_for(has_heard_all.wait(), SOON_S)
+            await asyncio.wait_for(has_received_all.wait(), SOON_S)
         for task in running:
             task.cancel()
         await asyncio.wait(running)
         await server.stop(None)
-        return sorted(set(heard))
+        return sorted(set(received))
 
     assert asyncio.run(main()) == terms

@@ -35,10 +35,10 @@ def test_text_is_independent_of_encoding_and_line_endings(tmp_path: Path, encodi
 def test_undecodable_text_is_rejected_with_line_number(tmp_path: Path, content: bytes, cause: str) -> None:
     path = tmp_path / "file"
     path.write_bytes(content)
-    with pytest.raises(LabError) as refused:
+    with pytest.raises(LabError) as rejected:
         read_text(path)
-    assert cause in refused.value.cause
-    assert len(str(refused.value)) < 300
+    assert cause in rejected.value.cause
+    assert len(str(rejected.value)) < 300
 
 
 def test_only_properties_may_be_in_latin_1(tmp_path: Path) -> None:
@@ -67,7 +67,7 @@ def test_a_short_first_line_is_not_held_back() -> None:
             return True
 
         def readinto(self, buffer: memoryview) -> int:
-            assert given, "the first line is read before the second one is asked for"
+            assert given, "the first line is read before the second one is requested"
             line = given.pop(0)
             buffer[: len(line)] = line
             return len(line)

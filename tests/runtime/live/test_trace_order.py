@@ -42,15 +42,15 @@ def test_a_leader_never_counts_what_its_follower_has_not_appended_yet(tmp_path: 
         trace.flush()
 
     async def main() -> list[TraceEvent]:
-        told: list[Traced] = []
+        reported: list[Traced] = []
         merge = TraceMerge([tmp_path / "b1", tmp_path / "b2"])
-        merge.subscribe(told.append)
+        merge.subscribe(reported.append)
         merge.start()
         await asyncio.gather(asyncio.to_thread(follow), asyncio.to_thread(lead))
         await merge.settle()
         await merge.close()
-        assert [traced.time_us for traced in told] == sorted(traced.time_us for traced in told)
-        return [traced.event for traced in told]
+        assert [traced.time_us for traced in reported] == sorted(traced.time_us for traced in reported)
+        return [traced.event for traced in reported]
 
     assert asyncio.run(main()) == [APPENDED, COUNTED, COMMITTED]
 

@@ -45,10 +45,10 @@ def test_users_are_the_same_however_the_file_was_saved(tmp_path: Path, content: 
     ],
 )
 def test_user_file_that_would_lock_users_out_is_rejected(tmp_path: Path, content: bytes, cause: str) -> None:
-    with pytest.raises(LabError) as refusal:
+    with pytest.raises(LabError) as raised:
         users_of(tmp_path, content)
-    assert cause in refusal.value.cause
-    assert "secret" not in str(refusal.value) and "hunter2" not in str(refusal.value)
+    assert cause in raised.value.cause
+    assert "secret" not in str(raised.value) and "hunter2" not in str(raised.value)
 
 
 def test_config_can_be_read_from_file(tmp_path: Path) -> None:

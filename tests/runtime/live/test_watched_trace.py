@@ -23,7 +23,7 @@ from fencepost.runtime.live.watched_trace import WatchedTrace
 ORDERS = ("orders", 0)
 
 
-def told(path: Path) -> list[dict[str, Any]]:
+def reported(path: Path) -> list[dict[str, Any]]:
     return [json.loads(line) for line in path.read_text().splitlines()] if path.exists() else []
 
 
@@ -33,10 +33,10 @@ def test_first_events_are_written_immediately_and_later_ones_merged(tmp_path: Pa
     async def main() -> None:
         trace = WatchedTrace(path, "b1")
         trace.emit(BatchAppended(*ORDERS, "leader", 0, 0, 1))
-        assert not trace.enabled and told(path) == []
+        assert not trace.enabled and reported(path) == []
         trace.begin()
         trace.emit(BatchAppended(*ORDERS, "leader", 0, 0, 1))
-        assert [row["last_offset"] for row in told(path)] == [0]
+        assert [row["last_offset"] for row in reported(path)] == [0]
         for offset in range(1, 1000):
             trace.emit(BatchAppended(*ORDERS, "leader", offset, offset, 1))
             trace.emit(FollowerProgressed(*ORDERS, 2, offset + 1, 1))
@@ -47,7 +47,7 @@ def test_first_events_are_written_immediately_and_later_ones_merged(tmp_path: Pa
         trace.emit(BatchAppended(*ORDERS, "follower", 991, 991, 2))
 
     asyncio.run(main())
-    rows = told(path)
+    rows = reported(path)
     assert len(rows) < 15
     assert rows == sorted(rows, key=lambda row: row["t"])
     appended = [(row["base_offset"], row["last_offset"]) for row in rows if row["kind"] == "BatchAppended"]
@@ -76,7 +76,7 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
         trace.close()
 
     asyncio.run(main())
-    assert len(told(path)) < 20
+    assert len(reported(path)) < 20
     state = ClusterState()
     for traced in read_trace(path.read_text().splitlines()):
         state.apply(traced)

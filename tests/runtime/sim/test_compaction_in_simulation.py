@@ -163,8 +163,8 @@ def test_last_value_of_every_key_survives_kills_and_power_losses(seed: int) -> N
     steps = [
         (one.end_offset, other.first_dirty_offset) for made in compactions.values() for one, other in pairwise(made)
     ]
-    assert all(goes_on <= ended for ended, goes_on in steps), "what is clean is not looked at again, unless it was cut"
-    assert sum(goes_on == ended for ended, goes_on in steps) > 10
+    assert all(resumed <= ended for ended, resumed in steps), "what is clean is not looked at again, unless it was cut"
+    assert sum(resumed == ended for ended, resumed in steps) > 10
 
 
 def test_compaction_that_drops_last_values_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:

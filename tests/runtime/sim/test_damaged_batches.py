@@ -17,7 +17,7 @@ LOG = "orders-0/00000000000000000000.log"
 
 
 async def read_all(target: SimTarget, count: int, timeout_s: float = 60) -> list[str]:
-    """Read the topic from its start with a fresh client; a damaged batch may be refused for a while."""
+    """Read the topic from its start with a fresh client; a damaged batch may fail for a while."""
     values: list[str] = []
 
     async def consume() -> None:
@@ -61,8 +61,8 @@ def test_a_leader_with_a_damaged_batch_hands_over_and_gets_it_back(min_isr: str)
     )
 
 
-def test_a_sole_replica_goes_on_leading() -> None:
-    """Nothing is gained when its partition is offline; the batch is refused, all others are served."""
+def test_sole_replica_remains_leader() -> None:
+    """Taking the partition offline would not help. Only reads of the corrupt batch fail."""
 
     async def main(simulation: Simulation, target: SimTarget) -> None:
         load = Load(target)

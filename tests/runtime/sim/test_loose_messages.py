@@ -22,7 +22,7 @@ def begun(rule: LinkRule) -> list[str]:
         services = start_services(simulation, "a")
         simulation.network.set_rules("loose", [rule])
 
-        async def ask(process: Process) -> None:
+        async def send_request(process: Process) -> None:
             stub = controller_pb2_grpc.ControllerStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             calls: list[Any] = []
             for number in NUMBERS:
@@ -31,7 +31,7 @@ def begun(rule: LinkRule) -> list[str]:
             replies = [await call for call in calls]
             assert [reply.producer_id_start for reply in replies] == list(NUMBERS)
 
-        await as_machine(simulation, "b", ask)
+        await as_machine(simulation, "b", send_request)
         return [event for event in services.events if event.startswith("begin")]
 
     return simulate(main)
@@ -44,9 +44,9 @@ def test_duplicated_request_is_handled_twice_with_one_response() -> None:
 
 
 def test_unary_requests_are_reordered() -> None:
-    told = begun(LinkRule("b", "a", reorder_rate=0.5))
-    assert sorted(told) == [f"begin {number}" for number in NUMBERS]
-    assert told != sorted(told)
+    reported = begun(LinkRule("b", "a", reorder_rate=0.5))
+    assert sorted(reported) == [f"begin {number}" for number in NUMBERS]
+    assert reported != sorted(reported)
 
 
 def test_reordered_request_arrives_despite_fault_of_its_sender() -> None:
@@ -54,11 +54,11 @@ def test_reordered_request_arrives_despite_fault_of_its_sender() -> None:
         services = start_services(simulation, "a")
         simulation.network.set_rules("loose", [LinkRule("b", "a", reorder_rate=1.0)])
 
-        async def ask(process: Process) -> None:
+        async def send_request(process: Process) -> None:
             stub = controller_pb2_grpc.ControllerStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             await stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=7))
 
-        simulation.run_process("b", ask, is_critical=False)
+        simulation.run_process("b", send_request, is_critical=False)
         await asyncio.sleep(0.002)
         assert services.events == []
         simulation.machine("b").power_off()
@@ -73,7 +73,7 @@ def test_stream_is_neither_reordered_nor_duplicated() -> None:
         start_services(simulation, "a")
         simulation.network.set_rules("loose", [LinkRule("b", "a", duplicate_rate=1.0, reorder_rate=1.0)])
 
-        async def ask(process: Process) -> list[int]:
+        async def send_request(process: Process) -> list[int]:
             stub = replication_pb2_grpc.ReplicationStub(simulation.runtime(process).channel(NodeId(1), "a", RPC_PORT))
             call = stub.Fetch()
             for number in NUMBERS:
@@ -81,6 +81,6 @@ def test_stream_is_neither_reordered_nor_duplicated() -> None:
             await call.done_writing()
             return [response.error_code async for response in call]
 
-        return await as_machine(simulation, "b", ask)
+        return await as_machine(simulation, "b", send_request)
 
     assert simulate(main) == list(NUMBERS)

@@ -16,7 +16,7 @@ from fencepost.runtime.sim import SimProcessFailed, Simulation
 from fencepost.server.node.metadata_checkpoint import METADATA_CHECKPOINT_FILE
 
 SPEC = replace(numbered_cluster(1, 1), topics=(TopicSpec("orders", 1, 1),))
-REFUSAL = "most controllers lost __cluster_metadata-0, or restored an old copy"
+ERROR_TEXT = "most controllers lost __cluster_metadata-0, or restored an old copy"
 
 
 async def stop_all(target: SimTarget) -> None:
@@ -61,11 +61,11 @@ async def create_topics(target: SimTarget) -> None:
 
 
 def test_broker_rejects_controllers_that_lost_its_topics_and_keeps_its_logs() -> None:
-    assert REFUSAL in cause_after(change_nothing, old_copy=False)
+    assert ERROR_TEXT in cause_after(change_nothing, old_copy=False)
 
 
 def test_broker_rejects_controllers_with_stale_metadata() -> None:
-    assert REFUSAL in cause_after(create_topics, old_copy=True)
+    assert ERROR_TEXT in cause_after(create_topics, old_copy=True)
 
 
 def test_broker_with_override_accepts_controller_metadata_and_sets_logs_aside() -> None:

@@ -72,7 +72,7 @@ async def stored(target: SimTarget, name: str) -> list[str]:
 
 
 @pytest.mark.parametrize("hands_over", [True, False])
-def test_a_broker_hands_over_before_it_stops_unless_it_is_told_not_to(hands_over: bool) -> None:
+def test_broker_moves_leadership_before_stopping_unless_disabled(hands_over: bool) -> None:
     async def main(simulation: Simulation, target: SimTarget) -> list[str]:
         await target.stop(leader(simulation))
         await asyncio.sleep(20)
@@ -84,7 +84,7 @@ def test_a_broker_hands_over_before_it_stops_unless_it_is_told_not_to(hands_over
     assert ("shutting-down" in states) is hands_over and "fenced" in states
 
 
-def test_a_broker_that_finds_no_controller_says_so(caplog: pytest.LogCaptureFixture) -> None:
+def test_broker_logs_that_it_finds_no_controller(caplog: pytest.LogCaptureFixture) -> None:
     async def main(_: Simulation, target: SimTarget) -> None:
         for name in ("b1", "c1"):
             await target.kill(name)
@@ -96,7 +96,7 @@ def test_a_broker_that_finds_no_controller_says_so(caplog: pytest.LogCaptureFixt
 
 
 def test_a_broker_that_is_back_lets_clients_in_when_others_have_taken_over() -> None:
-    """Until then everybody takes it for the leader, and it could only refuse what they send."""
+    """Until then the metadata names it as the leader, and it could only reject requests."""
 
     async def main(simulation: Simulation, target: SimTarget) -> tuple[str, str]:
         victim = leader(simulation)
@@ -146,7 +146,7 @@ def test_a_leader_may_go_and_nothing_acknowledged_is_lost(fault: str) -> None:
     assert after > before + 100
 
 
-def test_a_kill_of_every_node_loses_nothing_and_a_loss_of_power_everywhere_does() -> None:
+def test_killing_all_nodes_loses_nothing_but_a_full_power_loss_does() -> None:
     def lost_after(fault: str) -> int:
         async def main(simulation: Simulation, target: SimTarget) -> int:
             load = Load(target)
@@ -192,7 +192,7 @@ def test_a_leader_that_is_cut_off_is_replaced_and_its_client_hangs_meanwhile() -
     assert at_end > at_cut + 100
 
 
-def test_faults_are_traced_and_impossible_ones_refused() -> None:
+def test_faults_are_traced_and_impossible_ones_rejected() -> None:
     async def main(simulation: Simulation, target: SimTarget) -> list[tuple[str, str]]:
         await target.kill("b2")
         for impossible in (target.kill, target.stop, target.pause, target.resume):

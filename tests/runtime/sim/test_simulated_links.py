@@ -28,7 +28,7 @@ async def connected(simulation: Simulation) -> Streams:
     return await ready
 
 
-async def answer(streams: Streams, line: bytes, timeout_s: float = 5.0) -> bytes | None:
+async def round_trip(streams: Streams, line: bytes, timeout_s: float = 5.0) -> bytes | None:
     """Send a line and return the echo; None when none comes in time."""
     reader, writer = streams
     writer.write(line)
@@ -58,10 +58,10 @@ def test_lines_come_back_in_order_however_they_are_split() -> None:
 def test_cut_in_either_direction_blocks_stream_until_healed(source: str, target: str) -> None:
     async def main(simulation: Simulation) -> tuple[bytes | None, ...]:
         streams = await connected(simulation)
-        first = await answer(streams, b"one\n")
+        first = await round_trip(streams, b"one\n")
         simulation.network.set_rules("cut", [cut(source, target)])
-        second = await answer(streams, b"two\n", 60)
-        third = await answer(streams, b"three\n", 1)
+        second = await round_trip(streams, b"two\n", 60)
+        third = await round_trip(streams, b"three\n", 1)
         simulation.network.clear_rules("cut")
         healed = await wait_line(streams[0], 1), await wait_line(streams[0], 1)
         return first, second, third, *healed
@@ -107,7 +107,7 @@ def test_a_rule_for_an_rpc_method_leaves_byte_streams_alone() -> None:
     async def main(simulation: Simulation) -> bytes | None:
         streams = await connected(simulation)
         simulation.network.set_rules("cut", [cut("p", "a", "Fetch")])
-        return await answer(streams, b"x\n")
+        return await round_trip(streams, b"x\n")
 
     assert simulate(main) == b"X\n"
 
@@ -118,16 +118,16 @@ def test_latency_and_packet_loss_delay_responses_without_losing_any() -> None:
         loop = asyncio.get_running_loop()
         simulation.network.set_rules("slow", [LinkRule("p", "a", latency_ms=300)])
         begin = loop.time()
-        await answer(streams, b"x\n")
+        await round_trip(streams, b"x\n")
         slow_s = loop.time() - begin
         simulation.network.set_rules("slow", [LinkRule("p", "a", drop_rate=0.5)])
         begin = loop.time()
-        answers = [await answer(streams, b"x\n", 60) for _ in range(50)]
-        return slow_s, loop.time() - begin, answers.count(b"X\n")
+        responses = [await round_trip(streams, b"x\n", 60) for _ in range(50)]
+        return slow_s, loop.time() - begin, responses.count(b"X\n")
 
-    slow_s, lossy_s, answered = simulate(main)
+    slow_s, lossy_s, responded = simulate(main)
     assert 0.3 < slow_s < 0.31
-    assert answered == 50
+    assert responded == 50
     assert lossy_s > 2.0  # 50 messages, half of them lost at least once: 0.2 s each
 
 
@@ -137,7 +137,7 @@ def test_lost_messages_arrive_soon_after_link_is_healed() -> None:
         loop = asyncio.get_running_loop()
         simulation.network.set_rules("bad", [LinkRule("p", "a", drop_rate=0.999)])
         begin = loop.time()
-        first = await answer(streams, b"x\n", 5)
+        first = await round_trip(streams, b"x\n", 5)
         streams[1].write(b"y\n")
         simulation.network.clear_rules("bad")
         second = await wait_line(streams[0], 100)
@@ -215,7 +215,7 @@ def test_power_loss_is_silent_until_rebooted_machine_resets_connection() -> None
     async def main(simulation: Simulation) -> None:
         streams = await connected(simulation)
         simulation.machine("a").power_off()
-        assert await answer(streams, b"x\n", 60) is None
+        assert await round_trip(streams, b"x\n", 60) is None
         simulation.run_process("a", echo)
         with pytest.raises(ConnectionResetError):
             await wait_line(streams[0])
@@ -230,7 +230,7 @@ def test_idle_peer_detects_reboot_only_when_it_writes() -> None:
         simulation.run_process("a", echo)
         assert await wait_line(streams[0], 100) is None
         with pytest.raises(ConnectionResetError):
-            await answer(streams, b"x\n")
+            await round_trip(streams, b"x\n")
 
     simulate(main)
 
@@ -241,7 +241,7 @@ def test_paused_machine_buffers_bytes_and_responds_after_resume() -> None:
         process = simulation.machine("a").process
         assert process is not None
         process.pause()
-        while_paused = await answer(streams, b"x\n", 30)
+        while_paused = await round_trip(streams, b"x\n", 30)
         process.resume()
         return while_paused, await wait_line(streams[0])
 

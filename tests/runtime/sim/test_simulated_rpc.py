@@ -46,7 +46,7 @@ def with_channel(
     return run
 
 
-def ask(channel: Any, number: int, timeout: float | None = None) -> Any:
+def send_request(channel: Any, number: int, timeout: float | None = None) -> Any:
     """Call the unary method."""
     stub = controller_pb2_grpc.ControllerStub(channel)
     return stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=number), timeout=timeout)
@@ -62,7 +62,7 @@ async def code_of(call: Any) -> StatusCode:
 
 def test_all_four_kinds_of_call_work_with_generated_code() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> None:
-        assert (await ask(channel, 7)).producer_id_start == 7
+        assert (await send_request(channel, 7)).producer_id_start == 7
         updates = controller_pb2_grpc.ControllerStub(channel).FollowMetadata(controller_pb2.FollowMetadataRequest())
         assert [update.high_watermark async for update in updates] == [0, 1, 2]
         delivery = raft_pb2_grpc.RaftStub(channel).Deliver()
@@ -96,17 +96,17 @@ def test_requests_may_come_from_an_iterator() -> None:
 
 def test_abort_and_handler_exception_reach_client_as_status_codes() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, object]:
-        return await code_of(ask(channel, 1)), await code_of(ask(channel, 2))
+        return await code_of(send_request(channel, 1)), await code_of(send_request(channel, 2))
 
     result = run_simulation(with_channel(main), 1)
     assert result.value == (Code.FAILED_PRECONDITION, Code.UNKNOWN)
-    assert ["a bug" in error for error in result.errors] == [True], "a handler's bug is told at the end of the run"
+    assert ["a bug" in error for error in result.errors] == [True], "a handler's bug is reported at the end of the run"
 
 
 def test_a_deadline_ends_the_call_on_both_sides() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, float, list[str]]:
         begin = asyncio.get_running_loop().time()
-        code = await code_of(ask(channel, 0, timeout=3))
+        code = await code_of(send_request(channel, 0, timeout=3))
         passed = asyncio.get_running_loop().time() - begin
         await asyncio.sleep(1)
         return code, passed, list(services.events)
@@ -120,7 +120,7 @@ def test_a_deadline_ends_the_call_on_both_sides() -> None:
 def test_cancelling_the_waiter_cancels_the_handler() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[list[str], list[str]]:
         async def wait() -> None:
-            await ask(channel, 0)
+            await send_request(channel, 0)
 
         task = asyncio.create_task(wait())
         await asyncio.sleep(1)
@@ -166,26 +166,26 @@ def test_a_client_without_power_leaves_its_handler_waiting() -> None:
 
 def test_a_killed_server_makes_calls_unavailable_at_once_and_a_restarted_one_serves_again() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, ...]:
-        call = ask(channel, 0)
+        call = send_request(channel, 0)
         await asyncio.sleep(1)
         simulation.machine("a").kill()
         begin = asyncio.get_running_loop().time()
-        running, refused = await code_of(call), await code_of(ask(channel, 7))
+        running, rejected = await code_of(call), await code_of(send_request(channel, 7))
         passed = asyncio.get_running_loop().time() - begin
         start_services(simulation, "a")
         await asyncio.sleep(5)
-        return running, refused, passed < 0.01, (await ask(channel, 7)).producer_id_start
+        return running, rejected, passed < 0.01, (await send_request(channel, 7)).producer_id_start
 
     assert simulate(with_channel(main)) == (Code.UNAVAILABLE, Code.UNAVAILABLE, True, 7)
 
 
 def test_a_server_without_power_hangs_calls_until_their_deadline() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, object]:
-        await ask(channel, 7)
+        await send_request(channel, 7)
         simulation.machine("a").power_off()
-        known = await code_of(ask(channel, 7, timeout=50))
+        known = await code_of(send_request(channel, 7, timeout=50))
         other = simulation.runtime(simulation.machine("p").process).channel(NodeId(1), "a", RPC_PORT)  # type: ignore[arg-type]  # it is alive
-        return known, await code_of(ask(other, 7, timeout=3))
+        return known, await code_of(send_request(other, 7, timeout=3))
 
     assert simulate(with_channel(main)) == (Code.DEADLINE_EXCEEDED, Code.DEADLINE_EXCEEDED)
 
@@ -195,7 +195,7 @@ def test_a_call_can_wait_until_the_server_is_there(has_failed: bool) -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> int:
         simulation.machine("a").kill()
         if has_failed:
-            await code_of(ask(channel, 7))
+            await code_of(send_request(channel, 7))
         stub = controller_pb2_grpc.ControllerStub(channel)
         call = stub.AllocateProducerIds(controller_pb2.AllocateProducerIdsRequest(broker_id=7), wait_for_ready=True)
         await asyncio.sleep(10)
@@ -210,10 +210,10 @@ def test_a_call_can_wait_until_the_server_is_there(has_failed: bool) -> None:
 @pytest.mark.parametrize(("source", "target"), [("p", "a"), ("a", "p")])
 def test_a_cut_hangs_a_call_and_a_heal_lets_it_end(source: str, target: str) -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, bool, int]:
-        await ask(channel, 7)
+        await send_request(channel, 7)
         simulation.network.set_rules("cut", [cut(source, target)])
-        code = await code_of(ask(channel, 7, timeout=3))
-        call = ask(channel, 8)
+        code = await code_of(send_request(channel, 7, timeout=3))
+        call = send_request(channel, 8)
         await asyncio.sleep(100)
         was_done = call.done()
         simulation.network.clear_rules("cut")
@@ -229,7 +229,7 @@ def test_cut_of_one_method_does_not_affect_others() -> None:
         fetches = replication_pb2_grpc.ReplicationStub(channel).Fetch(timeout=5)
         await fetches.write(replication_pb2.FetchRequest(replica_id=1))
         code = await code_of(fetches.read())
-        return code, (await ask(channel, 7)).producer_id_start
+        return code, (await send_request(channel, 7)).producer_id_start
 
     assert simulate(with_channel(main)) == (Code.DEADLINE_EXCEEDED, 7)
 
@@ -279,10 +279,10 @@ def test_stopping_a_server_ends_its_calls_and_its_port() -> None:
         lab = simulation.machine("lab").process
         assert lab is not None
         channel = simulation.runtime(lab).channel(NodeId(1), "a", RPC_PORT)
-        running = await code_of(ask(channel, 0))
+        running = await code_of(send_request(channel, 0))
         assert services.events == ["begin 0", "end 0"]
-        return running, await code_of(ask(channel, 7))
+        return running, await code_of(send_request(channel, 7))
 
-    running, refused = simulate(main)
+    running, rejected = simulate(main)
     assert running in (Code.CANCELLED, Code.UNAVAILABLE)
-    assert refused is Code.UNAVAILABLE
+    assert rejected is Code.UNAVAILABLE

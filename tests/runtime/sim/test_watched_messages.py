@@ -68,11 +68,11 @@ def test_messages_to_a_leader_without_power_are_lost(watched):
 
 def test_steps_are_the_same_with_and_without_messages(watched):
     run, messages, _ = watched
-    told = list(Frames().steps(merged(run.trace, messages)))
-    arrivals = [abs(message.arrived_us) for step in told for message in step.messages]
+    reported = list(Frames().steps(merged(run.trace, messages)))
+    arrivals = [abs(message.arrived_us) for step in reported for message in step.messages]
     assert arrivals == sorted(arrivals)
-    assert any(message.arrived_us < 0 for step in told for message in step.messages)
+    assert any(message.arrived_us < 0 for step in reported for message in step.messages)
     bare = list(Frames().steps(run.trace))
-    for step in (*told, *bare):
+    for step in (*reported, *bare):
         step.messages = []
-    assert told == bare
+    assert reported == bare

@@ -62,9 +62,9 @@ def complaints(old: str, new: str) -> tuple[str, ...]:
     ],
 )
 def test_invalid_value_error_explains_what_to_write(old: str, new: str, complaint: str) -> None:
-    told = complaints(old, new)
-    assert len(told) == 1
-    assert complaint in told[0]
+    reported = complaints(old, new)
+    assert len(reported) == 1
+    assert complaint in reported[0]
 
 
 @pytest.mark.parametrize(
@@ -80,7 +80,7 @@ def test_invalid_value_error_explains_what_to_write(old: str, new: str, complain
     ],
 )  # fmt: skip
 def test_step_that_can_never_fire_is_rejected_at_planning(old: str, new: str, complaint: str) -> None:
-    assert any(complaint in told for told in complaints(old, new))
+    assert any(complaint in reported for reported in complaints(old, new))
 
 
 def test_error_in_variant_names_the_variant() -> None:

@@ -157,7 +157,7 @@ def test_restarted_replica_reports_recovered_high_watermark() -> None:
 
 
 def test_started_node_is_behind_until_it_applies_latest_metadata() -> None:
-    assert view_of(*FAILOVER).behind() == (), "b1 and the others never told that they started"
+    assert view_of(*FAILOVER).behind() == (), "b1 and the others have not reported their start"
     started = (("c2", NodeStarted(102, ("controller",))), *FAILOVER)
     assert view_of(*started).behind() == ("c2",)
     assert view_of(*started, metadata("c2", 1, 0, (1, 2, 3), 5)).behind() == ("c2",)

@@ -43,9 +43,9 @@ BILLION = "a0: &a0 [x, x]\n" + "".join(f"a{n}: &a{n} [{', '.join([f'*a{n - 1}'] 
     ids=["tab", "no-break-space", "twice", "itself", "aliases", "long", "nested", "bottomless"],
 )
 def test_malformed_or_oversized_yaml_is_rejected_with_line_number(text: str, problem: str) -> None:
-    with pytest.raises(ScenarioError) as refusal:
+    with pytest.raises(ScenarioError) as raised:
         read_document(text)
-    assert problem in str(refusal.value)
+    assert problem in str(raised.value)
 
 
 def test_line_numbers_resolve_for_thousands_of_errors() -> None:

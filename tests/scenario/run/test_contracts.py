@@ -137,7 +137,7 @@ def isr(offset: int, *members: int) -> tuple[str, TraceEvent]:
         ([("b1", NodeStarted(1, ("broker",))), isr(1, 1, 2), isr(2, 2)], 2),
         ([isr(1, 2), isr(2, 2, 1)], 2),
     ],
-    ids=["in sync again", "not yet", "not found out yet", "told late"],
+    ids=["in sync again", "not yet", "not found out yet", "reported late"],
 )
 def test_disk_fault_is_not_counted_after_replica_catches_up(between: list[tuple[str, TraceEvent]], count: int) -> None:
     dark = [("lab", NodeFaulted(name, "powered-off")) for name in ("b1", "b2")]
@@ -163,7 +163,7 @@ def test_unpermitted_loss_violates_contract_alongside_permitted_loss() -> None:
     assert "NOT PERMITTED" in check.detail
     lost = [anomaly for anomaly in anomalies_of(judgements) if anomaly.name == "unseen"]
     assert [(anomaly.permitted, anomaly.count) for anomaly in lost] == [(False, 1), (True, 1)]
-    assert story_of(checker, 0).text.startswith("story of orders-0@0 (b)"), "the bug is told first"
+    assert story_of(checker, 0).text.startswith("story of orders-0@0 (b)"), "the bug is reported first"
 
 
 def test_contract_is_unknown_without_read_back() -> None:
@@ -186,12 +186,12 @@ def test_an_invariant_is_excused_only_by_a_loss_that_is_permitted(
     name: str, dark: str, since_us: int, outcome: str
 ) -> None:
     trace = [*traced(knows(ORDERS, 1, 2)), Traced(since_us, "lab", NodeFaulted(dark, "powered-off"))]
-    check = judged(name, NODES, trace)
+    check = evaluated(name, NODES, trace)
     assert (check.outcome, check.violation_count) == (outcome, int(outcome == "violated"))
     assert ("b2 lacks it [1.500s]" in check.detail) == (outcome == "violated")
 
 
-def judged(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
+def evaluated(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
     """Return the check result for one violation on orders-0 at 2.5 s."""
     panel = InvariantSet([INVARIANTS[one]() for one in WHITE_BOX], setting)
     for one in trace or traced(knows(ORDERS, 1, 2)):
@@ -202,11 +202,11 @@ def judged(name: str, setting: Setting, trace: list[Traced]) -> CheckResult:
 
 def test_legacy_switch_excuses_only_its_own_violations() -> None:
     for mistake in LEGACY:
-        assert judged("one-leader-per-epoch", Setting(legacy=(mistake,)), []).outcome == "violated"
-    assert judged("leader-completeness", Setting(legacy=("truncation",)), []).outcome == "holds"
-    assert judged("leader-completeness", Setting(legacy=("consumer-fencing",)), []).outcome == "violated"
-    assert judged("replication-quorum-superset", Setting(legacy=("high-watermark",)), []).outcome == "holds"
-    assert judged("replication-quorum-superset", Setting(legacy=("truncation",)), []).outcome == "violated"
+        assert evaluated("one-leader-per-epoch", Setting(legacy=(mistake,)), []).outcome == "violated"
+    assert evaluated("leader-completeness", Setting(legacy=("truncation",)), []).outcome == "holds"
+    assert evaluated("leader-completeness", Setting(legacy=("consumer-fencing",)), []).outcome == "violated"
+    assert evaluated("replication-quorum-superset", Setting(legacy=("high-watermark",)), []).outcome == "holds"
+    assert evaluated("replication-quorum-superset", Setting(legacy=("truncation",)), []).outcome == "violated"
 
 
 def test_contract_covers_every_legacy_switch() -> None:

@@ -46,12 +46,12 @@ def test_interrupted_run_stops_all_processes_and_exits_130(tmp_path: Path, numbe
         cwd=tmp_path,
     )
     deadline_s = time.monotonic() + SOON_S
-    while not is_in_force(scratch) and time.monotonic() < deadline_s:
+    while not is_active(scratch) and time.monotonic() < deadline_s:
         assert run.poll() is None
         time.sleep(0.05)
     run.send_signal(number)
-    _, told = run.communicate(timeout=SOON_S)
-    assert run.returncode == 130, told
+    _, reported = run.communicate(timeout=SOON_S)
+    assert run.returncode == 130, reported
     assert list(scratch.iterdir()) == [], "the data was temporary"
     listed = subprocess.run(["ps", "-eo", "args"], capture_output=True, text=True, check=True).stdout
     assert str(scratch) not in listed
@@ -71,12 +71,12 @@ def test_interrupted_exploration_resumes_at_next_seed(tmp_path: Path) -> None:
         start_new_session=True,
     )
     assert run.stdout is not None
-    told = [run.stdout.readline() for _ in range(2)]
+    reported = [run.stdout.readline() for _ in range(2)]
     os.killpg(run.pid, signal.SIGINT)  # signal the whole process group, as a terminal does
     more, talk = run.communicate(timeout=SOON_S)
     assert run.returncode == 130, talk
     assert "Traceback" not in talk
-    tried = len(told) + len(more.splitlines())
+    tried = len(reported) + len(more.splitlines())
     again = subprocess.run(
         [*explore, "--seeds", "1", "--continue"],
         env=PATHS,
@@ -101,7 +101,7 @@ def test_a_killed_exploration_leaves_no_worker_behind(tmp_path: Path) -> None:
         run.communicate(timeout=SOON_S)  # returns once every process that inherited the pipes has exited
 
 
-def is_in_force(scratch: Path) -> bool:
+def is_active(scratch: Path) -> bool:
     """Whether b1 has logged a disk-full error."""
     logs = [log.read_text(errors="replace") for log in scratch.rglob("b1/node.log")]
     return any("no space left" in log.lower() for log in logs)

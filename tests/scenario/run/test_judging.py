@@ -67,7 +67,7 @@ def leader(at: float, number: int, epoch: int) -> Traced:
     return seconds(at, event, "c1")
 
 
-def judged(check: str, history: Sequence[Traced], *, end: float = 20, read_back: bool = True) -> CheckResult:
+def evaluated(check: str, history: Sequence[Traced], *, end: float = 20, read_back: bool = True) -> CheckResult:
     """Evaluate a check on a history whose fault phase starts at 0 s and whose heal phase starts at `end`."""
     one = planned(check)
     view = ClusterState({"b1": 1, "b2": 2, "b3": 3, "c1": 101}, ["b1", "b2", "b3"], ["c1"], ["p1"])
@@ -80,8 +80,8 @@ def judged(check: str, history: Sequence[Traced], *, end: float = 20, read_back:
             sampled_us += 100_000
             observer.sample(sampled_us)
         observer.on_event(traced)
-    judge = CheckEvaluator(observer.moments, 0, round(end * 1e6), Evidence(0, read_back))
-    return judge.of_watch(one, watches[0])
+    evaluator = CheckEvaluator(observer.moments, 0, round(end * 1e6), Evidence(0, read_back))
+    return evaluator.of_watch(one, watches[0])
 
 
 FIRED = seconds(1, StepFired("one", "kill", ("b1",)))
@@ -119,7 +119,7 @@ ENDED = seconds(4, StepEnded("one", "healed"))
     ],
 )
 def test_condition_is_evaluated_within_its_scope(check: str, history: Sequence[Traced], outcome: str) -> None:
-    assert judged(check, history).outcome == outcome
+    assert evaluated(check, history).outcome == outcome
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ def test_condition_is_evaluated_within_its_scope(check: str, history: Sequence[T
 )
 def test_failed_condition_reports_observed_values(check: str, detail: str) -> None:
     history = [leader(-1, 1, 0), leader(2, 2, 1), seconds(2.5, FIRED.event), ENDED]
-    assert judged(check, history).detail == detail
+    assert evaluated(check, history).detail == detail
 
 
 def test_always_starts_once_its_variables_are_bound() -> None:
@@ -157,9 +157,9 @@ def test_always_starts_once_its_value_exists() -> None:
     appended = seconds(2, BatchAppended("orders", 0, "leader", 0, 9, 0), "b1")
     committed = seconds(2, HighWatermarkAdvanced("orders", 0, "leader", 10, 0), "b1")
     led = [leader(0, 1, 0), seconds(1, PartitionRoleChanged("orders", 0, "leader", 0, 0, 0), "b1"), appended, committed]
-    assert judged("always: lag(p1) < 10", [*led, *read]).outcome == "holds"
-    assert judged("always: lag(p1) < 9", [*led, *read]).outcome == "violated"
-    unread = judged("always: lag(p1) < 10", led)
+    assert evaluated("always: lag(p1) < 10", [*led, *read]).outcome == "holds"
+    assert evaluated("always: lag(p1) < 9", [*led, *read]).outcome == "violated"
+    unread = evaluated("always: lag(p1) < 10", led)
     assert (unread.outcome, unread.detail) == ("unknown", "no evidence: a value in the condition never existed")
 
 
@@ -177,13 +177,13 @@ def acks(begin: float, end: float) -> list[Traced]:
     ids=["what was before does not count", "what is inside does"],
 )
 def test_rate_is_evaluated_on_windows_inside_its_scope(history: Sequence[Traced], outcome: str) -> None:
-    assert judged("always: rate(acked(p1)) == 0, between: [one, one.end]", history).outcome == outcome
+    assert evaluated("always: rate(acked(p1)) == 0, between: [one, one.end]", history).outcome == outcome
 
 
 def test_rate_is_unknown_if_scope_is_shorter_than_window() -> None:
     history = [FIRED, *acks(0, 5), seconds(2.5, StepEnded("one", "healed"))]
     for check in ("eventually: rate(acked(p1)) > 4", "always: rate(acked(p1)) > 4"):
-        result = judged(f"{check}, between: [one, one.end]", history)
+        result = evaluated(f"{check}, between: [one, one.end]", history)
         assert (result.outcome, result.detail) == (
             "unknown",
             "its scope was shorter than the 2.0s window of a rate",
@@ -191,13 +191,13 @@ def test_rate_is_unknown_if_scope_is_shorter_than_window() -> None:
 
 
 def test_unscoped_rate_is_first_evaluated_after_one_full_window() -> None:
-    assert judged("always: rate(acked(p1)) > 4", acks(0, 20)).outcome == "holds"
-    assert judged("always: rate(acked(p1)) > 4", acks(0, 15)).outcome == "violated"
+    assert evaluated("always: rate(acked(p1)) > 4", acks(0, 20)).outcome == "holds"
+    assert evaluated("always: rate(acked(p1)) > 4", acks(0, 15)).outcome == "violated"
 
 
 def test_rate_is_sampled_between_events() -> None:
-    assert judged("sometimes: rate(acked(p1)) > 4", acks(3, 5)).outcome == "holds"
-    assert judged("sometimes: rate(acked(p1)) > 14", acks(3, 5)).outcome == "violated"
+    assert evaluated("sometimes: rate(acked(p1)) > 4", acks(3, 5)).outcome == "holds"
+    assert evaluated("sometimes: rate(acked(p1)) > 14", acks(3, 5)).outcome == "violated"
 
 
 def of_invariant(check: str, invariant: Invariant, *, read_back: bool) -> str:
@@ -248,7 +248,7 @@ def test_violation_reports_its_time_and_location() -> None:
         planned("finally: no-lost-acks"), invariant
     )
     assert result.sightings == (ViolationLocation(2.5, "orders-0", 7, "p1-000007"),)
-    led = judged("never: leader(orders-0) == b2", [leader(-1, 1, 0), leader(2, 2, 1)])
+    led = evaluated("never: leader(orders-0) == b2", [leader(-1, 1, 0), leader(2, 2, 1)])
     assert [sighting.at_s for sighting in led.sightings] == [2.0]
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fault_stories import events, tell
+from fault_stories import events, play_story
 from fencepost.base.trace.events import FollowerProgressed, HighWatermarkAdvanced, NodeFaulted, PartitionRoleChanged
 from fencepost.scenario import Lab
 
@@ -28,14 +28,14 @@ async def lose_what_was_acknowledged(lab: Lab) -> None:
 
 
 def test_resumed_leader_keeps_records_committed_on_stale_fetch() -> None:
-    run = tell(lose_what_was_acknowledged)
+    run = play_story(lose_what_was_acknowledged)
     (woken,) = (one.time_us for one in events(run, NodeFaulted) if one.event.state == "resumed")
     (old,) = (one.event.target for one in events(run, NodeFaulted) if one.event.state == "paused")
     (dark,) = (one.event.target for one in events(run, NodeFaulted) if one.event.state == "powered-off")
     returned = [one.event for one in events(run, PartitionRoleChanged, dark) if one.time_us < woken][-1]
-    heard = [one.event for one in events(run, FollowerProgressed, old) if one.time_us == woken]
+    received = [one.event for one in events(run, FollowerProgressed, old) if one.time_us == woken]
     committed = [one.event for one in events(run, HighWatermarkAdvanced, old) if one.time_us == woken]
-    assert heard and committed, "the acknowledgement was read only now"
+    assert received and committed, "the acknowledgement was read only now"
     assert committed[-1].high_watermark > returned.log_end_offset, "who gave it has the record no more"
     assert committed[-1].leader_epoch < returned.leader_epoch, "by a leader that was replaced meanwhile"
     assert run.result.verdict == "as-expected", run.result

@@ -33,9 +33,9 @@ def test_read_back_waits_for_broker_restarted_within_its_old_session() -> None:
     assert run.result.verdict == "as-expected", run.result
 
 
-ASKED_WHILE_NOBODY_LED = """
+REQUEST_WITHOUT_LEADER = """
 lab: v1
-name: asked-while-nobody-led
+name: request-without-leader
 duration: 8s
 cluster:
   brokers: 3
@@ -56,7 +56,7 @@ def test_metadata_change_during_read_back_reaches_all_nodes() -> None:
     """A reassignment is requested while there is no quorum. The next controller applies it after recovery."""
     changes = 0
     for seed in range(12, 23):
-        run = run_in_simulation(make_plan(read_document(ASKED_WHILE_NOBODY_LED)), seed, "")
+        run = run_in_simulation(make_plan(read_document(REQUEST_WITHOUT_LEADER)), seed, "")
         (whole_us,) = [one.time_us for one in run.trace if one.event == PhaseBegan("read-back")]
         changes += any(isinstance(one.event, PartitionMetadataApplied) and one.time_us > whole_us for one in run.trace)
         assert run.result.verdict == "as-expected", run.result.checks

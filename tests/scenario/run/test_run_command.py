@@ -30,7 +30,7 @@ steps:
 expect:
   - {id: durable, finally: no-lost-acks}
   - {id: gone, sometimes: leader(orders-0) == none}
-  - {id: mended, eventually: all-partitions-led, within: 1s, of: elected}
+  - {id: recovered, eventually: all-partitions-led, within: 1s, of: elected}
 variants:
   wrong: {verdicts: {durable: violated}}
   vague: {patch: {steps: {elected: {timeout: 100ms}}}}
@@ -100,9 +100,9 @@ def test_invalid_scenario_is_usage_error_with_details(short: Path, tmp_path: Pat
 
 
 def test_variant_and_all_variants_are_mutually_exclusive(short: Path) -> None:
-    refused = fencepost("run", short, "--variant", "wrong", "--all-variants")
-    assert (refused.returncode, refused.stdout) == (2, "")
-    assert "mutually exclusive" in refused.stderr
+    rejected = fencepost("run", short, "--variant", "wrong", "--all-variants")
+    assert (rejected.returncode, rejected.stdout) == (2, "")
+    assert "mutually exclusive" in rejected.stderr
 
 
 def test_run_is_saved_under_name_time_and_seed(short: Path, tmp_path: Path) -> None:
@@ -115,7 +115,7 @@ def test_run_is_saved_under_name_time_and_seed(short: Path, tmp_path: Path) -> N
     (tmp_path / "again").mkdir()
     (tmp_path / "again" / "runs").write_text("in the way")
     run = subprocess.run(words, capture_output=True, text=True, check=False, cwd=tmp_path / "again", env=here)
-    assert run.returncode == 0, "the verdict counts, not the folder that nobody asked for"
+    assert run.returncode == 0, "an unwritable default folder does not change the exit code"
     assert "was not saved" in run.stderr and "Traceback" not in run.stderr
     asked = fencepost("run", short, "--seed", "3", "--report", tmp_path / "again" / "runs" / "here")
     assert asked.returncode == 4 and "Traceback" not in asked.stderr
@@ -151,9 +151,9 @@ def test_explore_shrinks_failure_to_file_that_reproduces_it(short: Path, tmp_pat
     assert again.returncode == 0, again.stdout + again.stderr
     assert "reproduced: the same run, bit for bit" in again.stdout
     found.write_text(found.read_text().replace("message.max.bytes: 20", "message.max.bytes: 2000000"))
-    mended = fencepost("replay", found, directory=tmp_path)
-    assert mended.returncode == 1
-    assert "not reproduced" in mended.stdout
+    fixed = fencepost("replay", found, directory=tmp_path)
+    assert fixed.returncode == 1
+    assert "not reproduced" in fixed.stdout
 
 
 def test_cluster_without_topics_passes(tmp_path: Path) -> None:
@@ -185,9 +185,9 @@ def test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environmen
         subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=SCENARIOS.parent),
         subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=tmp_path, env=elsewhere),
     ]
-    told = [[json.loads(line) for line in run.communicate()[0].splitlines()] for run in runs]
-    assert [run.returncode for run in runs] == [0, 0], told
-    here, there = ([(row["variant"], row["verdict"], row["trace_hash"]) for row in rows] for rows in told)
+    reported = [[json.loads(line) for line in run.communicate()[0].splitlines()] for run in runs]
+    assert [run.returncode for run in runs] == [0, 0], reported
+    here, there = ([(row["variant"], row["verdict"], row["trace_hash"]) for row in rows] for rows in reported)
     assert here == there
     assert len({trace_hash for _, _, trace_hash in here}) == len(here), "variants differ, so their traces do"
 

@@ -259,8 +259,8 @@ def test_heal_undoes_named_step_or_all_steps() -> None:
   - {id: one, at: 1s, isolate: b1}
   - {id: two, at: 2s, isolate: b2}
   - {id: three, at: 3s, kill: b3}
-  - {id: mend, at: 4s, heal: one}
-  - {id: mend-all, at: 6s, heal: all}
+  - {id: repair, at: 4s, heal: one}
+  - {id: repair-all, at: 6s, heal: all}
 """,
         script,
     )
@@ -330,7 +330,7 @@ def test_every_alone_first_fires_after_one_period_with_jitter() -> None:
 def test_heal_of_repeated_step_undoes_all_firings() -> None:
     played = play(
         "  - {id: beat, every: {period: 1s, count: 3}, slow: b1 -> b2, latency: 5ms}\n"
-        "  - {id: mend, at: 5s, heal: beat}\n",
+        "  - {id: repair, at: 5s, heal: beat}\n",
         ten_seconds,
     )
     assert [step for step, time_ms, _ in played.ended() if time_ms == 5000] == ["beat", "beat/2", "beat/3"]

@@ -20,7 +20,7 @@ steps:
   - {{id: noticed, after: denied + 2s, note: by now}}
   - {{id: allowed, after: noticed + 2s, grant: {DENIED}}}
 expect:
-  - {{id: p1-refused, always: rate(acked(p1)) == 0, between: [noticed, allowed]}}
+  - {{id: p1-rejected, always: rate(acked(p1)) == 0, between: [noticed, allowed]}}
   - {{id: p2-goes-on, always: rate(acked(p2)) > 5, between: [noticed, allowed]}}
 """
 

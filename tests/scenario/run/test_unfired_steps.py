@@ -13,7 +13,7 @@ from fencepost.analysis.report import CheckResult, Outcome, terminal_text
 from fencepost.analysis.report.html.page import boil_down, render_page
 from fencepost.base.trace.events import StepFired
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in
-from fencepost.scenario.run.verdicts import judged_without
+from fencepost.scenario.run.verdicts import checks_without_steps
 
 SCENARIO = """
 lab: v1
@@ -37,12 +37,12 @@ def test_unfired_steps_are_reported_with_reason() -> None:
         "step wrong-way did not fire: its selector matched nothing in 1.0s",
     )
     assert run.result.verdict == "inconclusive"
-    told = terminal_text(run.result)
-    assert "○ step crash did not fire" in told
-    assert "? steps: finally every required step ran" in told and "without crash, wrong-way" in told
+    reported = terminal_text(run.result)
+    assert "○ step crash did not fire" in reported
+    assert "? steps: finally every required step ran" in reported and "without crash, wrong-way" in reported
     page = render_page(document, [boil_down(run.result, {"clients": {}, **document}, run.trace)])
     assert "step crash did not fire" in page
-    assert re.search(r"slow b\d, b\d → b\d", page), "a link's two ends are told apart"
+    assert re.search(r"slow b\d, b\d → b\d", page), "a link's two ends are shown separately"
 
 
 def test_rejected_step_makes_run_inconclusive() -> None:
@@ -90,7 +90,7 @@ def test_unfired_optional_or_marker_steps_do_not_affect_verdict() -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "outcome", "expected", "told"),
+    ("kind", "outcome", "expected", "reported"),
     [
         ("finally", "violated", "holds", "violated"),
         ("never", "violated", "holds", "violated"),
@@ -104,11 +104,11 @@ def test_unfired_optional_or_marker_steps_do_not_affect_verdict() -> None:
     ],
 )
 def test_unfired_fault_makes_unexpected_outcomes_unknown_except_safety_violations(
-    kind: str, outcome: Outcome, expected: str, told: Outcome
+    kind: str, outcome: Outcome, expected: str, reported: Outcome
 ) -> None:
     check = CheckResult("it", kind, "lost == 0", outcome, expected, "seen")
-    judged, steps = judged_without(["crash"], [check])
-    assert judged.outcome == told
-    assert judged == check or judged.detail == f"{outcome}, but without crash"
+    evaluated, steps = checks_without_steps(["crash"], [check])
+    assert evaluated.outcome == reported
+    assert evaluated == check or evaluated.detail == f"{outcome}, but without crash"
     assert (steps.id, steps.outcome, steps.is_as_expected) == ("steps", "unknown", False)
-    assert judged_without([], [check]) == (check,)
+    assert checks_without_steps([], [check]) == (check,)

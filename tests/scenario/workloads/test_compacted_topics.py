@@ -76,12 +76,12 @@ def test_producers_share_keys_and_consumers_identify_tombstones() -> None:
     assert len(keys[0] & keys[1]) > 40
     given = [traced.event for traced in trace if isinstance(traced.event, RecordConsumed)]
     mine = [event for event in given if event.value in sent]
-    assert len(mine) == len(given) - 1, "only the probe was written by nobody of the workload"
-    assert all((event.key, event.tombstone) == _told(sent[event.value].event) for event in mine)
+    assert len(mine) == len(given) - 1, "only the probe record is not from the workload"
+    assert all((event.key, event.tombstone) == _key_and_tombstone(sent[event.value].event) for event in mine)
     assert 0 < sum(event.tombstone for event in mine) < len(mine) / 2
 
 
-def _told(event: object) -> tuple[str, bool]:
+def _key_and_tombstone(event: object) -> tuple[str, bool]:
     assert isinstance(event, RecordSent)
     return event.key, event.tombstone
 

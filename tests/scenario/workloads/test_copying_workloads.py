@@ -49,8 +49,8 @@ def test_transaction_interrupted_at_end_of_run_has_unknown_outcome(
     assert resolved[-1].outcome == "unknown"
     mine = [traced.event for traced in run.trace if traced.node == "t1"]
     sent = {event.value for event in mine if isinstance(event, RecordSent)}
-    told = {event.value for event in mine if isinstance(event, RecordAcknowledged | RecordFailed | RecordUnknown)}
-    assert sent == told
+    reported = {event.value for event in mine if isinstance(event, RecordAcknowledged | RecordFailed | RecordUnknown)}
+    assert sent == reported
 
 
 def test_duplicates_in_input_are_copied_without_violation() -> None:
@@ -66,7 +66,7 @@ def test_duplicates_in_input_are_copied_without_violation() -> None:
     [
         pytest.param(
             'at: 3s, partition: {one: "leader(__consumer_offsets-0)", other: [controllers]}, for: 2s',
-            id="its coordinator is replaced and still answers",
+            id="its coordinator is replaced and still responds",
         ),
         pytest.param("at: 4s, isolate: t1, for: 6s", id="it is cut off when the writers stop"),
     ],

@@ -29,7 +29,7 @@ async def commit_many(broker: LoneBroker, topic: str) -> None:
 
 
 def committed(broker: LoneBroker) -> Any:
-    return broker.context.groups.look_up("g", lambda shard: shard.fetch(0, "g", None)).answers[0].reply
+    return broker.context.groups.look_up("g", lambda shard: shard.fetch(0, "g", None)).completions[0].reply
 
 
 def with_many_offsets(test: Any, **properties: str) -> None:

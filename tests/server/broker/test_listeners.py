@@ -70,7 +70,7 @@ def test_listeners_are_parsed_in_kafka_syntax() -> None:
 
 def test_advertised_address_defaults_to_the_bound_address() -> None:
     listeners = parse_listeners("A://localhost:1,B://0.0.0.0:2,C://:3,D://localhost:4", "D://shop:5")
-    assert [each.told("b1") for each in listeners] == [("localhost", 1), ("b1", 2), ("b1", 3), ("shop", 5)]
+    assert [each.advertised("b1") for each in listeners] == [("localhost", 1), ("b1", 2), ("b1", 3), ("shop", 5)]
 
 
 @pytest.mark.parametrize(

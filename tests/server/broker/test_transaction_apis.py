@@ -510,7 +510,7 @@ def test_transactionally_committed_offsets_expire() -> None:
         await producer.wait_until_complete()
 
         def committed() -> Any:
-            return broker.context.groups.look_up("g", lambda shard: shard.fetch(0, "g", None)).answers[0].reply
+            return broker.context.groups.look_up("g", lambda shard: shard.fetch(0, "g", None)).completions[0].reply
 
         assert committed()
         await asyncio.sleep(8 * 60)

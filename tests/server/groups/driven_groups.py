@@ -63,9 +63,9 @@ class DrivenGroups:
             return False
         self.log += decision.records
         self.shard.accept(decision)
-        for answer in decision.answers:
-            assert answer.token not in self.responses, "duplicate response"
-            self.responses[answer.token] = answer.reply
+        for completion in decision.completions:
+            assert completion.token not in self.responses, "duplicate response"
+            self.responses[completion.token] = completion.reply
         return True
 
     def submit(self, decide: Callable[[int], Decision]) -> int:

@@ -192,8 +192,8 @@ def test_group_survives_successive_coordinator_failures(seed: int) -> None:
 def test_invariant_detects_response_before_commit(monkeypatch: pytest.MonkeyPatch) -> None:
     """The injected bug: responses do not wait for the commit, so an isolated coordinator hands out assignments."""
 
-    def respond_at_once(self: HostedShard[Any], answers: Sequence[Any]) -> None:
-        self._respond(answers)
+    def respond_at_once(self: HostedShard[Any], completions: Sequence[Any]) -> None:
+        self._respond(completions)
 
     monkeypatch.setattr(HostedShard, "_respond_when_committed", respond_at_once)
 

@@ -46,8 +46,8 @@ class DrivenShareShard:
     def apply(self, decision: Decision) -> Any:
         self.records += decision.records
         self.shard.accept(decision)
-        (answer,) = decision.answers
-        return answer.reply
+        (completion,) = decision.completions
+        return completion.reply
 
     def failover(self) -> DrivenShareShard:
         successor = DrivenShareShard()

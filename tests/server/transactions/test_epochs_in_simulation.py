@@ -213,8 +213,8 @@ def test_response_before_commit_is_detected(
 ) -> None:
     """The injected bug: EndTxn responds before its decision is committed, so an isolated coordinator can lose it."""
 
-    def respond_at_once(self: HostedShard[Any], answers: Sequence[Any]) -> None:
-        self._respond(answers)
+    def respond_at_once(self: HostedShard[Any], completions: Sequence[Any]) -> None:
+        self._respond(completions)
 
     monkeypatch.setattr(HostedShard, "_respond_when_committed", respond_at_once)
     assert any(run_with_faults([("transaction", "isolate")], seed) for seed in range(1, 40))

@@ -88,7 +88,7 @@ class Coordinator:
     def apply(self, decision: Decision) -> TransactionResponse:
         self.log += decision.records
         self.shard.accept(decision)
-        response: TransactionResponse = decision.answers[0].reply
+        response: TransactionResponse = decision.completions[0].reply
         return response
 
     def init(
@@ -148,7 +148,7 @@ def send_request(coordinator: Coordinator, request: str, producer: tuple[int, in
         return coordinator.init(producer).error
     if kind == "verify":
         verification = AddRequest("t", *producer, [PARTITION])
-        found: ErrorCode = coordinator.shard.verify_partitions(1, verification).answers[0].reply[PARTITION]
+        found: ErrorCode = coordinator.shard.verify_partitions(1, verification).completions[0].reply[PARTITION]
         return found
     return coordinator.end(producer, kind == "commit", int(version)).error
 
@@ -337,7 +337,7 @@ def test_fatal_error_comes_from_cached_state_without_a_write() -> None:
     shard, now = with_ongoing_transaction().shard, Moment(0, 0)
     rejected = shard.end(1, EndRequest("t", 7, 3, True, 2), now)
     assert not rejected.records and not rejected.after
-    assert rejected.answers[0].reply.error is ErrorCode.PRODUCER_FENCED
+    assert rejected.completions[0].reply.error is ErrorCode.PRODUCER_FENCED
 
 
 def test_verification_does_not_change_state() -> None:
@@ -347,7 +347,7 @@ def test_verification_does_not_change_state() -> None:
     def verify(producer: tuple[int, int]) -> dict[TopicPartition, ErrorCode]:
         decision = coordinator.shard.verify_partitions(1, AddRequest("t", *producer, [PARTITION, other]))
         assert not decision.after
-        found: dict[TopicPartition, ErrorCode] = decision.answers[0].reply
+        found: dict[TopicPartition, ErrorCode] = decision.completions[0].reply
         return found
 
     assert verify((7, 0)) == {PARTITION: ErrorCode.NONE, other: ErrorCode.TRANSACTION_ABORTABLE}
@@ -380,7 +380,7 @@ def test_replay_rebuilds_state_and_pending_markers() -> None:
         successor.replay(key, value)
     assert [replace(each, last_epoch=0) for each in successor.listed()] == [replace(coordinator.state, last_epoch=0)]
     decision = successor.ending(1)
-    assert [each.transactional_id for each in decision.answers[0].reply] == ["t"]
+    assert [each.transactional_id for each in decision.completions[0].reply] == ["t"]
 
 
 @given(

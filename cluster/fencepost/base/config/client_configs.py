@@ -99,10 +99,10 @@ BOOLEANS = frozenset(
 )
 
 
-def refusal(name: str, value: str) -> str | None:
-    """Return why Kafka's clients refuse a value, in their words; None when they take it, or do not know the config."""
+def validation_error(name: str, value: str) -> str | None:
+    """Return the message with which Kafka's clients reject a value. None if it is valid or the config is unknown."""
     if name in NUMBERS:
-        return _number_refusal(name, value)
+        return _number_error(name, value)
     if name in BOOLEANS and value.lower() not in ("true", "false"):
         return "Expected value to be either true or false"
     words = WORDS.get(name, ())
@@ -120,7 +120,7 @@ def unit(name: str) -> str | None:
     return next((unit for ending, unit in units.items() if name.endswith(ending)), None)
 
 
-def _number_refusal(name: str, value: str) -> str | None:
+def _number_error(name: str, value: str) -> str | None:
     kind, least, greatest = NUMBERS[name]
     number = int(value) if _WHOLE.fullmatch(value) else None
     if number is None or abs(number) > _MAX[kind]:

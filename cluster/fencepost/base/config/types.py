@@ -120,45 +120,45 @@ class ConfigDefinition:
         """
         if self.basis is Basis.ABSENT and value != self.default:
             left = f"leave it at {self.default}" if self.default else "leave it out"
-            raise _refused(f"{name} cannot be {value!r}: {self.documentation}; {left}")
+            raise _invalid(f"{name} cannot be {value!r}: {self.documentation}; {left}")
         if self.basis is Basis.GIVEN:
-            raise _refused(f"{name} cannot be set for the whole cluster: {self.documentation}")
+            raise _invalid(f"{name} cannot be set for the whole cluster: {self.documentation}")
         if self.special in _SPECIAL:
             allowed = _SPECIAL[self.special](value)
             if allowed:
-                raise _refused(f"{name} must be {allowed}, not {value!r}")
+                raise _invalid(f"{name} must be {allowed}, not {value!r}")
         elif self.type is ConfigType.BOOLEAN:
             if value not in ("true", "false"):
-                raise _refused(f"{name} must be true or false, not {value!r}")
+                raise _invalid(f"{name} must be true or false, not {value!r}")
         elif self.type is ConfigType.LIST:
             self._check_list(name, value)
         elif self.type in _LARGEST or self.type is ConfigType.DOUBLE:
             self._check_number(name, value, in_lab)
         elif self.words and value not in self.words:
-            raise _refused(f"{name} must be one of {', '.join(self.words)}, not {value!r}")
+            raise _invalid(f"{name} must be one of {', '.join(self.words)}, not {value!r}")
 
     def _check_number(self, name: str, value: str, in_lab: bool) -> None:
         number = _number(value, self.type)
         if number is None:
             kind = "a number" if self.type is ConfigType.DOUBLE else f"a whole number of type {self.type.name}"
-            raise _refused(f"{name} must be {kind}, not {value!r}")
+            raise _invalid(f"{name} must be {kind}, not {value!r}")
         ranges = self.broker_ranges if self.broker_ranges and name == self.name else self.ranges
         if value in self.words or any(least <= number <= most for least, most in ranges):
             return
         if not ranges or (in_lab and self.lab_least is not None and number >= self.lab_least):
             return
         allowed = [*self.words, *(_range_text(each) for each in ranges)]
-        raise _refused(f"{name} must be {' or '.join(allowed)}, not {value}")
+        raise _invalid(f"{name} must be {' or '.join(allowed)}, not {value}")
 
     def _check_list(self, name: str, value: str) -> None:
         parts = value.split(",") if value else []
         if "" in parts:
-            raise _refused(f"{name} must have a value between its commas, not {value!r}")
+            raise _invalid(f"{name} must have a value between its commas, not {value!r}")
         if self.words and any(part not in self.words for part in parts):
-            raise _refused(f"{name} may contain only {', '.join(self.words)}, not {value!r}")
+            raise _invalid(f"{name} may contain only {', '.join(self.words)}, not {value!r}")
 
 
-def _refused(text: str) -> KafkaError:
+def _invalid(text: str) -> KafkaError:
     return KafkaError(ErrorCode.INVALID_CONFIG, text)
 
 

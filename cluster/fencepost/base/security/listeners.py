@@ -19,7 +19,7 @@ _WRITTEN = re.compile(r"(?P<name>[A-Za-z0-9_.-]+)://(?P<host>[^/:]*|\[[^]/]*\]):
 
 @dataclass(frozen=True, slots=True)
 class Listener:
-    """One listener of a broker. Clients get its advertised address, or else its bind address (`told`).
+    """One listener of a broker. Clients get its advertised address, or else its bind address.
 
     By default, bootstrap servers refer to a broker's first listener.
     """
@@ -42,7 +42,7 @@ class Listener:
         """Whether clients must authenticate first."""
         return self.protocol in (SASL_PLAINTEXT, SASL_SSL)
 
-    def told(self, host: str) -> tuple[str, int]:
+    def advertised(self, host: str) -> tuple[str, int]:
         """Return the address to advertise. A listener on all interfaces advertises `host`, the node's own address."""
         return self.advertised_host or self.reached_at(host), self.advertised_port or self.port
 
@@ -83,7 +83,7 @@ def listener_configs(listeners: Sequence[Listener], host: str) -> Mapping[str, s
     """Format a node's listeners as Kafka configs."""
     return {
         "listeners": ",".join(f"{each.name}://{host_and_port(each.host or host, each.port)}" for each in listeners),
-        "advertised.listeners": ",".join(f"{each.name}://{host_and_port(*each.told(host))}" for each in listeners),
+        "advertised.listeners": ",".join(f"{one.name}://{host_and_port(*one.advertised(host))}" for one in listeners),
         "listener.security.protocol.map": ",".join(f"{each.name}:{each.protocol}" for each in listeners),
     }
 

@@ -45,7 +45,7 @@ def attach(
         with prestart.reader_may_leave():
             announce(ready)
         if detach:
-            prestart.let_go(cluster_home(project) / SUPERVISOR_LOG)
+            prestart.release(cluster_home(project) / SUPERVISOR_LOG)
 
     async def supervise() -> None:
         supervisor = Supervisor(

@@ -40,7 +40,7 @@ def is_detached() -> bool:
 
 
 def detach() -> None:
-    """Fork and return in the child. The parent exits when the child exits or calls `let_go`."""
+    """Fork and return in the child. The parent exits when the child exits or calls `release`."""
     if not hasattr(os, "fork"):
         return  # starting the cluster reports the unsupported platform
     while _started:
@@ -71,7 +71,7 @@ def reader_may_leave() -> Iterator[None]:
             raise
 
 
-def let_go(log: Path) -> None:
+def release(log: Path) -> None:
     """Leave the terminal and notify the waiting process. Raises BrokenPipeError if that has exited."""
     os.setsid()
     try:

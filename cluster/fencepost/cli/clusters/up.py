@@ -148,7 +148,7 @@ def up(
         if ready_file is not None:
             ready_file.touch()
         if detach:
-            prestart.let_go(cluster_home(name) / SUPERVISOR_LOG)
+            prestart.release(cluster_home(name) / SUPERVISOR_LOG)
 
     kept = "removed" if temporary else "kept"
     image, trace = image if on == "docker" else "", trace or http is not None

@@ -43,7 +43,7 @@ def explore(
     *,
     seeds: Annotated[int, typer.Option(min=1, help="How many seeds to try.")] = 100,
     first: Annotated[int | None, typer.Option(min=0, help="The first seed. Default: 1.")] = None,
-    go_on: Annotated[
+    continues: Annotated[
         bool, typer.Option("--continue", help="Begin with the first seed that was not tried before.")
     ] = False,
     keep_going: Annotated[bool, typer.Option("--keep-going", help="Do not stop at the first failure.")] = False,
@@ -67,7 +67,7 @@ def explore(
     from fencepost.scenario.explore.process_pool import ProcessPool, end_in_order_on_sigterm
     from fencepost.scenario.explore.search import ProgramTrials, Workers
 
-    if go_on and first is not None:
+    if continues and first is not None:
         raise typer.BadParameter("--first and --continue are mutually exclusive.")
     if scheduler and jobs is not None:
         raise typer.BadParameter("--jobs cannot be combined with --scheduler: Dask workers set their own concurrency.")
@@ -88,8 +88,8 @@ def explore(
         command += ["--set", assignment]
     if seed is not None:
         raise typer.Exit(_show_one(command, document, seed, plan.execution, as_json=as_json))
-    begin = ExploredSeeds(document).first_untried if go_on else (1 if first is None else first)
-    if go_on:
+    begin = ExploredSeeds(document).first_untried if continues else (1 if first is None else first)
+    if continues:
         typer.echo(f"continuing with seed {begin}", err=True)
     reporter = _Reporter(seeds, as_json)
     with ExitStack() as stack:

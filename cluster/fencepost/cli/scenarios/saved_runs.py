@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 class SavedRuns:
     """Saves the runs of one command. A write error is only a warning unless the user chose the folder."""
 
-    def __init__(self, folder: RunFolder, *, is_asked_for: bool) -> None:
+    def __init__(self, folder: RunFolder, *, is_requested: bool) -> None:
         self.place = folder.place
         self._folder = folder
-        self._is_explicit = is_asked_for
+        self._is_explicit = is_requested
         self._is_broken = False
 
     @classmethod
@@ -43,7 +43,7 @@ class SavedRuns:
             place.mkdir(parents=True, exist_ok=True)
         return cls(
             RunFolder(place, has_variants=has_variants, has_targets=has_targets, may_compress=directory is None),
-            is_asked_for=directory is not None,
+            is_requested=directory is not None,
         )
 
     @property

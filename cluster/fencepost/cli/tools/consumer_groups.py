@@ -110,7 +110,7 @@ def consumer_groups(
         with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
             _describe(calls, client, names, table, verbose)
     elif delete:
-        group_commands.tell_deleted("consumer", names, calls.delete(names) if names else {})
+        group_commands.print_deleted("consumer", names, calls.delete(names) if names else {})
     elif delete_offsets:
         with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
             _delete_offsets(calls, client, names[0], topic or [])

@@ -110,7 +110,7 @@ def _consume(
     """Consume `count` records, or until idle for `timeout_ms`. Print statistics every `interval_ms`."""
     from fencepost.tools.errors import kafka_errors
     from fencepost.tools.interrupts import Interrupts
-    from fencepost.tools.records.record_source import tell
+    from fencepost.tools.records.record_source import report_error
 
     reported: set[str] = set()
     joining_ms = _now_ms()
@@ -129,7 +129,7 @@ def _consume(
             polled = interrupts.call(consumer.consume, _BATCH, _POLL_S)
             records = [each for each in polled if each.error() is None]
             for error in [each.error() for each in polled if each.error() is not None]:
-                tell(error, reported, say)
+                report_error(error, reported, say)
             now_ms = _now_ms()
             for record in records[: count - statistics.count]:
                 statistics.record(len(record.key() or b"") + len(record.value() or b""))

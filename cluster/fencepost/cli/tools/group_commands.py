@@ -40,7 +40,7 @@ def listed_words(text: str | None) -> list[str]:
     return [word.strip().lower() for word in (text or "").split(",") if word.strip()]
 
 
-def tell_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) -> None:
+def print_deleted(kind: str, names: Sequence[str], outcomes: Mapping[str, str]) -> None:
     """Print the deleted groups. Raises LabError if `outcomes` has an error for any group."""
     failed = {name: reason for name, reason in outcomes.items() if reason}
     deleted = ", ".join(f"'{name}'" for name in names if name not in failed)

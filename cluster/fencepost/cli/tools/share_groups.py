@@ -91,7 +91,7 @@ def share_groups(
         if describe:
             _describe(calls, names, table, verbose)
         elif delete:
-            group_commands.tell_deleted("share", names, calls.delete(names))
+            group_commands.print_deleted("share", names, calls.delete(names))
         elif delete_offsets:
             _delete_offsets(calls, names[0], topic or [])
         else:

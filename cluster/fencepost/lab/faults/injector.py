@@ -46,7 +46,7 @@ from fencepost.lab.targets.interface import (
     Target,
 )
 from fencepost.lab.targets.topology import TOPOLOGY, rack_rules
-from fencepost.runtime.links import judge
+from fencepost.runtime.links import verdict_for
 from fencepost.server.node.shared_future import result_of
 
 HEALED = "healed"
@@ -219,7 +219,7 @@ class FaultInjector:
     def impairment(self, one: str, other: str) -> tuple[bool, int]:
         """Return whether faults block the link between two nodes, and how many rules affect it."""
         rules = [rule for fault in self.active for rule in fault.rules.links]
-        is_blocked = judge(rules, one, other, None).stops or judge(rules, other, one, None).stops
+        is_blocked = verdict_for(rules, one, other, None).stops or verdict_for(rules, other, one, None).stops
         return is_blocked, sum(rule.covers(one, other) or rule.covers(other, one) for rule in rules)
 
     def check(self, order: ResolvedFault) -> None:

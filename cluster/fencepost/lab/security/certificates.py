@@ -55,17 +55,17 @@ def make_keystore(file: Path, hosts: Sequence[str], *, days: int = _DAYS) -> Non
 
     A keystore for other hosts is kept if the CA's key or the library is unavailable. `days=-1` makes an expired one.
     """
-    told = f"For {', '.join(hosts)}\n"  # PEM parsers skip this line
+    comment = f"For {', '.join(hosts)}\n"  # PEM parsers skip this line
     signer = file.with_name(AUTHORITY_KEY_FILE)
     can_sign = signer.exists() and find_spec("cryptography") is not None
-    if file.exists() and (not can_sign or file.read_text().startswith(told)):
+    if file.exists() and (not can_sign or file.read_text().startswith(comment)):
         return
     key = _new_key()
     from cryptography import x509
 
     authority = x509.load_pem_x509_certificate(file.with_name(AUTHORITY_FILE).read_bytes())
     certificate = _signed("broker", key, authority, _read_key(signer), hosts, days=days)
-    write_privately(file, told + _key_text(key) + _certificate_text(certificate))
+    write_privately(file, comment + _key_text(key) + _certificate_text(certificate))
 
 
 def make_identity(file: Path) -> None:

@@ -75,7 +75,7 @@ def _as_fields(value: Any) -> Any:
     return {name: _as_fields(getattr(value, name)) for name in names} if names else value
 
 
-def read_answer(api_key: int, version: int, body: Buffer) -> Message:
+def read_response_body(api_key: int, version: int, body: Buffer) -> Message:
     """Decode a response body, without the header."""
     return read_message(load_response_schema(api_key, version), Cursor(body))
 

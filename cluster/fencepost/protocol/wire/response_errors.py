@@ -8,7 +8,7 @@ from functools import cache, lru_cache
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.protocol.wire.messages import Message, part_class_of, read_answer
+from fencepost.protocol.wire.messages import Message, part_class_of, read_response_body
 
 _CACHED_BYTES_MAX = 128 * 1024
 _SMALL_BYTES_MAX = 256
@@ -22,7 +22,7 @@ def response_errors(api_key: int, version: int, body: bytes) -> tuple[ErrorCode,
 
 
 def _decoded(api_key: int, version: int, body: bytes) -> tuple[ErrorCode, ...]:
-    return tuple(_errors_in(read_answer(api_key, version, body)))
+    return tuple(_errors_in(read_response_body(api_key, version, body)))
 
 
 _cached = lru_cache(maxsize=128)(_decoded)

@@ -114,7 +114,7 @@ class Launcher:
 
     def last_words(self) -> str:
         """Return the zygote's error output."""
-        return self._zygote.said()
+        return self._zygote.output()
 
     def _send_command(self, row: dict[str, Any]) -> None:
         if self._writer is None or self._writer.is_closing():

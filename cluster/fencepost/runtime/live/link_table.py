@@ -18,7 +18,7 @@ from weakref import WeakKeyDictionary
 from fencepost.base.fault_hits import HitCounter
 from fencepost.base.ports import Rng, SilentTracer, Tracer
 from fencepost.base.trace.messages import MessageLost
-from fencepost.runtime.links import MESSAGE_APIS, LinkRule, LinkVerdict, judge
+from fencepost.runtime.links import MESSAGE_APIS, LinkRule, LinkVerdict, verdict_for
 
 _RETRANSMISSION_S = 0.2  # Linux's TCP_RTO_MIN; it doubles with every further loss
 _RETRANSMISSIONS_MAX = 6
@@ -77,7 +77,7 @@ class LinkTable:
 
     def verdict(self, source: str, target: str, api: str | None) -> LinkVerdict:
         """Return the combined effect of all rules on one message."""
-        return judge(self._rules, source, target, api)
+        return verdict_for(self._rules, source, target, api)
 
     def due_s(self, source: str, target: str, api: str | None, size_bytes: int = 0, *, is_reply: bool = False) -> float:
         """Return when, on the loop's clock, a message that is sent now arrives unless the link is cut."""

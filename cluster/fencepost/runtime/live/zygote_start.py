@@ -22,7 +22,7 @@ class StartedZygote:
     orders: socket.socket
     words: int
 
-    def said(self) -> str:
+    def output(self) -> str:
         """Return the zygote's output, which is empty unless it failed."""
         return os.pread(self.words, _OUTPUT_BYTES_MAX, 0).decode(errors="replace").strip()
 

@@ -14,7 +14,7 @@ from random import Random
 from typing import Any
 
 from fencepost.base.fault_hits import HitCounter
-from fencepost.runtime.links import Effect, LinkRule, LinkVerdict, judge
+from fencepost.runtime.links import Effect, LinkRule, LinkVerdict, verdict_for
 from fencepost.runtime.sim.handles import SimHandle
 from fencepost.runtime.sim.loop import SimLoop
 from fencepost.runtime.sim.machines import Machine, Process
@@ -91,12 +91,12 @@ class Pipe:
         """Have `deliver(*arguments)` called at the other end, after everything sent before."""
         link = self.link
         if self.stored is not None:
-            self._count(judge(link.rules, link.source, link.target, self.api))
+            self._count(verdict_for(link.rules, link.source, link.target, self.api))
             self._keep(deliver, arguments)
             return
         delay_s = link.base_s + link.random() * link.jitter_s
         if link.rules:
-            verdict = judge(link.rules, link.source, link.target, self.api)
+            verdict = verdict_for(link.rules, link.source, link.target, self.api)
             self._count(verdict)
             if verdict.stops:
                 self._keep(deliver, arguments)
@@ -122,7 +122,7 @@ class Pipe:
         self.send(deliver, *arguments)
         if not link.rules or self.stored is not None:
             return
-        verdict = judge(link.rules, link.source, link.target, self.api)
+        verdict = verdict_for(link.rules, link.source, link.target, self.api)
         if verdict.duplicate_rate and link.random() < verdict.duplicate_rate:
             self._count(verdict, "duplicate")
             self.send(deliver, *arguments)
@@ -132,7 +132,7 @@ class Pipe:
         link = self.link
         if not link.rules:
             return 0.0
-        verdict = judge(link.rules, link.source, link.target, self.api)
+        verdict = verdict_for(link.rules, link.source, link.target, self.api)
         if verdict.reorder_rate and link.random() < verdict.reorder_rate:
             self._count(verdict, "reorder")
             return OVERTAKEN_S * link.random()
@@ -161,7 +161,7 @@ class Pipe:
     def _retransmit(self, timeout_s: float) -> None:
         """Retransmit a lost message under the current rules. Later messages have been queued behind it."""
         link = self.link
-        verdict = judge(link.rules, link.source, link.target, self.api)
+        verdict = verdict_for(link.rules, link.source, link.target, self.api)
         if verdict.stops:
             link.stalled.append(self)
         elif verdict.drop_rate and link.random() < verdict.drop_rate:
@@ -185,7 +185,7 @@ class Pipe:
     def heal(self, was_cut: bool) -> None:
         """Send the buffered messages if the link is no longer blocked. After a cut, they wait for a retransmission."""
         link = self.link
-        if self.stored is None or judge(link.rules, link.source, link.target, self.api).stops:
+        if self.stored is None or verdict_for(link.rules, link.source, link.target, self.api).stops:
             return
         link.stalled.remove(self)
         delay_s = RETRANSMIT_S * (0.5 + link.random()) if was_cut else link.base_s
@@ -228,7 +228,7 @@ class End:
         self.is_open = True
         self.responds_with_reset = False
         self.has_reset_peer = False
-        self.has_refused_certificate = False
+        self.has_rejected_certificate = False
         self.on_reset: Callable[[], None] | None = None
         self.carrier: Any = None  # the transport or RPC connection on this side
         self._lanes: dict[str | None, Pipe] = {}
@@ -366,7 +366,7 @@ class Network:
         for link in self._links.values():
             before, link.rules = link.rules, self._rules_for(link)
             for lane in list(link.stalled):
-                lane.heal(was_cut=judge(before, link.source, link.target, lane.api).cut)
+                lane.heal(was_cut=verdict_for(before, link.source, link.target, lane.api).cut)
 
     # --- connections ---
 
@@ -415,7 +415,7 @@ class Network:
             far.reset()
             return
         if any(self.machines[end.machine_name].faults.has_expired_certificate for end in (far, far.peer)):
-            far.peer.has_refused_certificate = True
+            far.peer.has_rejected_certificate = True
             far.reset()
             return
         # The kernel completes the handshake, even for a process that is paused.

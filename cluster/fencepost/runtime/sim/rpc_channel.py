@@ -118,7 +118,7 @@ class SimChannel:
 
     def _refused(self) -> None:
         assert self._end is not None
-        is_distrusted = self._end.has_refused_certificate
+        is_distrusted = self._end.has_rejected_certificate
         self._attempt_failed("certificate has expired" if is_distrusted else "connection refused")
 
     def _opened(self) -> None:

@@ -299,7 +299,7 @@ async def connect(
     def on_refused() -> None:
         if opened.done():
             return
-        if end.has_refused_certificate:
+        if end.has_rejected_certificate:
             opened.set_exception(SSLCertVerificationError(1, "certificate verify failed: certificate has expired"))
         else:
             opened.set_exception(ConnectionRefusedError(111, f"connection refused by {host}:{port}"))

@@ -12,7 +12,7 @@ from typing import Any
 
 from fencepost.base.trace.events import Traced
 from fencepost.base.trace.messages import MessageArrived, MessageLost
-from fencepost.runtime.links import judge
+from fencepost.runtime.links import verdict_for
 from fencepost.runtime.sim.network import End, Message, Network, Pipe
 
 _REPLIES = ("message_arrived", "end_arrived")
@@ -77,7 +77,7 @@ class TracedPipe(Pipe):
         super().undelivered(deliver, arguments)
 
     def _is_stopped(self) -> bool:
-        return judge(self.link.rules, self.link.source, self.link.target, self.api).stops
+        return verdict_for(self.link.rules, self.link.source, self.link.target, self.api).stops
 
     def _lost(self, named: _Named) -> None:
         if named[0]:

@@ -15,7 +15,7 @@ from fencepost.scenario.language.lesson_schema import GuidedMoment
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import step_planner
 from fencepost.scenario.run.observer import Moments
-from fencepost.scenario.run.watches import told_now
+from fencepost.scenario.run.watches import current_values
 
 _TICK_US = 50_000
 """Moments can also fall between events, when the cluster is idle."""
@@ -90,7 +90,9 @@ class MomentLocator:
 
     def _evaluate(self, moment: PlannedMoment) -> LocatedMoment:
         scope, source = self._scope, moment.source
-        failed = tuple(f"{one.text} ({told_now(one, scope)})" for one in moment.conditions if not one.is_true(scope))
+        failed = tuple(
+            f"{one.text} ({current_values(one, scope)})" for one in moment.conditions if not one.is_true(scope)
+        )
         elapsed_s = (scope.now_us - scope.began_us) / US_PER_SECOND
         return LocatedMoment(
             scope.now_us, elapsed_s, source.view, source.focus, source.point, source.text, failed, source.terms

@@ -21,7 +21,7 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
     for broker in client.nodes():
         node = inventory.node(broker.node_id)
         node.is_broker, node.is_described, node.rack = True, True, broker.rack or ""
-        (result,) = client.ask_node(broker, ApiKey.DESCRIBE_CONFIGS, _request(_BROKER, [str(broker.node_id)])).results
+        (result,) = client.send_to(broker, ApiKey.DESCRIBE_CONFIGS, _request(_BROKER, [str(broker.node_id)])).results
         node.config = {each.name: each.value or "" for each in _configs(result) if each.config_source != _DEFAULT}
         if ensemble := node.config.pop("zookeeper.connect", ""):
             inventory.zookeepers = len(ensemble.split(","))
@@ -30,14 +30,14 @@ def read_running_cluster(inventory: Inventory, client: ProtocolClient) -> None:
             inventory.node(voter.node_id).is_controller = True
         levels = {feature.name: feature.level for feature in describe_features(client)}
         inventory.features |= {name: levels.get(name, 0) for name in (ELR_FEATURE, TRANSACTION_FEATURE)}
-    topics = client.ask(ApiKey.METADATA, {"topics": None, "allow_auto_topic_creation": False}).topics
+    topics = client.send(ApiKey.METADATA, {"topics": None, "allow_auto_topic_creation": False}).topics
     for topic in topics:
         check(topic.error_code, None, f"Could not describe the topic {topic.name}")
         for partition in topic.partitions:
             inventory.add_partition(topic.name, partition.partition_index, partition.replica_nodes, partition.isr_nodes)
     for start in range(0, len(topics), _TOPICS_PER_REQUEST):
         names = [topic.name for topic in topics[start : start + _TOPICS_PER_REQUEST]]
-        for result in client.ask(ApiKey.DESCRIBE_CONFIGS, _request(_TOPIC, names)).results:
+        for result in client.send(ApiKey.DESCRIBE_CONFIGS, _request(_TOPIC, names)).results:
             overrides = (each for each in _configs(result) if each.config_source == _TOPIC_OVERRIDE)
             inventory.topic(result.resource_name).config = {each.name: each.value or "" for each in overrides}
 

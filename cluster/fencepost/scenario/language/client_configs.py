@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fencepost.base.config.client_configs import refusal
+from fencepost.base.config.client_configs import validation_error
 from fencepost.base.config.types import reset_duration_ms
 from fencepost.client.consumer.config import ConsumerConfig, ShareConsumerConfig, assignor_names
 from fencepost.client.producer.config import ProducerConfig
@@ -121,7 +121,7 @@ def check_client(client: Client, topics: Mapping[str, int]) -> None:
     for name, value in client.config.items():
         if problem := _name_problem(client, name):
             raise ValueError(f"config/{name}: {problem}")
-        if problem := refusal(name, value) or _value_problem(client, name, value):
+        if problem := validation_error(name, value) or _value_problem(client, name, value):
             raise ValueError(f"config/{name}: {value!r}: {problem}")
     heartbeat = int(client.config.get("heartbeat.interval.ms", 3_000))
     session = int(client.config.get("session.timeout.ms", _SESSION_TIMEOUT_MS[client.library]))

@@ -137,14 +137,16 @@ def _not_yaml(error: yaml.YAMLError, text: str) -> str:
     mark = getattr(error, "problem_mark", None)
     if mark is None:
         return f"this is not YAML: {error}"
-    told = f"this is not YAML: line {mark.line + 1}, column {mark.column + 1}: {getattr(error, 'problem', error)}"
+    problem_text = (
+        f"this is not YAML: line {mark.line + 1}, column {mark.column + 1}: {getattr(error, 'problem', error)}"
+    )
     for number, line in enumerate(text.split("\n")[: mark.line + 1], 1):
         if line[: len(line) - len(line.lstrip())].count("\t"):
-            return f"{told}; line {number} begins with a tab, but YAML requires spaces"
+            return f"{problem_text}; line {number} begins with a tab, but YAML requires spaces"
         hidden = _HIDDEN.search(line)
         if hidden is not None:
-            return f"{told}; line {number} contains an invisible character (U+{ord(hidden[0]):04X}); retype it"
-    return told
+            return f"{problem_text}; line {number} contains an invisible character (U+{ord(hidden[0]):04X}); retype it"
+    return problem_text
 
 
 def locate(text: str, path: Sequence[str]) -> tuple[int, int | None]:
@@ -218,11 +220,11 @@ def _merged(document: Any, patch: Any) -> Any:
     return result
 
 
-def told_patch(patch: Any, path: str = "") -> Iterator[str]:
+def patch_lines(patch: Any, path: str = "") -> Iterator[str]:
     """List the changes of a patch in the syntax of `--set`. Replaced lists of steps or checks are summarized."""
     if isinstance(patch, dict) and patch:
         for key, value in patch.items():
-            yield from told_patch(value, f"{path}/{key}" if path else str(key))
+            yield from patch_lines(value, f"{path}/{key}" if path else str(key))
     elif (
         path in ("steps", "expect")
         and isinstance(patch, list)
@@ -244,7 +246,7 @@ def _item_summary(item: Document) -> str:
 def patch_in_words(patch: Any) -> str:
     """Describe a patch for readers who have not seen the file: `p1: acks=1`, `crash: stop=b1`. Checks are left out."""
     changes: dict[str, dict[str, str]] = {}
-    for change in told_patch(patch):
+    for change in patch_lines(patch):
         path, _, value = change.partition("=")
         match path.split("/"):
             case ["expect", *_] | ["steps", _, "note"]:

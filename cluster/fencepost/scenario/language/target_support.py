@@ -53,13 +53,13 @@ def complaints(plan: Plan, backend: str, *, is_attached: bool = False) -> list[s
 def with_few_controllers(plan: Plan) -> Plan:
     """Reduce the quorum to one controller unless the plan refers to controllers, because each costs a JVM."""
     spec = plan.cluster
-    said = json.dumps([plan.document.get("steps"), plan.document.get("expect")], default=str)
+    text = json.dumps([plan.document.get("steps"), plan.document.get("expect")], default=str)
     names = "|".join(map(re.escape, spec.controllers))
     if (
         spec.combined
         or spec.controller_racks
         or plan.script is not None
-        or re.search(rf"\b(?:{names}|nodes|controllers?|active-controller)\b", said)
+        or re.search(rf"\b(?:{names}|nodes|controllers?|active-controller)\b", text)
     ):
         return plan
     return replace(plan, cluster=replace(spec, controllers=spec.controllers[:1]))

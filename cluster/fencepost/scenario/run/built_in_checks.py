@@ -9,7 +9,7 @@ from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.report import Anomaly, CheckResult, Story, build_story
 from fencepost.analysis.report.story import ObservedAppend
 from fencepost.base.units import US_PER_SECOND
-from fencepost.scenario.run.verdicts import NOT_READ_BACK, VIOLATIONS_TOLD_MAX
+from fencepost.scenario.run.verdicts import NOT_READ_BACK, VIOLATIONS_SHOWN_MAX
 
 _WITH_HISTORY = (
     "unseen",
@@ -63,7 +63,7 @@ def check_invariants(invariants: InvariantSet, start_us: int) -> CheckResult:
         outcome="violated" if bugs else "holds" if is_complete else "unknown",
         expected="holds",
         detail=f"{len(bugs)}: first {bugs[0]}" if bugs else detail,
-        violations=tuple(bugs[:VIOLATIONS_TOLD_MAX]),
+        violations=tuple(bugs[:VIOLATIONS_SHOWN_MAX]),
         violation_count=len(bugs),
         unseen=not is_complete and not bugs,
     )

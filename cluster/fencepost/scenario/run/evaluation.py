@@ -32,7 +32,7 @@ from fencepost.scenario.run.observer import Observer
 from fencepost.scenario.run.verdicts import (
     NO_RECORDS,
     CheckEvaluator,
-    judged_without,
+    checks_without_steps,
     missed_steps,
     require_one_observable,
     unfired_steps,
@@ -193,7 +193,7 @@ class Evaluation:
         misses = missed_faults(one for one in select(observer.trace, FaultHits) if one.time_us >= evidence.since_us)
         idle = [describe_miss(miss) for step, miss in misses.items() if step not in optional]
         missed = [step for step in missed_steps(self._steps, observer.moments) if step not in optional]
-        final = judged_without(missed, checks, idle)
+        final = checks_without_steps(missed, checks, idle)
         story = story_of(invariants, start_us)
         counts = {name: total(observer.view, name) for name in ("sent", "acked", "failed", "unknown", "consumed")}
         return RunResult(

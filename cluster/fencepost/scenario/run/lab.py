@@ -59,7 +59,7 @@ from fencepost.scenario.language.step_planner import StepPlanner
 from fencepost.scenario.language.steps import FullStep
 from fencepost.scenario.language.validation_errors import what_is_wrong
 from fencepost.scenario.run.observer import TIMED_OUT, Observer
-from fencepost.scenario.run.watches import told_now
+from fencepost.scenario.run.watches import current_values
 
 _ROLE_CHANGES = (
     ControllerActivated.kind,
@@ -157,7 +157,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
         """Return the current values of a condition's terms, such as `acked(shop) was 37`."""
         scope = self._observer.scope
         scope.now_us = self._target.now_us()
-        return told_now(self._planner.expression(condition), scope)
+        return current_values(self._planner.expression(condition), scope)
 
     def is_vacuous(self, condition: str) -> bool:
         """Whether a condition is about the outcomes of records, and there have been none."""

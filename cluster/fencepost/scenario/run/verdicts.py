@@ -17,7 +17,7 @@ from fencepost.lab.quantities import seconds_text
 from fencepost.scenario.language.expressions import RATE_WINDOW_US, Scope
 from fencepost.scenario.language.plan import Moment, PlannedCheck, PlannedStep
 from fencepost.scenario.run.observer import Moments
-from fencepost.scenario.run.watches import MomentTimes, Watch, scope_of, told_now
+from fencepost.scenario.run.watches import MomentTimes, Watch, current_values, scope_of
 
 NOT_READ_BACK = "not everything could be read back"
 NO_RECORDS = "no evidence: no record was sent"
@@ -29,7 +29,7 @@ _TOLERANCE_US = 500_000
 _WATCHED_US_MIN = 100_000
 """A condition added less than this long before a script ends has seen only the script's cleanup."""
 
-VIOLATIONS_TOLD_MAX = 20
+VIOLATIONS_SHOWN_MAX = 20
 """The maximum number of violations that a result describes for one check. The rest are only counted."""
 
 
@@ -49,7 +49,7 @@ class CheckEvaluator:
         evidence = replace(self.evidence, scope=check.scope)
         checked = invariant.subject.count(evidence, *scope_of(check, self.moments))
         if violations := [violation for violation in invariant.violations if self._in_scope(check, violation)]:
-            count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_TOLD_MAX]
+            count, shown = sum(one.count for one in violations), violations[:VIOLATIONS_SHOWN_MAX]
             messages = tuple(f"{one.message} [{self._when(one.time_us)}]" for one in shown)
             sightings = tuple(self._sighting(one) for one in shown)
             result = _result(
@@ -104,7 +104,7 @@ class CheckEvaluator:
                 unproven := _unproven(check, invariant, self.evidence, invariant.subject.count(self.evidence))
             ):
                 return unproven
-        return _result(check, "holds") if holds else _result(check, "violated", told_now(check.expression, scope))
+        return _result(check, "holds") if holds else _result(check, "violated", current_values(check.expression, scope))
 
     def _of_always(self, check: PlannedCheck, watch: Watch) -> CheckResult:
         wrong_us = watch.first_true_us if check.kind == "never" else watch.first_false_us
@@ -197,7 +197,7 @@ def require_one_observable(checks: Iterable[CheckResult]) -> tuple[CheckResult, 
     return tuple(replace(check, unseen=False) if is_blind else check for check in results)
 
 
-def judged_without(
+def checks_without_steps(
     missed: Sequence[str], checks: Sequence[CheckResult], idle: Sequence[str] = ()
 ) -> tuple[CheckResult, ...]:
     """Return the checks of a run in which the `missed` steps did not fire and the `idle` faults hit nothing.

@@ -42,7 +42,7 @@ class SeenValues:
                 numbers[1] = value
 
     def __str__(self) -> str:
-        told = []
+        parts = []
         for (text, _), names, numbers in zip(self._values, self._names, self._numbers, strict=True):
             seen = list(names)[:SEEN_MAX]
             if len(names) > SEEN_MAX:
@@ -51,8 +51,8 @@ class SeenValues:
                 lowest, highest = (f"{number:g}" for number in numbers)
                 seen.append(lowest if lowest == highest else f"{lowest} to {highest}")
             if seen:
-                told.append(f"{text} was {', '.join(seen)}")
-        return "; ".join(told)
+                parts.append(f"{text} was {', '.join(seen)}")
+        return "; ".join(parts)
 
 
 def _named(value: Value) -> str:
@@ -61,7 +61,7 @@ def _named(value: Value) -> str:
     return "none" if value is None else str(value)
 
 
-def told_now(expression: Expression, scope: Scope) -> str:
+def current_values(expression: Expression, scope: Scope) -> str:
     """Describe the current values of a condition's terms."""
     seen = SeenValues(expression)
     seen.note(scope)

@@ -16,7 +16,7 @@ from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ports import Buffer
 from fencepost.base.security.acls import CLUSTER_NAME, Operation, Resource
 from fencepost.protocol.wire import ApiKey, Message, decode_request
-from fencepost.protocol.wire.messages import encode_message, read_answer
+from fencepost.protocol.wire.messages import encode_message, read_response_body
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 from fencepost.server.broker.error_responses import error_response
@@ -171,7 +171,7 @@ def serve_authorized(serve: Serve, context: BrokerContext, request: Request, slo
         request = requests[NO_ERROR]
 
     def filter_response(body: Sequence[Buffer]) -> Sequence[Buffer]:
-        response = read_answer(key, request.version, b"".join(body))
+        response = read_response_body(key, request.version, b"".join(body))
         if key in RESPONSE_FILTERS:
             response = RESPONSE_FILTERS[key](context, message, response)
         return [encode_message(reduce(_merged, rejected, response))]
@@ -278,7 +278,7 @@ def _would_create(context: BrokerContext, message: Message, name: str) -> bool:
 def _rejection(context: BrokerContext, request: Request, error: ErrorCode) -> Message:
     body = error_response(context, request, error)
     assert body is not None, "only Produce can have no response"
-    response = read_answer(request.api_key, request.version, b"".join(body))
+    response = read_response_body(request.api_key, request.version, b"".join(body))
     response = _with_message(response, f"{error.name.replace('_', ' ').capitalize()}.")
     if request.api_key == ApiKey.DESCRIBE_LOG_DIRS:
         return replace(response, results=())

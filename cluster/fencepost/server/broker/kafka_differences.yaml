@@ -18,10 +18,10 @@
   why: An internal error does not help the client
   seen:
     - {field: "*error_code", kafka: "UNKNOWN_SERVER_ERROR"}
-    - {api: "ShareFetch", conversation: "share_fetches_that_are_refused", field: "responses", kafka: "*UNKNOWN_SERVER_ERROR*"}
-    - {api: "ShareFetch", conversation: "share_fetches_that_are_refused", field: "responses", kafka: "[]", fencepost: "*UNKNOWN_TOPIC_ID*"}
-    - {api: "ShareFetch", conversation: "share_fetches_that_are_refused", field: "error_code", fencepost: "INVALID_REQUEST"}
-    - {api: "ShareFetch", conversation: "share_fetches_that_are_refused", field: "acquisition_lock_timeout"}
+    - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "responses", kafka: "*UNKNOWN_SERVER_ERROR*"}
+    - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "responses", kafka: "[]", fencepost: "*UNKNOWN_TOPIC_ID*"}
+    - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "error_code", fencepost: "INVALID_REQUEST"}
+    - {api: "ShareFetch", conversation: "rejected_share_fetches", field: "acquisition_lock_timeout"}
 
 - kafka: Kafka Streams can use its own group protocol (KIP-1071)
   fencepost: Not supported, and `streams.version` is not advertised. Use `group.protocol=classic`, the default

@@ -8,7 +8,7 @@ from typing import Any, Generic, TypeVar
 
 from msgspec import Struct
 
-from fencepost.base.decisions import Answer
+from fencepost.base.decisions import Completion
 from fencepost.base.moments import Moment
 from fencepost.base.trace.events import TraceEvent
 from fencepost.server.groups.group import AnyGroup
@@ -38,7 +38,7 @@ class GroupOperation(Generic[G]):
     topics: Topics
     settings: GroupSettings
     now: Moment
-    answers: list[Answer] = field(default_factory=list)
+    completions: list[Completion] = field(default_factory=list)
     traces: list[TraceEvent] = field(default_factory=list)
 
     @property
@@ -49,4 +49,4 @@ class GroupOperation(Generic[G]):
     def respond(self, token: int | None, response: Any) -> None:
         """Queue a response. Does nothing if `token` is None, which means that no request is pending."""
         if token is not None:
-            self.answers.append(Answer(token, response))
+            self.completions.append(Completion(token, response))

@@ -11,7 +11,7 @@ from typing import TypeVar
 
 from msgspec.structs import replace
 
-from fencepost.base.decisions import Answer, Decision, LogRecord, reply_now, reply_when_committed
+from fencepost.base.decisions import Completion, Decision, LogRecord, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_EPOCH, TopicId, TopicPartition
 from fencepost.base.moments import Moment
@@ -301,8 +301,8 @@ class GroupShard(Shard):
             return reply_now(token, dict.fromkeys(commits, error))
         records, errors = commit_records(group_id, commits, self.settings.offset_metadata_bytes_max)
         after = before.with_renewed_session(identity.member_id, now.monotonic_ms)
-        answers = (Answer(token, errors),)
-        return Decision(records, answers, () if after is group else ((group_id, after),), producer=producer)
+        completions = (Completion(token, errors),)
+        return Decision(records, completions, () if after is group else ((group_id, after),), producer=producer)
 
     def fetch(
         self,
@@ -333,7 +333,7 @@ class GroupShard(Shard):
             return reply_now(token, errors)
         allowed = [key for key, error in errors.items() if error is ErrorCode.NONE]
         return self._with_removal_traces(
-            "deleted", Decision(self._offsets.tombstones(group_id, allowed), (Answer(token, errors),))
+            "deleted", Decision(self._offsets.tombstones(group_id, allowed), (Completion(token, errors),))
         )
 
     def on_topics_deleted(self, topics: Sequence[str]) -> Decision:
@@ -399,7 +399,7 @@ class GroupShard(Shard):
         more = {topic_id: topic.merged_with(kept.get(topic_id)) for topic_id, topic in added.items()}
         after = replace(group, shared={**kept, **more})
         records = difference(None if known is None else group, after)
-        return Decision(records, (Answer(token, ErrorCode.NONE),), ((group_id, after),))
+        return Decision(records, (Completion(token, ErrorCode.NONE),), ((group_id, after),))
 
     def has(self, group_id: str) -> bool:
         """Whether a group of any type has this ID."""
@@ -418,9 +418,9 @@ class GroupShard(Shard):
             return reply_now(token, ErrorCode.NON_EMPTY_GROUP)
         offsets = self._offsets.tombstones(group_id, self._offsets.partitions(group_id))
         records = (*offsets, *group.tombstones())
-        answers = (Answer(token, ErrorCode.NONE),)
+        completions = (Completion(token, ErrorCode.NONE),)
         return self._with_removal_traces(
-            "group-deleted", Decision(records, answers, after=((group_id, None),), is_atomic=False)
+            "group-deleted", Decision(records, completions, after=((group_id, None),), is_atomic=False)
         )
 
     # --- helpers ----------------------------------------------------------------------------------

@@ -259,5 +259,5 @@ class BrokerLifecycle:
 
 def _advertised(config: NodeConfig, listener: Listener) -> pb.Listener:
     """Return a listener's advertised address."""
-    host, port = listener.told(config.host)
+    host, port = listener.advertised(config.host)
     return pb.Listener(name=listener.name, endpoint=pb.Endpoint(host=host, port=port))

@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from msgspec.structs import replace
 
-from fencepost.base.decisions import Answer, Decision, reply_now, reply_when_committed
+from fencepost.base.decisions import Completion, Decision, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import NO_OFFSET
 from fencepost.base.shard import Shard
@@ -92,11 +92,11 @@ class ShareShard(Shard):
         """Delete a share partition's state. Responds with NONE even if there was none."""
         if key not in self._states:
             return reply_when_committed(token, ErrorCode.NONE)
-        return Decision(((write_key(key), None),), (Answer(token, ErrorCode.NONE),), ((key, None),))
+        return Decision(((write_key(key), None),), (Completion(token, ErrorCode.NONE),), ((key, None),))
 
     def _write_state(self, token: int, key: SharePartitionKey, state: ShareState) -> Decision:
         updated = replace(
             state, snapshot_epoch=self._states.get(key, UNKNOWN).snapshot_epoch + 1, written_ms=self._wall_ms()
         )
         record = (write_key(key), write_snapshot(updated))
-        return Decision((record,), (Answer(token, updated),), ((key, updated),))
+        return Decision((record,), (Completion(token, updated),), ((key, updated),))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fencepost.base.decisions import Answer, Decision, LogRecord, reply_now, reply_when_committed
+from fencepost.base.decisions import Completion, Decision, LogRecord, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
 from fencepost.base.ports import Tracer
@@ -155,10 +155,10 @@ class TransactionShard(Shard):
     def _decide(self, token: int, transactional_id: str, result: RuleResult) -> Decision:
         current, after = self._transactions.get(transactional_id), result.transaction
         ending = after if after is not None and after.is_ending else None
-        answer = Answer(token, TransactionResponse(result.error, result.producer_id, result.epoch, ending))
+        completion = Completion(token, TransactionResponse(result.error, result.producer_id, result.epoch, ending))
         if after is None or after is current:
-            return Decision(answers=(answer,))
-        return Decision((_record(transactional_id, after),), (answer,), ((transactional_id, after),))
+            return Decision(completions=(completion,))
+        return Decision((_record(transactional_id, after),), (completion,), ((transactional_id, after),))
 
 
 def _record(transactional_id: str, transaction: Transaction | None) -> LogRecord:

@@ -21,7 +21,7 @@ _TIMEOUT = timedelta(seconds=30)
 def describe_quorum(client: ProtocolClient) -> Quorum:
     """Describe the metadata quorum, as seen by the active controller."""
     requested = [{"topic_name": METADATA_TOPIC, "partitions": [{"partition_index": 0}]}]
-    response = client.ask(ApiKey.DESCRIBE_QUORUM, {"topics": requested})
+    response = client.send(ApiKey.DESCRIBE_QUORUM, {"topics": requested})
     doing = "The quorum could not be described"
     check(response.error_code, getattr(response, "error_message", None), doing)
     (part,) = response.topics[0].partitions
@@ -31,7 +31,7 @@ def describe_quorum(client: ProtocolClient) -> Quorum:
         for node in getattr(response, "nodes", ())
         for listener in node.listeners[:1]
     }
-    described = client.ask(ApiKey.DESCRIBE_CLUSTER, {})
+    described = client.send(ApiKey.DESCRIBE_CLUSTER, {})
     check(described.error_code, described.error_message, doing)
     return Quorum(
         described.cluster_id,
@@ -71,7 +71,7 @@ def elect_leaders(client: ProtocolClient, *, unclean: bool, partitions: Sequence
     named = None
     if partitions is not None:
         named = [{"topic": topic, "partitions": tuple(numbers)} for topic, numbers in by_topic.items()]
-    response = client.ask(
+    response = client.send(
         ApiKey.ELECT_LEADERS, {"election_type": int(unclean), "topic_partitions": named, "timeout": _TIMEOUT}
     )
     check(response.error_code, None, "The election request was rejected")
@@ -103,7 +103,7 @@ class FeatureLevels:
 def describe_features(client: ProtocolClient) -> list[FeatureLevels]:
     """Return all features, by name."""
     requested = {"client_software_name": "fencepost", "client_software_version": "1"}
-    response = client.ask(ApiKey.API_VERSIONS, requested)
+    response = client.send(ApiKey.API_VERSIONS, requested)
     check(response.error_code, None, "The features could not be described")
     levels = {feature.name: feature.max_version_level for feature in response.finalized_features}
     return [
@@ -126,7 +126,7 @@ def update_features(
         {"feature": name, "max_version_level": level, "upgrade_type": upgrade_type} for name, level in levels.items()
     ]
     fields = {"timeout": _TIMEOUT, "feature_updates": updates, "validate_only": validate_only}
-    response = client.ask(ApiKey.UPDATE_FEATURES, fields)
+    response = client.send(ApiKey.UPDATE_FEATURES, fields)
     check(response.error_code, response.error_message, "Could not change features")
 
 
@@ -143,7 +143,7 @@ def describe_log_dirs(client: ProtocolClient, brokers: Sequence[int], topics: Se
     requested = [node for node in nodes if not brokers or node.node_id in brokers]
     found = []
     for node in requested:
-        response = client.ask_node(node, ApiKey.DESCRIBE_LOG_DIRS, {"topics": None})
+        response = client.send_to(node, ApiKey.DESCRIBE_LOG_DIRS, {"topics": None})
         check(
             getattr(response, "error_code", 0), None, f"Could not describe the log directories of broker {node.node_id}"
         )

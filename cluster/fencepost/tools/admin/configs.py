@@ -92,7 +92,7 @@ def parse_added(text: str) -> dict[str, str]:
     return added
 
 
-def refused_remedy(entity: Entity) -> str:
+def rejection_remedy(entity: Entity) -> str:
     """Return the remedy for a rejected config change."""
     if entity.name == BROKER_DEFAULTS:
         shows = "`fencepost configs --describe --all --entity-type brokers` shows all configs"
@@ -189,13 +189,13 @@ class ConfigCalls:
         for name in deleted:
             entry = ConfigEntry(name, None, incremental_operation=AlterConfigOpType.DELETE)
             resource.add_incremental_config(entry)
-        with kafka_errors(DOING, {"INVALID_CONFIG": refused_remedy(entity)}):
+        with kafka_errors(DOING, {"INVALID_CONFIG": rejection_remedy(entity)}):
             futures = self._admin.incremental_alter_configs([resource], request_timeout=self._timeout_s)
             futures[resource].result()
 
     def _broker_defaults(self) -> list[Setting]:
         resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configuration_keys": None}
-        response = self._client.ask(ApiKey.DESCRIBE_CONFIGS, {"resources": (resource,), "include_synonyms": True})
+        response = self._client.send(ApiKey.DESCRIBE_CONFIGS, {"resources": (resource,), "include_synonyms": True})
         (found,) = response.results
         check(found.error_code, found.error_message, DOING)
         return [
@@ -213,12 +213,12 @@ class ConfigCalls:
         changes = [{"name": name, "config_operation": _SET, "value": value} for name, value in added.items()]
         changes += [{"name": name, "config_operation": _DELETE, "value": None} for name in deleted]
         resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configs": changes}
-        response = self._client.ask(
+        response = self._client.send(
             ApiKey.INCREMENTAL_ALTER_CONFIGS, {"resources": (resource,), "validate_only": False}
         )
         (outcome,) = response.responses
         if outcome.error_code != ErrorCode.NONE:
-            raise failure(f"{DOING}: {outcome.error_message}", refused_remedy(entity))
+            raise failure(f"{DOING}: {outcome.error_message}", rejection_remedy(entity))
 
     def _resource(self, entity: Entity) -> Any:
         from confluent_kafka.admin import ConfigResource

@@ -209,7 +209,7 @@ def _with_epochs(group: Group, client: ProtocolClient) -> Group:
     """Add the epochs and target assignments from ConsumerGroupDescribe. A classic group is returned unchanged."""
     node = client.coordinator(GROUP_KEY, group.name, DOING)
     request = {"group_ids": (group.name,), "include_authorized_operations": False}
-    described = client.ask_node(node, ApiKey.CONSUMER_GROUP_DESCRIBE, request).groups[0]
+    described = client.send_to(node, ApiKey.CONSUMER_GROUP_DESCRIBE, request).groups[0]
     if ErrorCode(described.error_code) in (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION):
         return group
     check(described.error_code, described.error_message, DOING)

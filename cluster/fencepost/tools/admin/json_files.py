@@ -38,25 +38,25 @@ class ListFile:
         try:
             content = read_json(text)
         except JsonError as error:
-            raise self.refusal(path, f"it is not JSON: {error}") from error
+            raise self.error(path, f"it is not JSON: {error}") from error
         rows = content.get(self.key) if isinstance(content, dict) else None
         if not isinstance(rows, list) or not rows:
             has = f"; it has {', '.join(content)}" if isinstance(content, dict) and rows is None and content else ""
-            raise self.refusal(path, f"it lists no {self.key}{has}")
+            raise self.error(path, f"it lists no {self.key}{has}")
         for row, line in zip(rows, item_lines(text, self.key), strict=True):
             place = f"{path}, line {line},"
             if not isinstance(row, dict):
-                raise self.refusal(place, f"{shown(json.dumps(row))} is not an object")
+                raise self.error(place, f"{shown(json.dumps(row))} is not an object")
             yield Row(place, row)
 
     def topic(self, row: Row) -> str:
         """Return the topic that an object of the list names. Raises LabError (usage)."""
         topic = row.content.get("topic")
         if not isinstance(topic, str):
-            raise self.refusal(row.place, f'{_row_text(row)} has no "topic" in quotes')
+            raise self.error(row.place, f'{_row_text(row)} has no "topic" in quotes')
         problem = name_problem(topic)
         if problem is not None:
-            raise self.refusal(row.place, problem)
+            raise self.error(row.place, problem)
         return topic
 
     def partition(self, row: Row) -> tuple[str, int]:
@@ -64,9 +64,9 @@ class ListFile:
         partition = row.content.get("partition")
         if type(partition) is int and partition >= 0:
             return self.topic(row), partition
-        raise self.refusal(row.place, f'{_row_text(row)} has no "partition" as a number')
+        raise self.error(row.place, f'{_row_text(row)} has no "partition" as a number')
 
-    def refusal(self, place: Path | str, reason: str) -> LabError:
+    def error(self, place: Path | str, reason: str) -> LabError:
         """Return the error for a file that does not match this format."""
         return usage(f"{place} is not a {self.kind}: {reason}.", self.remedy)
 

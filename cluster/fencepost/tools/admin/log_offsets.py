@@ -114,7 +114,7 @@ def _list_offsets(
         row = {"partition_index": number, "current_leader_epoch": -1, "timestamp": time}
         by_topic.setdefault(topic, []).append(row)
     topics = [{"name": name, "partitions": rows} for name, rows in by_topic.items()]
-    response = client.ask_node(
+    response = client.send_to(
         node, ApiKey.LIST_OFFSETS, {"replica_id": _CONSUMER, "isolation_level": 0, "topics": topics}
     )
     for topic in response.topics:

@@ -20,7 +20,7 @@ def delete_offsets(
     for topic, partition in partitions:
         topics.setdefault(topic, []).append({"partition_index": partition})
     request = {"group_id": group, "topics": [{"name": topic, "partitions": parts} for topic, parts in topics.items()]}
-    response = client.ask_node(client.coordinator(GROUP_KEY, group, DOING), ApiKey.OFFSET_DELETE, request)
+    response = client.send_to(client.coordinator(GROUP_KEY, group, DOING), ApiKey.OFFSET_DELETE, request)
     error = ErrorCode(response.error_code)
     if error is ErrorCode.GROUP_ID_NOT_FOUND:
         raise failure(f"'{group}' does not exist.", "`fencepost consumer-groups --list` lists the groups.")

@@ -40,7 +40,7 @@ def alter_quotas(
     changes += [{"key": key, "value": 0.0, "remove": True} for key in deleted]
     entity = [{"entity_type": _TYPES[kind], "entity_name": name or None} for kind, name in holders]
     request = {"entries": ({"entity": entity, "ops": changes},), "validate_only": False}
-    (outcome,) = client.ask(ApiKey.ALTER_CLIENT_QUOTAS, request).entries
+    (outcome,) = client.send(ApiKey.ALTER_CLIENT_QUOTAS, request).entries
     if outcome.error_code != ErrorCode.NONE:
         remedy = "Only producer_byte_rate and consumer_byte_rate are supported, in whole bytes per second."
         raise failure(f"{DOING}: {outcome.error_message}", remedy)
@@ -55,7 +55,7 @@ def _entries(client: ProtocolClient, holders: Sequence[Holder]) -> list[Any]:
         }
         for kind, name in holders
     ]
-    response = client.ask(ApiKey.DESCRIBE_CLIENT_QUOTAS, {"components": components, "strict": True})
+    response = client.send(ApiKey.DESCRIBE_CLIENT_QUOTAS, {"components": components, "strict": True})
     check(response.error_code, response.error_message, DOING)
     return list(response.entries)
 

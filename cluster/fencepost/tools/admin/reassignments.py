@@ -44,12 +44,12 @@ def read_plan(path: Path) -> dict[TopicPartition, tuple[int, ...]]:
         key = TopicPartition(*_PLAN.partition(row))
         given = row.content.get("replicas")
         if not isinstance(given, list) or not all(type(node) is int and node >= 0 for node in given):
-            raise _PLAN.refusal(row.place, f'the "replicas" of {key} are not a list of broker IDs, such as [1, 2]')
+            raise _PLAN.error(row.place, f'the "replicas" of {key} are not a list of broker IDs, such as [1, 2]')
         replicas = tuple(given)
         if key in plan:
-            raise _PLAN.refusal(row.place, f"{key} is listed twice")
+            raise _PLAN.error(row.place, f"{key} is listed twice")
         if not replicas or len({*replicas}) < len(replicas):
-            raise _PLAN.refusal(row.place, f"{key} has no replicas, or one of them twice")
+            raise _PLAN.error(row.place, f"{key} has no replicas, or one of them twice")
         plan[key] = replicas
     return plan
 
@@ -81,7 +81,7 @@ class ReassignmentCalls:
 
     def current(self, topics: Sequence[str]) -> dict[TopicPartition, tuple[int, ...]]:
         """Return the replicas of topics. A topic that does not exist is an error."""
-        response = self._client.ask(
+        response = self._client.send(
             ApiKey.METADATA, {"topics": [{"name": name} for name in topics], "allow_auto_topic_creation": False}
         )
         found: dict[TopicPartition, tuple[int, ...]] = {}
@@ -93,7 +93,7 @@ class ReassignmentCalls:
 
     def moves(self) -> dict[TopicPartition, Move]:
         """Return the reassignments in progress."""
-        response = self._client.ask(
+        response = self._client.send(
             ApiKey.LIST_PARTITION_REASSIGNMENTS, {"timeout": timedelta(seconds=30), "topics": None}
         )
         check(response.error_code, response.error_message, "The reassignments could not be listed")
@@ -111,7 +111,7 @@ class ReassignmentCalls:
         for key, replicas in sorted(wanted.items()):
             topics.setdefault(key.topic, []).append({"partition_index": key.partition, "replicas": replicas})
         rows = [{"name": topic, "partitions": parts} for topic, parts in topics.items()]
-        response = self._client.ask(
+        response = self._client.send(
             ApiKey.ALTER_PARTITION_REASSIGNMENTS, {"timeout": timedelta(seconds=30), "topics": rows}
         )
         check(response.error_code, response.error_message, "The reassignment was rejected")

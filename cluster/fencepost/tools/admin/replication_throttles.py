@@ -41,7 +41,7 @@ def throttled_topics(client: ProtocolClient, plan: Plan) -> list[str]:
         {"resource_type": _TOPIC, "resource_name": topic, "configuration_keys": _REPLICAS}
         for topic in sorted({key.topic for key in plan})
     ]
-    results = client.ask(ApiKey.DESCRIBE_CONFIGS, {"resources": resources}).results
+    results = client.send(ApiKey.DESCRIBE_CONFIGS, {"resources": resources}).results
     for result in results:
         check(result.error_code, result.error_message, f"Could not read the throttle of {result.resource_name}")
     return [result.resource_name for result in results if any(config.value for config in result.configs)]
@@ -65,6 +65,6 @@ def _alter(client: ProtocolClient, owner: str | Node, configs: Mapping[str, str 
     ]
     resource = {"resource_type": kind, "resource_name": name, "configs": changes}
     api, request = ApiKey.INCREMENTAL_ALTER_CONFIGS, {"resources": [resource], "validate_only": False}
-    response = client.ask(api, request) if isinstance(owner, str) else client.ask_node(owner, api, request)
+    response = client.send(api, request) if isinstance(owner, str) else client.send_to(owner, api, request)
     for result in response.responses:
         check(result.error_code, result.error_message, f"Could not change the throttle of {name}")

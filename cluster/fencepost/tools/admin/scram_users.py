@@ -26,14 +26,16 @@ def alter_passwords(client: ProtocolClient, user: str, added: Mapping[str, str],
         {"deletions": [{"name": user, "mechanism": int(_mechanism(name))}], "upsertions": []} for name in deleted
     ]
     for change in changes:  # one request each: brokers reject a request that changes a user twice
-        (result,) = client.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change).results
+        (result,) = client.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, change).results
         if result.error_code != ErrorCode.NONE:
             raise failure(f"{DOING}: {result.error_message}", "--describe lists a user's credentials.")
 
 
 def password_lines(client: ProtocolClient, user: str | None) -> list[str]:
     """Return the `--describe` lines for one user or all users: mechanisms, but never keys. Raises LabError."""
-    response = client.ask(ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, {"users": None if user is None else [{"name": user}]})
+    response = client.send(
+        ApiKey.DESCRIBE_USER_SCRAM_CREDENTIALS, {"users": None if user is None else [{"name": user}]}
+    )
     check(response.error_code, response.error_message, DOING)
     lines = []
     for result in response.results:

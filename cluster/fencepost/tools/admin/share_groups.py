@@ -27,7 +27,7 @@ class ShareGroupCalls:
         """Return all share groups, by name."""
         found = []
         for node in self._nodes.values():
-            response = self._client.ask_node(node, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)})
+            response = self._client.send_to(node, ApiKey.LIST_GROUPS, {"states_filter": (), "types_filter": (SHARE,)})
             check(response.error_code, None, DOING)
             found += [Listing(each.group_id, SHARE, each.group_state) for each in response.groups]
         return sorted(found, key=lambda listing: listing.name)
@@ -36,7 +36,7 @@ class ShareGroupCalls:
         """Fetch a group's description from its coordinator."""
         node = self._coordinator(name)
         request = {"group_ids": (name,), "include_authorized_operations": False}
-        group = self._client.ask_node(node, ApiKey.SHARE_GROUP_DESCRIBE, request).groups[0]
+        group = self._client.send_to(node, ApiKey.SHARE_GROUP_DESCRIBE, request).groups[0]
         self._check(name, group.error_code, group.error_message)
         members = tuple(
             ShareMember(
@@ -104,7 +104,7 @@ class ShareGroupCalls:
     # --- helpers ----------------------------------------------------------------------------------
 
     def _send_to_coordinator(self, name: str, api_key: int, fields: Fields) -> Any:
-        return self._client.ask_node(self._coordinator(name), api_key, fields)
+        return self._client.send_to(self._coordinator(name), api_key, fields)
 
     def _coordinator(self, name: str) -> Node:
         return self._client.coordinator(GROUP_KEY, name, DOING)

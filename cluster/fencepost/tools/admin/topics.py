@@ -118,7 +118,7 @@ def with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts]) 
     eligible: dict[tuple[str, int], Mapping[str, Any]] = {}
     cursor: Fields | None = None
     while True:
-        response = client.ask(ApiKey.DESCRIBE_TOPIC_PARTITIONS, {**request, "cursor": cursor})
+        response = client.send(ApiKey.DESCRIBE_TOPIC_PARTITIONS, {**request, "cursor": cursor})
         for topic in response.topics:
             for each in topic.partitions:
                 elr_fields = {"elr": each.eligible_leader_replicas, "last_known_elr": each.last_known_elr}

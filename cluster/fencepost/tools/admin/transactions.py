@@ -168,7 +168,7 @@ class TransactionCalls:
     def _send(self, broker: int, api_key: int, fields: Fields) -> Any:
         if broker not in self._nodes:
             raise failure(f"{DOING}: there is no broker {broker}", f"Available brokers: {sorted(self._nodes)}.")
-        return self._client.ask_node(self._nodes[broker], api_key, fields)
+        return self._client.send_to(self._nodes[broker], api_key, fields)
 
     def _leader(self, topic: str, partition: int) -> int:
         leader = self._client.leaders().get(TopicPartition(topic, partition))

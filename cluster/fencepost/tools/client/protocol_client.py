@@ -55,11 +55,11 @@ class ProtocolClient:
         with self._runner:
             self._client.close()
 
-    def ask(self, api_key: int, fields: Fields) -> Any:
+    def send(self, api_key: int, fields: Fields) -> Any:
         """Send a request to the first bootstrap server that responds. Later requests go to the same one."""
         return self._request(self._broker(), api_key, fields)
 
-    def ask_node(self, node: Node, api_key: int, fields: Fields) -> Any:
+    def send_to(self, node: Node, api_key: int, fields: Fields) -> Any:
         """Send a request to the given broker."""
         return self._request(f"{node.host}:{node.port}", api_key, fields)
 
@@ -73,13 +73,13 @@ class ProtocolClient:
 
     def nodes(self) -> list[Node]:
         """Return the live brokers, by id."""
-        response = self.ask(ApiKey.METADATA, {"topics": ()})
+        response = self.send(ApiKey.METADATA, {"topics": ()})
         found = [Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers]
         return sorted(found, key=lambda node: node.node_id)
 
     def leaders(self) -> dict[TopicPartition, int]:
         """Return the leader of every partition, -1 for none."""
-        response = self.ask(ApiKey.METADATA, {"topics": None})
+        response = self.send(ApiKey.METADATA, {"topics": None})
         for topic in response.topics:
             check(topic.error_code, None, f"Could not describe the topic {topic.name}")
         return {
@@ -92,7 +92,7 @@ class ProtocolClient:
         """Return the coordinator of a group or transactional ID. `doing` is the prefix of an error message."""
         is_batched = self._version(ApiKey.FIND_COORDINATOR) >= _BATCHED_KEYS_VERSION
         key: Fields = {"coordinator_keys": (name,)} if is_batched else {"key": name}
-        response = self.ask(ApiKey.FIND_COORDINATOR, {"key_type": key_type, **key})
+        response = self.send(ApiKey.FIND_COORDINATOR, {"key_type": key_type, **key})
         found = response.coordinators[0] if is_batched else response
         check(found.error_code, found.error_message, f"{doing}: {name}")
         return Node(found.node_id, found.host, found.port, None)

@@ -101,7 +101,7 @@ def consume(
             _store_offset(consumer, message)
             last_s = time.monotonic()
         elif message is not None:
-            tell(message.error(), reported, say)
+            report_error(message.error(), reported, say)
         elif timeout_ms >= 0 and (time.monotonic() - last_s) * 1000 > timeout_ms:
             if not reported and not consumer.assignment():  # otherwise the topic would look empty
                 say(
@@ -146,7 +146,7 @@ def record_of(message: Any) -> ConsumedRecord:
     )
 
 
-def tell(error: Any, reported: set[str], say: Say) -> None:
+def report_error(error: Any, reported: set[str], say: Say) -> None:
     """Report each retriable error once. Raises LabError for any other error."""
     name = error.name()
     if name == "_PARTITION_EOF":

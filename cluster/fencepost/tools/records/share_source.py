@@ -11,7 +11,7 @@ from fencepost.tools.client.clients import Say
 from fencepost.tools.errors import kafka_errors
 from fencepost.tools.interrupts import Interrupts
 from fencepost.tools.records.message_formatter import ConsumedRecord
-from fencepost.tools.records.record_source import POLL_S, record_of, tell
+from fencepost.tools.records.record_source import POLL_S, record_of, report_error
 
 if TYPE_CHECKING:
     from confluent_kafka import AcknowledgeType, ShareConsumer
@@ -34,7 +34,7 @@ def consume_shared(
         for message in messages:
             error = message.error()
             if error is not None:
-                tell(error, reported, say)
+                report_error(error, reported, say)
                 continue
             yield replace(record_of(message), delivery_count=message.delivery_count())
             with kafka_errors("Cannot acknowledge"):

@@ -1,4 +1,4 @@
-"""The cluster of docker-compose.yml, which somebody else runs: broken by name, healed, and left running."""
+"""The cluster of docker-compose.yml, started outside Fencepost: broken by name, healed, and left running."""
 
 from __future__ import annotations
 
@@ -79,11 +79,11 @@ def attached(shell: Shell) -> Iterator[Shell]:
 
 
 @pytest.mark.live
-def test_what_somebody_else_runs_is_broken_by_name_and_runs_on_when_all_is_healed(attached: Shell) -> None:
+def test_attached_project_accepts_faults_by_name_and_keeps_running_after_detach(attached: Shell) -> None:
     run = attached.run("topic", "create", "orders:1:3")
     assert run.returncode == 0, run.stderr
     lose_nothing_while_leaders_are_broken(attached, "orders", ("kill", "pause", "disconnect", "wipe"))
-    attached.ask("break", "pause", "b2")
+    attached.run_json("break", "pause", "b2")
     down = attached.run("down")
     assert down.returncode == 0
     assert "still running, and keeps its data" in down.stdout + down.stderr
@@ -95,7 +95,7 @@ def test_what_somebody_else_runs_is_broken_by_name_and_runs_on_when_all_is_heale
 @pytest.mark.live
 def test_ps_follows_a_broker_that_compose_stops_and_restarts(attached: Shell) -> None:
     def status() -> tuple[str, str | None, bool | None]:
-        (node,) = (node for node in attached.ask("ps")["nodes"] if node["name"] == "b2")
+        (node,) = (node for node in attached.run_json("ps")["nodes"] if node["name"] == "b2")
         return node["state"], node["crash"], node["fenced"]
 
     compose("restart", "b2")
@@ -104,29 +104,29 @@ def test_ps_follows_a_broker_that_compose_stops_and_restarts(attached: Shell) ->
     eventually(lambda: status() == ("stopped", None, None))
     compose("start", "b2")
     eventually(lambda: status() == ("running", None, False))
-    attached.ask("break", "kill", "b2")
+    attached.run_json("break", "kill", "b2")
     assert status()[0] != "running"
 
 
 @pytest.mark.live
 @pytest.mark.parametrize("first", ["disconnect", "kill"])
 def test_a_node_that_died_while_it_was_disconnected_is_back_on_its_network(attached: Shell, first: str) -> None:
-    faults = {verb: attached.ask("break", verb, "b2")["id"] for verb in ("disconnect", "kill")}
-    attached.ask("heal", faults.pop(first))
-    attached.ask("heal", *faults.values())
-    eventually(lambda: [node["fenced"] for node in attached.ask("ps")["nodes"] if node["name"] == "b2"] == [False])
+    faults = {verb: attached.run_json("break", verb, "b2")["id"] for verb in ("disconnect", "kill")}
+    attached.run_json("heal", faults.pop(first))
+    attached.run_json("heal", *faults.values())
+    eventually(lambda: [node["fenced"] for node in attached.run_json("ps")["nodes"] if node["name"] == "b2"] == [False])
 
 
 @pytest.mark.live
 def test_a_node_is_back_on_its_network_for_who_is_attached_next_when_the_first_was_killed(attached: Shell) -> None:
-    attached.ask("break", "disconnect", "b2")
-    os.kill(attached.ask("ps")["supervisor_pid"], signal.SIGKILL)
+    attached.run_json("break", "disconnect", "b2")
+    os.kill(attached.run_json("ps")["supervisor_pid"], signal.SIGKILL)
     eventually(lambda: Shell(attached.home).run("attach", PROJECT, "--detach").returncode == 0)
-    eventually(lambda: [node["fenced"] for node in attached.ask("ps")["nodes"] if node["name"] == "b2"] == [False])
+    eventually(lambda: [node["fenced"] for node in attached.run_json("ps")["nodes"] if node["name"] == "b2"] == [False])
 
 
 @pytest.mark.live
-def test_nodes_that_answer_only_who_has_their_key_are_broken_too(shell: Shell, tmp_path: Path) -> None:
+def test_attached_nodes_that_require_tls_accept_faults(shell: Shell, tmp_path: Path) -> None:
     file = tmp_path / "compose.yml"
     file.write_text(NODES_WITH_TLS)
     named = ("--name", ENCRYPTED)
@@ -136,13 +136,13 @@ def test_nodes_that_answer_only_who_has_their_key_are_broken_too(shell: Shell, t
         assert run.returncode == 0, run.stderr
         folder = Path(run.stderr.partition("Client credentials: ")[2].partition("\n")[0])
         assert "sasl.username=client\n" in (folder / "librdkafka.properties").read_text()
-        eventually(lambda: [node["fenced"] for node in shell.ask("ps", *named)["nodes"]] == [False, False])
-        shell.ask("break", "disconnect", "b2", *named)
-        eventually(lambda: shell.ask("ps", *named)["nodes"][1]["fenced"] is None)  # the lab cannot ask it either
-        refused = shell.run("break", "expire-certificate", "b1", *named)
-        assert "Cannot expire the certificates of a Compose project." in refused.stderr
-        shell.ask("heal", "all", *named)
-        eventually(lambda: [node["fenced"] for node in shell.ask("ps", *named)["nodes"]] == [False, False])
+        eventually(lambda: [node["fenced"] for node in shell.run_json("ps", *named)["nodes"]] == [False, False])
+        shell.run_json("break", "disconnect", "b2", *named)
+        eventually(lambda: shell.run_json("ps", *named)["nodes"][1]["fenced"] is None)  # the lab cannot reach it either
+        rejected = shell.run("break", "expire-certificate", "b1", *named)
+        assert "Cannot expire the certificates of a Compose project." in rejected.stderr
+        shell.run_json("heal", "all", *named)
+        eventually(lambda: [node["fenced"] for node in shell.run_json("ps", *named)["nodes"]] == [False, False])
     finally:
         shell.run("down", *named)
         compose("down", "--volumes", project=ENCRYPTED, file=file)
@@ -161,7 +161,7 @@ def test_the_copy_of_a_security_folder_has_no_files_of_others(tmp_path: Path) ->
 
 
 @pytest.mark.live
-def test_a_project_that_is_not_there_is_told_with_those_that_are(shell: Shell) -> None:
+def test_unknown_project_error_lists_the_existing_projects(shell: Shell) -> None:
     run = shell.run("attach", "shop")
     assert run.returncode == 2
     assert "The Compose project shop has no Fencepost node." in run.stderr

@@ -35,7 +35,7 @@ def test_a_node_has_the_same_ports_in_every_container_and_goes_by_its_name() -> 
     )
 
 
-def test_where_no_engine_answers_that_is_said_and_nothing_is_left(tmp_path: Path) -> None:
+def test_unreachable_engine_is_reported_and_leaves_no_files(tmp_path: Path) -> None:
     shell = Shell(tmp_path)
     shell.environment["DOCKER_HOST"] = f"unix://{tmp_path}/nobody.sock"
     run = shell.run(*UP)
@@ -101,12 +101,12 @@ def test_clients_come_in_by_tls_and_others_do_not(shell: Shell) -> None:
 @pytest.mark.live
 def test_who_was_disconnected_is_found_by_its_name_when_it_leads(shell: Shell) -> None:
     victim = shell.partition("orders")["replicas"][0]["node"]
-    shell.ask("break", "disconnect", victim)
+    shell.run_json("break", "disconnect", victim)
     eventually(lambda: victim not in shell.partition("orders")["isr"])
-    shell.ask("heal", "all")
+    shell.run_json("heal", "all")
     eventually(lambda: len(shell.partition("orders")["isr"]) == 3)
     run = shell.run("leader-election", "--all-topic-partitions", "--election-type", "PREFERRED",
-                    "--bootstrap-server", shell.ask("ps")["bootstrap"])  # fmt: skip
+                    "--bootstrap-server", shell.run_json("ps")["bootstrap"])  # fmt: skip
     assert run.returncode == 0, run.stderr
     eventually(lambda: shell.partition("orders")["leader"] == victim)
     produce(shell, "orders", ["again"])
@@ -117,5 +117,5 @@ def test_who_was_disconnected_is_found_by_its_name_when_it_leads(shell: Shell) -
 @pytest.mark.live
 def test_nothing_is_left_of_a_cluster_whose_supervisor_was_killed(shell: Shell) -> None:
     assert len(left()) == 4
-    os.kill(shell.ask("ps")["supervisor_pid"], signal.SIGKILL)
+    os.kill(shell.run_json("ps")["supervisor_pid"], signal.SIGKILL)
     eventually(lambda: left() == [])

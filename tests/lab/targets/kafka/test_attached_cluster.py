@@ -5,7 +5,7 @@ import asyncio
 import pytest
 from confluent_kafka.admin import AdminClient
 
-from dead_port import NOBODY
+from dead_port import DEAD_ADDRESS
 from fencepost import Cluster
 from fencepost.lab import LabError, numbered_cluster
 from fencepost.lab.targets.local.target import LocalTarget
@@ -49,9 +49,9 @@ def test_a_run_uses_a_cluster_and_leaves_it_as_it_was():
 def test_faults_and_unreachable_cluster_are_rejected():
     plan = make_plan(read_document(SCENARIO.replace("reassign: {partition: run-orders-0, to: [b2, b1]}", "kill: b1")))
     with pytest.raises(ScenarioError, match="accepts operator steps only"):
-        run_in("kafka", plan, 1, "", bootstrap=NOBODY)
+        run_in("kafka", plan, 1, "", bootstrap=DEAD_ADDRESS)
     with pytest.raises(LabError, match="No response from a broker"):
-        run_in("kafka", make_plan(read_document(SCENARIO)), 1, "", bootstrap=NOBODY)
+        run_in("kafka", make_plan(read_document(SCENARIO)), 1, "", bootstrap=DEAD_ADDRESS)
 
 
 def test_an_existing_topic_is_kept_when_a_metadata_response_is_lost():

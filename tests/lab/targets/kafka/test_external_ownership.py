@@ -110,9 +110,9 @@ def test_a_recreated_topic_is_neither_written_nor_deleted(external):
         await target.start()
         async with new_producer(target, bootstrap_servers=cluster.bootstrap, **security.aiokafka_options()) as producer:
             await producer.send_and_wait("recreated", b"own")
-            await asyncio.to_thread(admin.ask, ApiKey.DELETE_TOPICS, {"topics": [{"name": "recreated"}], **WAIT})
+            await asyncio.to_thread(admin.send, ApiKey.DELETE_TOPICS, {"topics": [{"name": "recreated"}], **WAIT})
             await asyncio.to_thread(
-                admin.ask, ApiKey.CREATE_TOPICS, {"topics": [spec.topics[0].request_fields({})], **WAIT}
+                admin.send, ApiKey.CREATE_TOPICS, {"topics": [spec.topics[0].request_fields({})], **WAIT}
             )
             with pytest.raises(KafkaError, match="recreated the topic"):
                 await producer.send_and_wait("recreated", b"foreign")
@@ -123,7 +123,7 @@ def test_a_recreated_topic_is_neither_written_nor_deleted(external):
 
     asyncio.run(run())
     latest = {"replica_id": -1, "topics": [{"name": "recreated", "partitions": [{"timestamp": -1}]}]}
-    assert admin.ask(ApiKey.LIST_OFFSETS, latest).topics[0].partitions[0].offset == 0
+    assert admin.send(ApiKey.LIST_OFFSETS, latest).topics[0].partitions[0].offset == 0
 
 
 @pytest.mark.live
@@ -160,7 +160,7 @@ steps: [{id: limit, at: 0s, config: {topic: again, set: {max.message.bytes: 1000
     (tmp_path / "login").write_text(java_properties_text(cluster.client_properties["java"]))
     where = ["--on", "kafka", "--bootstrap-server", cluster.bootstrap, "--command-config", str(tmp_path / "login")]
     assert [command_line(["run", str(tmp_path / "run.yaml"), *where, "--no-report"]) for _ in range(2)] == [0, 0]
-    used = {each.transactional_id for each in admin.ask(ApiKey.LIST_TRANSACTIONS, {}).transaction_states}
+    used = {each.transactional_id for each in admin.send(ApiKey.LIST_TRANSACTIONS, {}).transaction_states}
     assert len(used) == 2 and "payments" not in used
     assert ("again", 0) not in admin.leaders()
 

@@ -65,7 +65,7 @@ def talk(story):
     asyncio.run(main())
 
 
-async def ask(reader, writer, api, number, client_id):
+async def send_request(reader, writer, api, number, client_id):
     """Return the response time in seconds."""
     began_s = time.monotonic()
     writer.write(request(api, number, client_id))
@@ -84,7 +84,7 @@ async def ask(reader, writer, api, number, client_id):
         (None, ("", False)),
     ],
 )
-def test_client_ids_tell_nodes_from_clients(client_id, peer):
+def test_client_id_distinguishes_nodes_from_clients(client_id, peer):
     proxy = KafkaProxy(Listener("b1", HOST, 1, 2, is_controller=False), NODES, None, None)
     assert proxy.peer(client_id) == peer
 
@@ -94,10 +94,10 @@ def test_only_the_named_link_and_api_are_slow():
         proxy.links.replace([LinkRule("b2", "b1", latency_ms=300, apis=("Fetch",))])
         follower = await asyncio.open_connection(HOST, port)
         client = await asyncio.open_connection(HOST, port)
-        assert await ask(*follower, FETCH, 1, "broker-2-fetcher-0") >= 0.3
+        assert await send_request(*follower, FETCH, 1, "broker-2-fetcher-0") >= 0.3
         proxy.links.replace([LinkRule("b2", "b1", latency_ms=3_600_000, apis=("Fetch",))])
-        await ask(*client, FETCH, 2, "r1")
-        await ask(*follower, PRODUCE, 3, "broker-2-fetcher-0")
+        await send_request(*client, FETCH, 2, "r1")
+        await send_request(*follower, PRODUCE, 3, "broker-2-fetcher-0")
         assert broker.numbers == [1, 2, 3]
 
     talk(story)
@@ -106,9 +106,9 @@ def test_only_the_named_link_and_api_are_slow():
 def test_cut_link_buffers_frames_until_healed():
     async def story(proxy, broker, port):
         reader, writer = await asyncio.open_connection(HOST, port)
-        await ask(reader, writer, PRODUCE, 1, "p1")
+        await send_request(reader, writer, PRODUCE, 1, "p1")
         proxy.links.replace([LinkRule("p1", "b1", cut=True)])
-        asking = asyncio.create_task(ask(reader, writer, PRODUCE, 2, "p1"))
+        asking = asyncio.create_task(send_request(reader, writer, PRODUCE, 2, "p1"))
         await asyncio.sleep(0.1)
         assert broker.numbers == [1]
         proxy.links.replace([])
@@ -134,12 +134,12 @@ def test_lost_response_closes_connection():
     async def story(proxy, broker, port):
         proxy.requests.replace([RequestRule("b1", apis=("Produce",), loses_reply=True, count=1)])
         reader, writer = await asyncio.open_connection(HOST, port)
-        await ask(reader, writer, FETCH, 1, "p1")
+        await send_request(reader, writer, FETCH, 1, "p1")
         writer.write(request(PRODUCE, 2, "p1"))
         assert await reader.read() == b""
         assert broker.numbers == [1, 2], "it was carried out"
         again = await asyncio.open_connection(HOST, port)
-        await ask(*again, PRODUCE, 3, "p1")
+        await send_request(*again, PRODUCE, 3, "p1")
 
     talk(story)
 
@@ -150,6 +150,6 @@ def test_a_node_without_a_process_refuses_connections():
         with pytest.raises(ConnectionRefusedError):
             await asyncio.open_connection(HOST, port)
         await proxy.open()
-        await ask(*await asyncio.open_connection(HOST, port), PRODUCE, 1, "p1")
+        await send_request(*await asyncio.open_connection(HOST, port), PRODUCE, 1, "p1")
 
     talk(story)

@@ -219,8 +219,8 @@ def order_inside(order: LaunchSpec) -> LaunchSpec:
             each,
             host="",
             port=HOST_PORT + number,
-            advertised_host=each.told(config.host)[0],
-            advertised_port=each.told(config.host)[1],
+            advertised_host=each.advertised(config.host)[0],
+            advertised_port=each.advertised(config.host)[1],
         )
         for number, each in enumerate(config.kafka_listeners)
     )

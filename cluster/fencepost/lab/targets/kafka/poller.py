@@ -154,10 +154,10 @@ class KafkaPoller:
 
     async def _poll_quorum(self) -> Mapping[str, int]:
         """Record the active controller, and return each node's metadata offset as known to it."""
-        asked = self._controllers or self._brokers
-        awake = [name for name in asked if self._is_awake(name)]
+        candidates = self._controllers or self._brokers
+        awake = [name for name in candidates if self._is_awake(name)]
         responses = await asyncio.gather(
-            *(self._poll(asked[name], ApiKey.DESCRIBE_QUORUM, QUORUM_REQUEST) for name in awake)
+            *(self._poll(candidates[name], ApiKey.DESCRIBE_QUORUM, QUORUM_REQUEST) for name in awake)
         )
         newest: Any = None
         for name, response in zip(awake, responses, strict=True):

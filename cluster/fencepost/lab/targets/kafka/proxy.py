@@ -207,7 +207,7 @@ class _Connection:
         """Return the verdict for a client's request, after waiting out any holds."""
         faults = self._proxy.requests
         while faults.active:
-            verdict = faults.judge(client, api)
+            verdict = faults.verdict_for(client, api)
             if verdict is None or not verdict.holds:
                 await asyncio.sleep(0 if verdict is None else verdict.delay_ms / 1000)
                 return verdict

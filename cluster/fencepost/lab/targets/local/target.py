@@ -129,7 +129,7 @@ class LocalTarget:
             name: one.kafka for name, one in addresses.items() if one.kafka_port
         }
         protocols = [listener.protocol for listener in listeners] or [spec.protocol]
-        reached = [name for each in listeners for name in (each.reached_at(host), each.told(host)[0])]
+        reached = [name for each in listeners for name in (each.reached_at(host), each.advertised(host)[0])]
         hosts = [host, *(broker.name for broker in spec.brokers), *reached]
         self.access = prepare_access(
             self._security_folder(),

@@ -19,7 +19,7 @@ from enum import Enum
 from typing import Any, Generic, Protocol, TypeVar
 
 from fencepost.base.config.configs import Configs
-from fencepost.base.decisions import Answer, Decision
+from fencepost.base.decisions import Completion, Decision
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.base.moments import Moment
 from fencepost.base.ports import Clock, Tracer
@@ -226,11 +226,11 @@ class HostedShard(Generic[S]):
             if error is not ErrorCode.NONE:
                 return error
         self._shard.accept(decision)
-        if decision.answers:
+        if decision.completions:
             if decision.waits_for_commit:
-                self._respond_when_committed(decision.answers)
+                self._respond_when_committed(decision.completions)
             else:
-                self._respond(decision.answers)
+                self._respond(decision.completions)
         self._arm()
         return ErrorCode.NONE
 
@@ -254,18 +254,18 @@ class HostedShard(Generic[S]):
 
     # --- responses --------------------------------------------------------------------------------
 
-    def _respond_when_committed(self, answers: Sequence[Answer]) -> None:
+    def _respond_when_committed(self, completions: Sequence[Completion]) -> None:
         """Respond once all records written so far are committed: a response may depend on earlier operations."""
         deadline: Deadline | None = None
 
         def on_committed(error: ErrorCode) -> None:
             if deadline is not None:
                 deadline.cancel()
-            self._respond(answers, error)
+            self._respond(completions, error)
 
         def timed_out() -> None:
             waiter.cancel()
-            self._respond(answers, ErrorCode.REQUEST_TIMED_OUT)
+            self._respond(completions, ErrorCode.REQUEST_TIMED_OUT)
 
         if self.partition.is_leader and self.partition.high_watermark >= self._written_offset:
             on_committed(ErrorCode.NONE)
@@ -275,14 +275,14 @@ class HostedShard(Generic[S]):
             timeout_config = INTERNAL_TOPICS[self.partition.topic_partition.topic].write_timeout_config
             deadline = self._host.deadlines.set(self._host.configs.integer(timeout_config), timed_out)
 
-    def _respond(self, answers: Sequence[Answer], error: ErrorCode = ErrorCode.NONE) -> None:
-        for answer in answers:
+    def _respond(self, completions: Sequence[Completion], error: ErrorCode = ErrorCode.NONE) -> None:
+        for completion in completions:
             if error is not ErrorCode.NONE:
-                self._reject(answer.token, error)
+                self._reject(completion.token, error)
                 continue
-            future = self._waiting.pop(answer.token, None)
+            future = self._waiting.pop(completion.token, None)
             if future is not None and not future.done():
-                future.set_result(answer.reply)
+                future.set_result(completion.reply)
 
     def _reject(self, token: int, error: ErrorCode) -> None:
         future = self._waiting.pop(token, None)

@@ -281,7 +281,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         faults = self._context.request_faults
         verdict = None
         if faults is not None and faults.active:
-            verdict = faults.judge(*api_name(frame), self.client_host)
+            verdict = faults.verdict_for(*api_name(frame), self.client_host)
             if verdict is not None and self._delay_for_fault(faults, verdict, frame):
                 return
         self._dispatch(frame, verdict)

@@ -32,4 +32,4 @@ class ClassicOperation(GroupOperation[ClassicGroup]):
         records = (
             ((write_key(RecordType.CLASSIC_GROUP, group_id), write_group(self.group)),) if self.must_persist else ()
         )
-        return Decision(records, tuple(self.answers), ((group_id, self.group),))
+        return Decision(records, tuple(self.completions), ((group_id, self.group),))

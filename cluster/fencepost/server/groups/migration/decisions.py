@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from fencepost.base.decisions import Answer, Decision, reply_now
+from fencepost.base.decisions import Completion, Decision, reply_now
 from fencepost.base.errors import ErrorCode, KafkaError
 from fencepost.server.groups.classic.group import ClassicGroup
 from fencepost.server.groups.classic.operation import ClassicOperation
@@ -36,10 +36,12 @@ def decide_heartbeat(
     except KafkaError as error:
         return reply_now(token, HeartbeatResponse(error.code, error.message or None, request.member_id))
     decision = _to_decision(group, operation)
-    return replace(decision, answers=(*waiting, *decision.answers))
+    return replace(decision, completions=(*waiting, *decision.completions))
 
 
-def _maybe_upgrade(group: AnyGroup | None, operation: ConsumerOperation, request: HeartbeatRequest) -> Sequence[Answer]:
+def _maybe_upgrade(
+    group: AnyGroup | None, operation: ConsumerOperation, request: HeartbeatRequest
+) -> Sequence[Completion]:
     """Upgrade a classic group if needed, and return the responses to its pending requests.
 
     Only a joining member can create or upgrade a group. Raises KafkaError(GROUP_ID_NOT_FOUND).
@@ -59,7 +61,7 @@ def _maybe_upgrade(group: AnyGroup | None, operation: ConsumerOperation, request
     for member in group.members.values():
         old_operation.respond(member.join_token, JoinResponse(ErrorCode.REBALANCE_IN_PROGRESS, member.member_id))
         old_operation.respond(member.sync_token, SyncResponse(ErrorCode.REBALANCE_IN_PROGRESS))
-    return old_operation.answers
+    return old_operation.completions
 
 
 def decide_join(operation: ConsumerOperation, token: int, request: JoinRequest) -> Decision:
@@ -120,7 +122,7 @@ def _to_decision(before: AnyGroup | None, operation: ConsumerOperation) -> Decis
             return _downgrade(previous, operation, must_rebalance=True)
     ended = before.tombstones() if before is not None and previous is None else ()
     records = (*ended, *difference(previous, after))
-    return Decision(records, tuple(operation.answers), ((after.group_id, after),), traces=tuple(operation.traces))
+    return Decision(records, tuple(operation.completions), ((after.group_id, after),), traces=tuple(operation.traces))
 
 
 def _downgrade(before: ConsumerGroup, operation: ConsumerOperation, *, must_rebalance: bool) -> Decision:
@@ -140,6 +142,6 @@ def _downgrade(before: ConsumerGroup, operation: ConsumerOperation, *, must_reba
     written = classic.decision().records
     if must_rebalance:
         rebalance(classic)
-    answers = (*operation.answers, *classic.answers)
+    completions = (*operation.completions, *classic.completions)
     after = ((before.group_id, classic.group),)
-    return Decision((*before.tombstones(), *written), answers, after, traces=tuple(operation.traces))
+    return Decision((*before.tombstones(), *written), completions, after, traces=tuple(operation.traces))

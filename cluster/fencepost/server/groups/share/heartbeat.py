@@ -57,7 +57,7 @@ def decide_time_passed(operation: GroupOperation[ShareGroup]) -> Decision:
 def _to_decision(before: ShareGroup | None, operation: GroupOperation[ShareGroup]) -> Decision:
     """Return the operation's records, responses and new group."""
     after = operation.group
-    return Decision(difference(before, after), tuple(operation.answers), ((after.group_id, after),))
+    return Decision(difference(before, after), tuple(operation.completions), ((after.group_id, after),))
 
 
 def _heartbeat(operation: GroupOperation[ShareGroup], token: int, request: ShareHeartbeat) -> None:
