@@ -147,7 +147,7 @@ import os, sys
 sys.path.remove("")
 import fencepost
 cluster = fencepost.Cluster(brokers=1, controllers=1, name="short-lived").open()
-print(*[node["pid"] for node in fencepost.testing.cluster.ask(cluster.name, "ps")["nodes"]], flush=True)
+print(*[node["pid"] for node in fencepost.testing.cluster.send_command(cluster.name, "ps")["nodes"]], flush=True)
 {ending}
 """
     environment = {**os.environ, "PYTHONPATH": str(ROOT / "cluster")}

@@ -61,7 +61,7 @@ NUMBERS: Mapping[str, tuple[str, int | None, int | None]] = {
     "socket.connection.setup.timeout.ms": ("LONG", None, None),
     "transaction.timeout.ms": ("INT", None, None),
 }
-"""The type of each config that is a whole number, its least and its greatest value."""
+"""The type, minimum and maximum of each integer config."""
 
 WORDS: Mapping[str, tuple[str, ...]] = {
     "acks": ("all", "-1", "0", "1"),
@@ -73,7 +73,7 @@ WORDS: Mapping[str, tuple[str, ...]] = {
     "share.acknowledgement.mode": ("implicit", "explicit"),
     "share.acquire.mode": ("batch_optimized", "record_limit"),
 }
-"""The words that a config takes, in this spelling."""
+"""The valid values of each enumerated config. They are case-sensitive."""
 
 WORDS_IN_ANY_CASE: Mapping[str, tuple[str, ...]] = {
     "group.protocol": ("CONSUMER", "CLASSIC"),
@@ -115,7 +115,7 @@ def validation_error(name: str, value: str) -> str | None:
 
 
 def unit(name: str) -> str | None:
-    """Return what a config counts, by its name's ending."""
+    """Return a config's unit, based on its name's suffix."""
     units = {".ms": "milliseconds", ".bytes": "bytes", ".size": "bytes", ".memory": "bytes", ".seconds": "seconds"}
     return next((unit for ending, unit in units.items() if name.endswith(ending)), None)
 

@@ -28,7 +28,7 @@ DEFINITIONS: Mapping[str, ConfigDefinition] = {
 """Broker-level configs by name."""
 
 OWN_NAMES = frozenset(definition.name for definition in _OWN)
-"""Those that Kafka does not have."""
+"""The names of the configs that Kafka does not have."""
 
 TOPIC_DEFINITIONS: Mapping[str, ConfigDefinition] = {
     definition.topic_name: definition for definition in _ALL.values() if definition.topic_name is not None
@@ -43,7 +43,7 @@ GROUP_DEFINITIONS: Mapping[str, ConfigDefinition] = {
 CLIENT_METRICS_DEFINITIONS: Mapping[str, ConfigDefinition] = {
     definition.name: definition for definition in read_table(config_table.CLIENT_METRICS)
 }
-"""Configs of subscriptions to clients' metrics, by name."""
+"""Configs of client metrics subscriptions, by name."""
 
 SAFEGUARDS = "fencepost.safeguards.enable"
 """The config that turns on the protections against damaged files that Kafka does not have."""
@@ -86,23 +86,23 @@ PROFILES: Mapping[str, Mapping[str, str]] = {"kafka": {}, "fast": _FAST}
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Configs:
-    """Values in effect: what was set, over the defaults. Topic configs fall back to their broker synonym.
+    """Effective values: the overrides, and otherwise the defaults. Topic configs fall back to their broker synonym.
 
-    Two objects are never equal, so that what is read out of one can be remembered for it.
+    Instances compare by identity, so that derived values can be cached per instance.
     """
 
     values: Mapping[str, str]
 
     @classmethod
     def of(cls, given: Mapping[str, str], profile: str = "kafka") -> Configs:
-        """Check and take broker-level values over a profile. Raises KafkaError(INVALID_CONFIG)."""
+        """Validate broker-level values and apply them to a profile. Raises KafkaError(INVALID_CONFIG)."""
         kept = {name: kept_value(name, value) or "" for name, value in given.items()}
         for name, value in kept.items():
             check_config(DEFINITIONS, name, value)
         return cls({**PROFILES[profile], **kept})
 
     def text(self, name: str) -> str:
-        """Return the value of a broker-level config, or of one that only topics have."""
+        """Return the value of a broker-level config, or of a topic-only config."""
         value = self.values.get(name)
         if value is not None:
             return value
@@ -118,7 +118,7 @@ class Configs:
         return int(self.text(name))
 
     def decimal(self, name: str) -> float:
-        """Return the value of a config that need not be whole."""
+        """Return the value of a floating-point config."""
         return float(self.text(name))
 
     def flag(self, name: str) -> bool:
@@ -126,7 +126,7 @@ class Configs:
         return self.text(name) == "true"
 
     def for_topic(self, overrides: Mapping[str, str]) -> Configs:
-        """Return these configs with a topic's own values laid over their broker-level synonyms."""
+        """Return these configs with a topic's overrides applied."""
         small = overrides.get("internal.segment.bytes")
         return self.laid_over(TOPIC_DEFINITIONS, overrides if small is None else {**overrides, "segment.bytes": small})
 
@@ -137,11 +137,11 @@ class Configs:
         return Configs({**self.values, **own})
 
     def for_group(self, overrides: Mapping[str, str]) -> Configs:
-        """Return these configs with a group's own values laid over their broker-level synonyms."""
+        """Return these configs with a group's overrides applied."""
         return self.laid_over(GROUP_DEFINITIONS, overrides)
 
     def laid_over(self, table: Mapping[str, ConfigDefinition], overrides: Mapping[str, str]) -> Configs:
-        """Return these configs with values of a kind of resource laid over them."""
+        """Return these configs with the overrides of one resource applied."""
         if not overrides:
             return self
         synonyms = {table[name].name: value for name, value in overrides.items() if name in table}
@@ -158,7 +158,7 @@ def ignored_configs(table: Mapping[str, ConfigDefinition], values: Mapping[str, 
 
 
 def synonyms_of(name: str) -> tuple[str, ...]:
-    """Return a broker-level config with those that say the same in other units, the one that counts first at first."""
+    """Return a broker-level config and its synonyms in other units, in order of precedence."""
     return next((names for names in _SYNONYMS if name in names), (name,))
 
 
@@ -170,7 +170,7 @@ _SYNONYMS = tuple(
 
 
 def kept_value(name: str, value: str | None) -> str | None:
-    """Return what a client wants for a config, of whatever resource, in the form that is kept. It is not checked."""
+    """Return the canonical form of a client's value for a config of any resource, without validating it."""
     name = _LISTENER_OVERRIDE.sub(r"\g<config>", name)
     tables = (TOPIC_DEFINITIONS, DEFINITIONS, GROUP_DEFINITIONS, CLIENT_METRICS_DEFINITIONS)
     definition = next((table[name] for table in tables if name in table), None)
@@ -178,9 +178,9 @@ def kept_value(name: str, value: str | None) -> str | None:
 
 
 def check_config(table: Mapping[str, ConfigDefinition], name: str, value: str, in_lab: bool = True) -> None:
-    """Raise KafkaError(INVALID_CONFIG) when the table has no such name or the value does not fit it.
+    """Raise KafkaError(INVALID_CONFIG) for an unknown name or an invalid value.
 
-    What clients ask for has narrower limits than what the lab lays out.
+    Values from clients have narrower limits than those of a scenario or `up`.
     """
     if in_lab and table is DEFINITIONS:  # listeners read their overrides only at startup
         name = _LISTENER_OVERRIDE.sub(r"\g<config>", name)
@@ -194,11 +194,11 @@ _ORDERED = (
     ("group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms", 1),
     ("group.share.heartbeat.interval.ms", "group.share.session.timeout.ms", 1),
 )
-"""Two configs, and by how much the second must be greater."""
+"""Pairs of configs, and the minimum by which the second must exceed the first."""
 
 
 def check_together(configs: Configs) -> None:
-    """Raise KafkaError(INVALID_CONFIG) when values that are good each by itself contradict each other."""
+    """Raise KafkaError(INVALID_CONFIG) if individually valid values contradict each other."""
     for lesser, greater, distance in _ORDERED:
         if configs.integer(lesser) + distance > configs.integer(greater):
             raise KafkaError(

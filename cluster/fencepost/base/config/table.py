@@ -2,17 +2,17 @@
 
 A line is one config: its name, type, default (`null`: it has none) and then, in any order
 
-- what it accepts besides its type: ranges and words, as in `-1|1..9`; `as:x` names a check of `types`;
-- `cluster-wide` or `per-broker`: it may change while brokers run, for all of them or for each (else not at all);
-- `topic:x`, `group:x`: what it is called on a topic or a group, which may have a value of its own;
+- the valid values: ranges and words, as in `-1|1..9`; `as:x` names a check of `types`;
+- `cluster-wide` or `per-broker`: the update mode of a dynamic config;
+- `topic:x`, `group:x`: its topic-level or group-level synonym;
 - `topic-only`: brokers have no default for it;
-- `else:x*n`: where its value comes from when it has none, in another unit;
-- `broker:n..`: what a broker accepts, when a topic accepts something else;
-- `lab:n..`: the lab's own clusters and topics may go as low;
+- `else:x*n`: a fallback config, and the factor that converts its unit;
+- `broker:n..`: the broker's range, if it differs from the topic's;
+- `lab:n..`: a lower minimum for scenarios and `up`;
 - `hidden`: it is reported only when it was set;
-- `unchecked`: only a class that is added to Kafka's brokers reads it, so they take any value and tell none.
+- `unchecked`: only a plugin reads it, so Kafka accepts any value and does not report it.
 
-The indented line says what it does. Configs without one share the reason why nothing here depends on them.
+The indented line documents it. Configs without effect are grouped by the reason instead.
 """
 
 EFFECTIVE = """
@@ -370,7 +370,7 @@ log.dir list /tmp/kafka-logs
 log.dirs list null
 metadata.log.dir string null
 """
-"""What the launcher tells each node: it is no choice of the cluster's configs."""
+"""Configs that the launcher sets for each node. They cannot be set for the cluster."""
 
 ABSENT = {
     "TLS uses Python's ssl module and PEM files": """

@@ -19,7 +19,7 @@ SHORT_MAX = 2**15 - 1
 
 
 class ConfigType(Enum):
-    """How a value is written; the names and numbers are Kafka's (`DescribeConfigsResponse.ConfigType`)."""
+    """The type of a config, with Kafka's names and IDs (`DescribeConfigsResponse.ConfigType`)."""
 
     BOOLEAN = 1
     STRING = 2
@@ -33,7 +33,7 @@ class ConfigType(Enum):
 
 
 _LARGEST = {ConfigType.INT: INT_MAX, ConfigType.SHORT: SHORT_MAX, ConfigType.LONG: LONG_MAX}
-"""The largest number of each whole type; the smallest is one further from zero."""
+"""The maximum of each integer type. The minimum is its negation minus one."""
 
 
 class Change(Enum):
@@ -45,15 +45,15 @@ class Change(Enum):
 
 
 class Basis(Enum):
-    """What here depends on a config."""
+    """How Fencepost supports a config."""
 
     EFFECTIVE = "effective"
     GIVEN = "given"
-    """Each node is told its own by the launcher."""
+    """The launcher sets it for each node."""
     ABSENT = "absent"
-    """What it is about does not exist here: only the default is accepted."""
+    """The feature is not supported, so only the default is accepted."""
     IDLE = "idle"
-    """It is about how fast Kafka works inside: any value is accepted, and changes nothing."""
+    """It tunes Kafka's internals. Any valid value is accepted, and ignored."""
 
 
 Range = tuple[float, float]
@@ -61,10 +61,10 @@ Range = tuple[float, float]
 
 @dataclass(frozen=True, slots=True)
 class ConfigDefinition:
-    """One config. `topic_name` and `group_name` are what it is called on a topic and on a group.
+    """One config. `topic_name` and `group_name` are its topic-level and group-level synonyms.
 
-    `otherwise` names the configs that hold when this one has no value, with the factor to its unit. A `documentation`
-    of what has no effect here says why.
+    `otherwise` names the fallback configs, each with its unit conversion factor. For a config without effect,
+    `documentation` gives the reason.
     """
 
     name: str
@@ -93,7 +93,7 @@ class ConfigDefinition:
 
     @property
     def is_sensitive(self) -> bool:
-        """Whether no client is told the value."""
+        """Whether the value is hidden from clients."""
         return self.type is ConfigType.PASSWORD
 
     def is_number(self, value: str) -> bool:
@@ -101,7 +101,7 @@ class ConfigDefinition:
         return _number(value, self.type) is not None
 
     def kept(self, value: str) -> str:
-        """Return a value in the one form that is kept: clients also write `True`, `+5`, and `compact, delete`."""
+        """Return a value's canonical form. Clients also send `True`, `+5`, and `compact, delete`."""
         value = value.strip()
         if self.type is ConfigType.BOOLEAN:
             return value.lower()
@@ -114,9 +114,9 @@ class ConfigDefinition:
         return value if number is None else _written(number)
 
     def check(self, name: str, value: str, in_lab: bool = False) -> None:
-        """Raise KafkaError(INVALID_CONFIG), naming the config and what it accepts, when a kept value does not fit.
+        """Raise KafkaError(INVALID_CONFIG), naming the valid values, if a canonical value is invalid.
 
-        What the lab lays out may go below what Kafka accepts.
+        With `in_lab`, some minimums are lower than Kafka's.
         """
         if self.basis is Basis.ABSENT and value != self.default:
             left = f"leave it at {self.default}" if self.default else "leave it out"
@@ -170,21 +170,21 @@ def _range_text(limits: Range) -> str:
 
 
 def _number(value: str, kind: ConfigType) -> float | None:
-    """Return the number that a value stands for, as Java reads it; None when it is none of its type."""
+    """Parse a number as Java does. Return None if it is not valid for the type."""
     if kind not in _LARGEST and kind is not ConfigType.DOUBLE:
         return None
     try:
         number = float(value) if kind is ConfigType.DOUBLE else int(value)
     except ValueError:
         return None
-    if "_" in value or isnan(number):  # 1_000 is a number in Python only, NaN is none
+    if "_" in value or isnan(number):  # Python accepts these, and Kafka does not
         return None
     largest = _LARGEST.get(kind, inf)
     return number if -largest - 1 <= number <= largest else None
 
 
 def _written(number: float) -> str:
-    """Write a number as Java does: 1.0E-4 where Python has 0.0001."""
+    """Format a number as Java does: 1.0E-4 where Python has 0.0001."""
     if isinstance(number, int) or number == 0 or not isfinite(number) or 1e-3 <= abs(number) < 1e7:
         return str(number)
     sign, digits, exponent = Decimal(repr(number)).normalize().as_tuple()
@@ -209,7 +209,7 @@ _REPLICA_PACKAGE = "org.apache.kafka.common.replica."
 
 
 def reset_duration_ms(strategy: str) -> int | None:
-    """Return how far back `by_duration:PT1H` reaches, in milliseconds; None for what is no such strategy."""
+    """Return the duration of a reset strategy such as `by_duration:PT1H` in ms, or None for any other value."""
     matched = _DURATION.fullmatch(strategy.removeprefix(_BY_DURATION)) if strategy.startswith(_BY_DURATION) else None
     if matched is None or not any(matched.groups()) or strategy[-1] in "Tt":
         return None
@@ -256,14 +256,14 @@ _SPECIAL: Mapping[str, Callable[[str], str]] = {
     "replica-selector": _replica_selector,
     "release": _release,
 }
-"""Return what the value must be, or nothing when it is that."""
+"""Validators. Each returns the requirement that a value violates, or an empty string."""
 
 
 # --- the table ------------------------------------------------------------------------------------------------
 
 
 def read_table(text: str, basis: Basis = Basis.EFFECTIVE, reason: str = "") -> Iterator[ConfigDefinition]:
-    """Read definitions out of a part of `config_table`, which says how they are written."""
+    """Parse a section of the config table. The `table` module describes the format."""
     lines = [line for line in text.splitlines() if line]
     for number, line in enumerate(lines):
         if line.startswith(" "):
