@@ -19,6 +19,8 @@ from tests.ui.exported_site import browser_page
 LESSONS = ("leader-crash", "retries-duplicate", "isolation-level")
 HOME_PAGE_S = 10.0
 SPEED_UP_MIN = 4.0
+# A function, because the server's content security policy forbids evaluating an expression.
+_HAS_FRAME = "(name) => globalThis.session?.source.scenario === name && session.player.zero > 0"
 
 
 def first_frames_s(command: str) -> list[float]:
@@ -37,9 +39,9 @@ def first_frames_s(command: str) -> list[float]:
                         "(url) => { history.pushState(null, '', url); dispatchEvent(new PopStateEvent('popstate')); }",
                         f"{url}&scenario={name}&predict=1",
                     )
-                    page.wait_for_function("session.player.zero > 0")
+                    page.wait_for_function(_HAS_FRAME, arg=name)
                     times.append(time.perf_counter() - began_s)
-                    page.wait_for_function("session.player.isComplete")
+                    page.wait_for_function("() => session.player.isComplete")
             finally:
                 server.send_signal(signal.SIGINT)
     return times
