@@ -7,7 +7,7 @@ from dataclasses import dataclass, fields
 from random import Random
 from typing import Any, Self
 
-from fencepost.base.config.client_configs import refusal
+from fencepost.base.config.client_configs import validation_error
 
 _JITTER = 0.2
 
@@ -42,7 +42,7 @@ class ClientConfig:
         for name, text in properties.items():
             if name not in defaults:
                 raise ValueError(f"{name}: not a config of this client")
-            if problem := refusal(name, text):
+            if problem := validation_error(name, text):
                 raise ValueError(f"{name}: {text!r}: {problem}")
             kind: type = type(defaults[name])
             value = text.lower() == "true" if kind is bool else int(text) if kind is int else text

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 from enum import Enum
 
-from fencepost.base.config.client_configs import refusal, unit
+from fencepost.base.config.client_configs import unit, validation_error
 from fencepost.lab.errors import LabError
 from fencepost.tools.errors import usage
 
@@ -254,7 +254,7 @@ def not_accepted(reason: str, properties: Mapping[str, str]) -> LabError:
 def checked(name: str, value: str) -> str:
     """Return the stripped value. Raises LabError (usage) if Kafka's clients would reject it."""
     value = value.strip()
-    reason = refusal(name, value)
+    reason = validation_error(name, value)
     if reason is not None:
         counted = unit(name)
         remedy = "Correct the value." if counted is None else f"Its unit is {counted}."
