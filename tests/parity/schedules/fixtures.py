@@ -17,6 +17,7 @@ from fencepost.scenario import read_document
 from fencepost.scenario.language.planner import make_plan
 
 RECORDED = Path(__file__).parent / "recorded"
+REPEATED = Path(__file__).parent / "repeated"
 WRITTEN = Path(__file__).parent / "written"
 
 _HEADER = "# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.\n"
@@ -60,8 +61,8 @@ def save(fixture):
     (RECORDED / f"{fixture['scenario']['name']}.yaml").write_text(_HEADER + text)
 
 
-def load(name):
-    return yaml.load((RECORDED / f"{name}.yaml").read_text(), yaml.CSafeLoader)
+def load(name, folder=RECORDED):
+    return yaml.load((folder / f"{name}.yaml").read_text(), yaml.CSafeLoader)
 
 
 def recorded_names():

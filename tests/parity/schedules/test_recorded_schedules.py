@@ -3,26 +3,34 @@
 import pytest
 from tests.parity.schedules import fixtures
 from tests.parity.schedules.replay import closest_run
-from tests.parity.schedules.tolerances import loss_differences, varies_on_kafka
+from tests.parity.schedules.tolerances import differences, loss_differences, varies_on_kafka
 
 from fencepost.scenario.language.document import patched
+from fencepost.scenario.language.planner import make_plan
 
-RACES = [f"generated-{seed:03}" for seed in (9, 17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68)]
+RACES = [f"generated-{seed:03}" for seed in (9, 17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68, 73, 74)]
 """Schedules whose recorded leaders and ISRs are one of many possible outcomes."""
 
 
 @pytest.mark.parametrize("name", [name for name in fixtures.recorded_names() if name not in RACES])
 def test_simulator_agrees_with_kafka(name):
-    differences, _ = closest_run(fixtures.load(name))
-    assert differences == []
+    found, _ = closest_run(fixtures.load(name))
+    assert found == []
 
 
 @pytest.mark.parametrize("name", RACES)
 def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
     fixture = fixtures.load(name)
     assert varies_on_kafka(fixture["scenario"])
-    differences, _ = closest_run(fixture, compare=loss_differences)
-    assert differences == []
+    found, _ = closest_run(fixture, compare=loss_differences)
+    assert found == []
+
+
+@pytest.mark.parametrize("name", ["generated-018", "generated-029"])
+def test_second_recording_of_a_race_differs_from_the_first(name):
+    first, second = fixtures.load(name), fixtures.load(name, fixtures.REPEATED)
+    assert first["scenario"] == second["scenario"]
+    assert differences(make_plan(first["scenario"]), first["outcome"], second["outcome"])
 
 
 @pytest.mark.parametrize(
@@ -35,5 +43,5 @@ def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
 )
 def test_planted_difference_is_found(patch, expected):
     fixture = patched(fixtures.load("generated-002"), {"scenario": {"cluster": patch}})
-    differences, _ = closest_run(fixture, attempts=2)
-    assert any(expected in difference for difference in differences)
+    found, _ = closest_run(fixture, attempts=2)
+    assert any(expected in difference for difference in found)

@@ -102,6 +102,8 @@ class KafkaProxy:
             await _Connection(self, reader, writer, inner_reader, inner).run()
         except (OSError, asyncio.IncompleteReadError, MalformedMessage):
             pass  # one side disconnected; the other sees its connection close
+        except asyncio.CancelledError:
+            pass  # the proxy is closing. Python 3.11 logs a traceback for a connection handler that ends cancelled
         finally:
             del self._connections[task]
             for end in (writer, inner):
