@@ -93,6 +93,7 @@
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
 - {tests: tests/ui/test_playground_in_browser.py, instead: tests/ui/test_playground_session.py}
 - {tests: tests/ui/test_playground_session.py, named: [scenario_has_the_trace], instead: the other tests of that file}
+- {tests: tests/ui/test_assignment_page.py, instead: tests/scenario/assignments/test_assignment_grading.py}
 - {tests: tests/ui/test_site_with_simulator.py, instead: tests/base/test_portable_fallbacks.py}
 - {tests: tests/ui/test_jobs_and_sessions.py, named: [disconnect], instead: the other tests of that file}
 - {tests: tests/ui/test_page_in_browser.py, keeps: stays_text, instead: tests/ui/test_page_server.py}

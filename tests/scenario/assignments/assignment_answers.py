@@ -69,6 +69,8 @@ WRONG = {
         "needs-a-spare": (f"if len(isr) <= min_isr: return current | {COMMIT}", "fallen-behind", "stall"),
         "assumes-min-isr-2": (f"if len(isr) < 2: return current | {COMMIT}", "two-failures", "stall"),
         "counts-joining": (f"if len(isr + joining) < min_isr: return current | {COMMIT}", "safety", "risk"),
+        "caps-min-isr": (f"if len(isr) < min(2, min_isr): return current | {COMMIT}", "safety", "risk"),
+        "one-joiner": (f"{GUARD} | joining = joining[:1] | {COMMIT}", "safety", "risk"),
         "waits-for-any-unknown": (
             f"{GUARD} | if None in log_ends.values(): return current | {COMMIT}",
             "one-failure-at-a-time",
@@ -101,6 +103,7 @@ WRONG = {
         "strictly-ahead": ("return follower_end > max(high_watermark, epoch_start)", "idle-return", "stall"),
         "exactly-at": ("return follower_end == high_watermark >= epoch_start", None, "stall"),
         "exactly-at-either": ("return follower_end == max(high_watermark, epoch_start)", "two-failures", "stall"),
+        "empty-log": ("return not follower_end or follower_end >= max(high_watermark, epoch_start)", "safety", "risk"),
         "no-return": ("follower_end >= max(high_watermark, epoch_start)", "idle-return", "error"),
     },
     "truncation": {

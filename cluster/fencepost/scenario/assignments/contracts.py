@@ -13,6 +13,7 @@ from typing import Any
 from msgspec import Struct
 
 from fencepost.analysis.model.wording import listed
+from fencepost.scenario.assignments.answer import Answer, AnswerError
 
 HIGH_WATERMARK, JOIN, TRUNCATE, ELECT = "high_watermark", "may_join_isr", "truncate_to", "elect"
 
@@ -69,7 +70,7 @@ class Risk(Struct, frozen=True):
     reason: str
 
 
-def shown(value: object) -> str:
+def _shown(value: object) -> str:
     """Return a value as Python shows it, abbreviated if it is long."""
     try:
         return reprlib.repr(value)
@@ -77,7 +78,20 @@ def shown(value: object) -> str:
         return "a huge number"
 
 
-def invalid_result(call: Call, value: object) -> str:
+def make_call(answer: Answer, call: Call) -> str:
+    """Call the student's function and fill in its result. Return what went wrong, or an empty string."""
+    try:
+        value, call.line, call.output = answer.call(call.rule, call.arguments)
+    except AnswerError as error:
+        call.line, call.output = error.line, error.output
+        return str(error)
+    if problem := _invalid_result(call, value):
+        return f"{call.rule} returned {_shown(value)}. {problem}"
+    call.result, call.has_returned = value, True
+    return ""
+
+
+def _invalid_result(call: Call, value: object) -> str:
     """Return why the broker cannot use a value as the call's result, or an empty string."""
     remedy = " Is a return statement missing?" if value is None else ""
     if call.rule == JOIN:
@@ -121,7 +135,7 @@ def risks(call: Call) -> list[Risk]:
             reason = f"The previous leader may have committed more than {call.node} knows."
             return [Risk(call.follower, end, given["epoch_start"], reason)]
     if call.rule == TRUNCATE and result < (end := shared_end(call)):
-        reason = "A follower learns of commits late, so they may be committed."
+        reason = "They may be committed: a follower learns of commits late."
         return [Risk(call.node, result, end, "They are committed." if end <= given["my_high_watermark"] else reason)]
     if call.rule == ELECT and result is not None and result not in (*given["isr"], *given["elr"]):
         return [Risk(result, 0, 0, "Records were committed without it.")]

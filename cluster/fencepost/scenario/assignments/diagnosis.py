@@ -56,15 +56,14 @@ def code_error(message: str, line: int) -> Diagnosis:
     return Diagnosis("error", f"error{place}", f"Your code has an error{place}.", message, line)
 
 
-def failed_call(recording: Recording) -> Diagnosis:
-    """Explain the exception or invalid result that ended a run."""
-    call = recording.calls[-1]
-    problem = code_error(recording.error, call.line)
+def failed_call(call: Call, message: str) -> Diagnosis:
+    """Explain an exception or an invalid result."""
+    problem = code_error(message, call.line)
     steps = (
         Step(call.time_us, "call", "this call", f"{call.node} calls {call.rule} with the arguments shown."),
-        Step(call.time_us, "harm", "error", recording.error),
+        Step(call.time_us, "harm", "error", message),
     )
-    context = "Paused at the call that fails."
+    context = "This is the call that fails."
     return Diagnosis("error", problem.summary, problem.headline, context, call.line, call, steps)
 
 
@@ -116,9 +115,9 @@ def lost_records(recording: Recording, loss: Loss) -> Diagnosis | None:
     return Diagnosis("loss", f"{lost} lost", headline, context, call.line, call, tuple(steps), loss.records)
 
 
-def first_risk(recording: Recording) -> Diagnosis | None:
-    """Explain the first call that was unsafe, although this run happened to lose nothing."""
-    for call in recording.calls:
+def first_risk(calls: Iterable[Call]) -> Diagnosis | None:
+    """Explain the first call that was unsafe, although nothing was lost."""
+    for call in calls:
         for risk in risks(call):
             failure = "" if call.rule == ELECT else f"If the leader failed now and {risk.replica} were elected, "
             harm = (
@@ -130,15 +129,15 @@ def first_risk(recording: Recording) -> Diagnosis | None:
                 Step(call.time_us, "call", "this call", _unsafe_effect(call, risk)),
                 Step(call.time_us, "harm", "at risk", harm),
             )
-            context = f"This run was lucky and lost nothing. {_context(call, risk)}"
+            context = f"No test lost a record, but only by luck. {_context(call, risk)}"
             headline = "Your rule puts committed records at risk."
             return Diagnosis("risk", "an unsafe result", headline, context, call.line, call, steps)
     return None
 
 
-def first_retreat(recording: Recording) -> Diagnosis | None:
+def first_retreat(calls: Iterable[Call]) -> Diagnosis | None:
     """Explain the first call that lowers the high watermark. The broker ignores such a result."""
-    for call in recording.calls:
+    for call in calls:
         if moves_backwards(call):
             current = call.arguments["current"]
             hidden = offsets(call.result, current)
@@ -149,7 +148,7 @@ def first_retreat(recording: Recording) -> Diagnosis | None:
                 Step(call.time_us, "harm", "hidden", f"Consumers that have read {hidden} would see the log shrink."),
             )
             headline = f"Your rule moves the high watermark back from {current} to {call.result}."
-            context = "Paused at that call. What the leader knows of its followers can lag behind what is committed."
+            context = "What the leader knows of its followers can lag behind what is committed."
             return Diagnosis("backwards", "moved backwards", headline, context, call.line, call, steps)
     return None
 
@@ -236,7 +235,7 @@ def _context(call: Call, risk: Risk) -> str:
     if call.rule == JOIN:
         return f"{risk.replica} lacks {offsets(risk.start, risk.end)}. {risk.reason}"
     if call.rule == TRUNCATE:
-        return f"The leader may have these records too. {risk.reason}"
+        return f"It deletes too many records. {risk.reason}"
     if call.rule == ELECT:
         return f"{risk.replica} is running, but was not in sync. {risk.reason}"
     return risk.reason

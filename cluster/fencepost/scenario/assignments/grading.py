@@ -20,8 +20,9 @@ from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario.assignments import diagnosis
 from fencepost.scenario.assignments.answer import Answer, AnswerError
 from fencepost.scenario.assignments.catalogue import RANDOM_TITLE, SAFETY_TITLE, Assignment, Schedule, read_schedule
-from fencepost.scenario.assignments.contracts import PARAMETERS, Call
+from fencepost.scenario.assignments.contracts import PARAMETERS, Call, make_call
 from fencepost.scenario.assignments.diagnosis import Diagnosis
+from fencepost.scenario.assignments.probes import probe_calls
 from fencepost.scenario.assignments.recording import Fault, Frame, Recording
 from fencepost.scenario.assignments.student_rules import StudentRules
 from fencepost.scenario.errors import ScenarioError
@@ -108,7 +109,7 @@ def _outcomes(assignment: Assignment, source: str, random_runs: int) -> Iterator
             runs.append(run)
             yield outcome
             title = next(titles)
-        yield _check_calls(runs)
+        yield _check_calls(runs, source, assignment.rules)
         title = RANDOM_TITLE
         yield from _run_random(assignment.rules, source, random_runs)
     except AnswerError as error:
@@ -139,11 +140,11 @@ def _is_off_course(run: _Run) -> bool:
 
 def _evaluate(schedule: Schedule, run: _Run, rules: Collection[str]) -> Outcome:
     calls = run.recording.calls
-    found = _harm(run) or (diagnosis.first_retreat(run.recording) if schedule.forbids_retreat else None)
+    found = _harm(run) or (diagnosis.first_retreat(calls) if schedule.forbids_retreat else None)
     if found is not None:
         return _failed(schedule.title, found, run)
     problem = _unexplained(run)
-    if problem and (found := _unsafe_call(run)):
+    if problem and (found := _unsafe_call(run.recording.calls)):
         return _failed(schedule.title, found, run)
     if not problem and not any(schedule.is_situation(call) for call in calls if call.rule in rules):
         problem = "the run did not reach the situation that it tests"
@@ -152,11 +153,16 @@ def _evaluate(schedule: Schedule, run: _Run, rules: Collection[str]) -> Outcome:
     return Outcome(schedule.title, "passed", count(len(calls), "call"), replay=run.replay)
 
 
-def _check_calls(runs: Sequence[_Run]) -> Outcome:
+def _check_calls(runs: Sequence[_Run], source: str, rules: Collection[str]) -> Outcome:
     for run in runs:
-        if found := _unsafe_call(run):
+        if found := _unsafe_call(run.recording.calls):
             return _failed(SAFETY_TITLE, found, run)
-    return Outcome(SAFETY_TITLE, "passed", count(sum(len(run.recording.calls) for run in runs), "call"))
+    answer, probes = _load(source, rules), [call for rule in rules for call in probe_calls(rule)]
+    for call in probes:
+        problem = make_call(answer, call)
+        if found := diagnosis.failed_call(call, problem) if problem else _unsafe_call([call]):
+            return _failed(SAFETY_TITLE, found, None)
+    return Outcome(SAFETY_TITLE, "passed", count(len(probes) + sum(len(run.recording.calls) for run in runs), "call"))
 
 
 def _run_random(rules: Collection[str], source: str, runs: int) -> Iterator[Outcome | None]:
@@ -164,7 +170,7 @@ def _run_random(rules: Collection[str], source: str, runs: int) -> Iterator[Outc
     for seed in range(1, runs + _EXTRA_SEEDS_MAX + 1):
         document = explored(base, seed)
         run = _simulate(document, seed, source, rules)
-        if found := _harm(run) or _unsafe_call(run):
+        if found := _harm(run) or _unsafe_call(run.recording.calls):
             yield None
             yield _shrunk(document, seed, source, rules, _failed(RANDOM_TITLE, found, run))
             return
@@ -188,7 +194,7 @@ def _shrunk(document: Document, seed: int, source: str, rules: Collection[str], 
         nonlocal smallest
         with suppress(ScenarioError):  # such as a step that follows a removed one
             run = _simulate(documents[0], seed, source, rules)
-            found = _harm(run) or _unsafe_call(run)
+            found = _harm(run) or _unsafe_call(run.recording.calls)
             if found is not None and found.is_like(wanted):
                 smallest = _failed(RANDOM_TITLE, found, run)
                 return 0
@@ -203,12 +209,12 @@ def _harm(run: _Run) -> Diagnosis | None:
     if recording.loss is not None:
         return diagnosis.lost_records(recording, recording.loss)
     if recording.error:
-        return diagnosis.failed_call(recording)
+        return diagnosis.failed_call(recording.calls[-1], recording.error)
     return diagnosis.stall(recording) if recording.missed_goal else None
 
 
-def _unsafe_call(run: _Run) -> Diagnosis | None:
-    return diagnosis.first_risk(run.recording) or diagnosis.first_retreat(run.recording)
+def _unsafe_call(calls: Sequence[Call]) -> Diagnosis | None:
+    return diagnosis.first_risk(calls) or diagnosis.first_retreat(calls)
 
 
 def _unexplained(run: _Run) -> str:
@@ -230,9 +236,13 @@ def _failed(title: str, found: Diagnosis, run: _Run | None) -> Outcome:
     return Outcome(title, "failed", found.summary, found, run.replay if run else None)
 
 
+def _load(source: str, rules: Collection[str]) -> Answer:
+    return Answer(source, {rule: tuple(PARAMETERS[rule]) for rule in rules})
+
+
 def _simulate(document: Document, seed: int, source: str, rules: Collection[str]) -> _Run:
     """Run a schedule with `rules` replaced by the student's. Raises AnswerError if the source cannot be loaded."""
-    answer = Answer(source, {rule: tuple(PARAMETERS[rule]) for rule in rules})
+    answer = _load(source, rules)
     plan = make_plan(document)
     names: dict[int, str] = {plan.cluster.node_ids[broker.name]: broker.name for broker in plan.cluster.brokers}
 

@@ -6,8 +6,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from fencepost.base.ids import NO_NODE, NodeId
-from fencepost.scenario.assignments.answer import Answer, AnswerError
-from fencepost.scenario.assignments.contracts import ELECT, HIGH_WATERMARK, JOIN, TRUNCATE, invalid_result, shown
+from fencepost.scenario.assignments.answer import Answer
+from fencepost.scenario.assignments.contracts import ELECT, HIGH_WATERMARK, JOIN, TRUNCATE, make_call
 from fencepost.scenario.assignments.recording import Recording
 from fencepost.server.rules import EpochLog, ReplicationRules
 from fencepost.server.storage import EpochEndOffset
@@ -78,14 +78,7 @@ class StudentRules(ReplicationRules):
         if self._recording.is_stopped:
             return fallback
         call = self._recording.begin_call(rule, self._node, arguments, follower)
-        try:
-            value, call.line, call.output = self._answer.call(rule, arguments)
-        except AnswerError as error:
-            call.line, call.output = error.line, error.output
-            self._recording.fail_call(str(error))
+        if problem := make_call(self._answer, call):
+            self._recording.fail_call(problem)
             return fallback
-        if problem := invalid_result(call, value):
-            self._recording.fail_call(f"{rule} returned {shown(value)}. {problem}")
-            return fallback
-        call.result, call.has_returned = value, True
-        return value
+        return call.result

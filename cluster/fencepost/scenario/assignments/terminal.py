@@ -48,7 +48,8 @@ def _explanation(diagnosis: Diagnosis, source: str, file: str) -> Iterator[str]:
     if diagnosis.steps:
         yield ""
     for number, step in enumerate(diagnosis.steps, 1):
-        yield f"  {number}. {step.time_us / US_PER_SECOND:6.3f} s  {step.text}"
+        time = f"{step.time_us / US_PER_SECOND:6.3f} s  " if step.time_us else ""  # a direct call has none
+        yield f"  {number}. {time}{step.text}"
 
 
 def _call_lines(call: Call) -> Iterator[str]:

@@ -48,7 +48,7 @@ function faultLabel(d, x, y, text) {
 function drawReplica(d, { frames, position, call, shown, time }, view, name, y, faults) {
   const frame = frames[position];
   const replica = frame.replicas[name];
-  const fault = faults.findLast((one) => one.stops_node) ?? faults.at(-1);
+  const fault = faults.findLast((one) => one.stops_node) ?? (replica.role === "leader" ? undefined : faults.at(-1));
   const leads = replica.role === "leader" && !fault?.stops_node;
   d.node({ x: NODE_X, y: y + CELL / 2 }, 20, name, fault?.stops_node ? "down" : leads ? "leads" : "");
   const role = roleOf(name, frame, call);
@@ -65,13 +65,14 @@ function drawReplica(d, { frames, position, call, shown, time }, view, name, y, 
   const end = endOf(replica);
   const isAhead = time < (shown?.diagnosis?.steps.at(-1)?.time_us ?? 0);
   const right = view.x(view.end);
-  const note = end > view.end ? `ends at ${end} →` : end < view.first ? `← ends at ${end}` : "";
-  const hasRoom = right - view.x(end) >= textWidth(fault?.label ?? "", 12.5) + 30;
+  const note = end > view.end ? `ends at ${end} →` : "";
+  if (end > 0 && end <= view.first) d.text(LOG_X, y + 25, `← ends at ${end}`, "soft halo");
+  const hasRoom = end > view.first && right - view.x(end) >= textWidth(fault?.label ?? "", 12.5) + 30;
   if (fault && hasRoom) {
     d.rect(view.x(end) + 6, y + 1, right - view.x(end) - 12, CELL - 2, "cell planned");
     faultLabel(d, view.x(end) + 14, y + 25, fault.label);
   } else if (fault) faultLabel(d, LOG_X, y + CELL + 14, fault.label);
-  const isLosing = doomed > 0 && (name === shown?.diagnosis?.call?.node || replica.role === "leader");
+  const isLosing = doomed > 0 && name === (call?.rule === "truncate_to" ? call.node : frame.metadata.leader);
   const label = isLosing ? `${doomed} ${isAhead ? "will be lost" : "lost"}` : note;
   d.text(right - 10, y - 9, label, `halo end ${isLosing ? "bold loss" : "small soft"}`);
 }
@@ -79,16 +80,20 @@ function drawReplica(d, { frames, position, call, shown, time }, view, name, y, 
 /** @param {Drawing} d @param {LogWindow} view @param {{offset: number, text: string}} mark @param {{offset: number, text: string} | null} other */
 function drawMarks(d, view, mark, other, hasArrow = false) {
   const x = view.x(mark.offset);
-  const width = textWidth(mark.text, 14.5);
+  const otherX = view.x(other?.offset ?? 0);
   const isOtherLeft = !other || other.offset <= mark.offset;
-  const right = clamp(isOtherLeft ? x + 4 : x, LOG_X + width - 60, d.width);
+  const [width, otherWidth] = [textWidth(mark.text, 14.5), textWidth(other?.text ?? "")];
+  const right = clamp(
+    x + 4,
+    width + (isOtherLeft ? otherWidth + 10 : 0),
+    d.width - (isOtherLeft ? 0 : otherWidth + 10),
+  );
   d.path(`M${x} 28V${HEIGHT - 4}`, "watermark");
   d.text(right, 18, mark.text, "bold end");
   if (!other) return;
-  const otherX = view.x(other.offset);
   d.path(`M${otherX} 28V${HEIGHT - 4}`, "cursor dashed soft");
   if (isOtherLeft) d.text(Math.min(otherX + 8, right - width - 10), 18, other.text, "soft end");
-  else d.label(Math.max(otherX - 8, right + 12), 18, other.text, "soft");
+  else d.text(clamp(otherX - 8, right + 10, d.width - otherWidth), 18, other.text, "soft");
   const sign = isOtherLeft ? 1 : -1;
   if (!hasArrow || Math.abs(x - otherX) < 20) return;
   d.path(`M${otherX + 5 * sign} 37H${x - 5 * sign}`, "cursor");

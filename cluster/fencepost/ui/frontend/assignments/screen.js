@@ -110,10 +110,12 @@ const argumentList = (parameters, call) =>
     ]),
   );
 
-/** The latest call up to the current position. @param {Attempt} attempt @param {Replay} replay */
-function callCard({ entry, shown, position, call: current }, { frames, calls }) {
-  const call = calls[frames.slice(0, position + 1).findLast((frame) => frame.call !== null)?.call ?? -1];
+/** The latest call up to the current position, or the failed direct call. @param {Attempt} attempt */
+function callCard({ entry, shown, frames, position }) {
+  const latest = frames.slice(0, position + 1).findLast((frame) => frame.call !== null);
+  const call = shown?.replay ? shown.replay.calls[latest?.call ?? -1] : shown?.diagnosis?.call;
   if (!call) return h("section.call.earlier", {}, h("p.heading.soft", {}, "Your code has not been called yet."));
+  const current = latest === frames[position];
   const isDecisive = call.index === shown?.diagnosis?.call?.index;
   return h(
     `section.call.${current ? "" : "earlier"}`,
@@ -149,7 +151,11 @@ function explanation(attempt, { steps, call }) {
       "li",
       {},
       button(
-        [h("span.badge", {}, String(i + 1)), h("time.soft", {}, `${seconds(time_us)} s`), h("span.grow", {}, text)],
+        [
+          h("span.badge", {}, String(i + 1)),
+          time_us > 0 && h("time.soft", {}, `${seconds(time_us)} s`),
+          h("span.grow", {}, text),
+        ],
         () => (kind === "call" ? attempt.show(attempt.shown) : attempt.seek(time_us)),
         `is-${kind}`,
       ),
@@ -183,7 +189,7 @@ function headlineOf({ shown, problem, isRunning, passed, entry }) {
   if (passed === entry.tests.length) return { text: `Your code passes all ${passed} tests.`, detail: showing };
   if (shown) return { text: "Your code passes this test.", detail: showing };
   const detail = "Each test is a simulated cluster of three brokers that calls your code while faults are injected.";
-  return { text: isRunning ? "Running your code in the brokers…" : "Run your code inside real brokers.", detail };
+  return { text: isRunning ? "Running your code in the brokers…" : "Run your code inside the brokers.", detail };
 }
 
 /** @param {Headline} headline */
@@ -197,6 +203,8 @@ const top = ({ text, detail, tone = "" }) =>
 /** @param {Attempt} attempt @param {number} width */
 function stage(attempt, width) {
   const { shown, entry } = attempt;
+  if (shown?.diagnosis?.call && !shown.replay)
+    return [h("div.graded", {}, callCard(attempt)), explanation(attempt, shown.diagnosis)];
   if (!shown?.replay) {
     const cards = Object.entries(entry.rules).map(([rule, { parameters }]) =>
       h("section.call", {}, h("p.heading", {}, h("b", {}, `Arguments of ${rule}`)), argumentList(parameters)),
@@ -207,7 +215,7 @@ function stage(attempt, width) {
   }
   const picture = partitionPicture(attempt, Math.max(480, width < 720 ? width : width - CARD_WIDTH));
   return [
-    h("div.graded", {}, h("div.grow", {}, picture), callCard(attempt, shown.replay)),
+    h("div.graded", {}, h("div.grow", {}, picture), callCard(attempt)),
     shown.diagnosis && explanation(attempt, shown.diagnosis),
   ];
 }

@@ -48,7 +48,7 @@ function drawSteps(d, steps, x) {
     const tone = { call: "", fault: "fault", harm: "loss" }[kind];
     d.add("nodes", "circle", { cx: places[i], cy: 12, r: 10, class: `solid ${tone}` });
     d.text(places[i], 16, i + 1, "name leads small");
-    const room = (places[i + 1] ?? d.width + 30) - places[i] - 26;
+    const room = (places[i + 1] ?? d.width + 40) - places[i] - 26;
     if (i === 0) d.text(places[i] - 15, 16, label, "small end");
     else if (textWidth(label, 12) <= room) d.text(places[i] + 15, 16, label, `small ${tone}`);
   }

@@ -1,0 +1,58 @@
+"""Solves an assignment in Chromium, with nothing but an exported site."""
+
+import json
+import subprocess
+import sys
+import zipfile
+
+import pytest
+from playwright.sync_api import expect
+from tests.scenario.assignments.assignment_answers import CORRECT, WRONG, source_of
+from tests.ui.exported_site import CHROMIUM, TIMEOUT_MS, browser_page, served
+
+pytestmark = [pytest.mark.live, pytest.mark.skipif(CHROMIUM is None, reason="no Chromium on PATH")]
+
+
+def run(page, body):
+    page.click(".cm-content")
+    page.keyboard.press("ControlOrMeta+a")
+    page.keyboard.insert_text(source_of("high-watermark", body))
+    page.keyboard.press("Control+Enter")
+
+
+def test_assignment_is_solved_in_an_exported_site(tmp_path):
+    expect.set_options(timeout=TIMEOUT_MS)
+    command = [sys.executable, "-m", "fencepost", "export", "site", "--playground", "--only", "leader-crash"]
+    subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
+    site = tmp_path / "site"
+    with zipfile.ZipFile(next(site.glob("engine/app-*.zip"))) as app:
+        assert not [name for name in app.namelist() if b"def high_watermark(current" in app.read(name)]
+    with served(site) as url, browser_page() as page:
+        requests, errors = [], []
+        page.on("request", lambda request: requests.append(request.url))
+        page.on("pageerror", errors.append)
+        page.goto(url)
+        page.get_by_role("link", name="Programming assignments").click()
+        page.get_by_role("link", name="Write the high watermark rule").click()
+
+        run(page, "print('<b>?</b>') | while True: pass")
+        expect(page.locator("#verdict")).to_have_text("Your code has an error in line 3.")
+        expect(page.locator("#call pre")).to_have_text("<b>?</b>")
+
+        run(page, WRONG["high-watermark"]["ignores-joining"][0])
+        expect(page.locator("#verdict")).to_contain_text("records that the next leader lacks")
+        expect(page.locator("#call")).to_contain_text("joining[b3]")
+        expect(page.locator(".decisive")).to_contain_text("return min(")
+        page.get_by_role("button", name="b3 becomes leader").click()
+        expect(page.locator(".graded svg")).to_contain_text("leader, epoch 1")
+
+        run(page, CORRECT["high-watermark"]["waits-for-unknown"])
+        expect(page.locator("#verdict")).to_have_text("Your code passes all 10 tests.")
+        handed_in = page.evaluate("async () => (await import('course/progress.js')).submission('A')")
+        assert "None in ends" in json.dumps(handed_in["assignments"])
+
+        page.reload()  # the code is kept, and does not run by itself
+        expect(page.locator(".cm-content")).to_contain_text("None in ends")
+        expect(page.locator("#run")).to_contain_text("Run")
+        expect(page.locator("#tally")).to_have_text("0 of 10 pass")
+        assert [one for one in requests if not one.startswith((url, "data:", "blob:"))] == errors == []
