@@ -248,7 +248,8 @@ def test_outage_that_outlasts_its_fault_is_not_reported_as_ended_by_healing() ->
     client = "{produce: orders, rate: 2/s, config: {metadata.recovery.strategy: none}}"
     text = f"clients: {{p1: {client}}}\nsteps: [{{id: move, at: 1s, readdress: brokers, for: 500ms}}]"
     result = run(text, overrides=("lab=v2", "duration=5s", "cluster/network={stable-bootstrap: true}"))
-    assert "down 4.0s, 3.5s after healing" in variants_text([result])
+    assert result.topics[0].unwritable_after_healing_s == 3.5
+    assert "down 4.0s, past healing" in variants_text([result])
 
 
 @pytest.mark.parametrize("fault", ["kill", "isolate"])

@@ -9,7 +9,7 @@ from fencepost.analysis.report.terminal import aligned, title, wrapped
 
 _LEGEND = (
     "WRITABLE is for acks=all. A topic is down while any of its partitions is. It recovered if it came back "
-    "while the fault was still active. "
+    "while the fault was still active. Past healing means that most of the outage came after the fault had ended. "
     "LOST counts acknowledged records; ? means that there is no evidence."
 )
 
@@ -51,5 +51,5 @@ def _available(outage_s: float, until_healed: bool, after_healing_s: float) -> s
     if not outage_s:
         return "always"
     if after_healing_s > max(outage_s * _LINGERING_SHARE, _LINGERING_S):
-        return f"down {outage_s:.1f}s, {after_healing_s:.1f}s after healing"
+        return f"down {outage_s:.1f}s, past healing"
     return f"down {max(outage_s, 0.1):.1f}s, {'until healed' if until_healed else 'recovered'}"
