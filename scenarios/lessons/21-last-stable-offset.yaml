@@ -7,8 +7,8 @@ lesson:
   teaches: read_committed consumers wait at the oldest open transaction, so one stalled producer can block all of them.
   opening:
     at: 0s
-    view: transactions
-    focus: orders-0
+    view: records
+    focus: orders
     text: t1 writes in transactions, and p1 without. Two consumers read.
   predict: >-
     Two producers write to one partition. One is disconnected in the middle of a transaction. The other keeps writing

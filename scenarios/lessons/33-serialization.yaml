@@ -18,23 +18,23 @@ lesson:
   answer-check: [all-stored, durable]
   moments:
     - at: 2s
-      view: topic
+      view: records
       focus: orders
-      point: orders-0
+      point: orders-0@2
       text: A JSON value is readable text, and repeats every field name. Each order takes over 60 bytes.
       check: [acked(json) == 3, bytes(json) > 180]
     - at: 5s
-      view: topic
+      view: records
       focus: orders
-      point: orders-0
+      point: orders-0@5
       text: An Avro value holds only the field values, in about 20 bytes. It cannot be decoded without its schema.
       terms:
         schema: A definition of a record's fields and their types.
       check: [acked(avro) == 3, bytes(avro) < 75]
     - at: 8s
-      view: topic
+      view: records
       focus: orders
-      point: orders-0
+      point: orders-0@8
       text: >-
         Protobuf adds a small number to identify each field. The broker has accepted all three formats in one partition.
       check: [bytes(proto) > bytes(avro), bytes(proto) < 90, leo(orders-0) == 9]

@@ -10,9 +10,9 @@ lesson:
     isolation.level: "A consumer setting: read_uncommitted (the Java default) or read_committed."
   opening:
     at: 0s
-    view: transactions
-    focus: orders-0
-    text: One producer writes in transactions. Two consumers read, each with its own setting.
+    view: records
+    focus: orders
+    text: One producer writes in transactions, and two consumers read.
   predict: >-
     A producer writes four records in a transaction and commits it. It writes four more in a second transaction and
     aborts it. How many records does a consumer with the Java default receive?
