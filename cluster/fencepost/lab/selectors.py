@@ -7,7 +7,7 @@ term     := NAME | ROLE | FUNCTION "(" argument ")" | one/minority/majority "(" 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from difflib import get_close_matches
 from typing import Protocol
@@ -16,9 +16,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.ports import Rng
 
 ROLES = ("nodes", "brokers", "controllers", "active-controller", "clients", "rest")
-PARTITION_FUNCTIONS = ("leader", "preferred", "followers", "replicas", "isr", "elr")
 PICKS = ("one", "minority", "majority")
-FUNCTIONS = (*PARTITION_FUNCTIONS, "coordinator", "rack", *PICKS)
 COORDINATOR_TOPICS = {"group": "__consumer_offsets", "txn": "__transaction_state"}
 """The internal topic for each kind of coordinator. The leader of a key's partition is its coordinator."""
 
@@ -70,6 +68,19 @@ class ClusterFacts(Protocol):
 
     def elr(self, partition: TopicPartition) -> Sequence[str]:
         """The eligible leader replicas (KIP-966) by the newest committed metadata."""
+
+
+PARTITION_ROLES: Mapping[str, Callable[[ClusterFacts, TopicPartition], str | tuple[str, ...] | None]] = {
+    "leader": lambda facts, tp: facts.leader(tp),
+    "preferred": lambda facts, tp: next(iter(facts.replicas(tp)), None),
+    "followers": lambda facts, tp: tuple(name for name in facts.replicas(tp) if name != facts.leader(tp)),
+    "replicas": lambda facts, tp: tuple(facts.replicas(tp)),
+    "isr": lambda facts, tp: tuple(facts.isr(tp)),
+    "elr": lambda facts, tp: tuple(facts.elr(tp)),
+}
+"""The roles within a partition, for selectors and conditions. A role of one broker is its name, or None."""
+
+FUNCTIONS = (*PARTITION_ROLES, "coordinator", "rack", *PICKS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -201,7 +212,12 @@ def check_coordinated(text: str) -> tuple[str, str]:
     return kind, name
 
 
-def coordinator(text: str, facts: ClusterFacts) -> str | None:
+def rack_members(facts: ClusterFacts, rack: str) -> tuple[str, ...]:
+    """Return the nodes and clients in a rack."""
+    return tuple(name for name, each in facts.racks.items() if each == rack)
+
+
+def coordinator(facts: ClusterFacts, text: str) -> str | None:
     """Return the broker that coordinates `group:g1` or `txn:x`; None while there is none. Raises SelectorError."""
     from fencepost.server.broker.coordinator.topic import key_hash
 
@@ -213,10 +229,7 @@ def coordinator(text: str, facts: ClusterFacts) -> str | None:
 
 def check_partition(text: str, topics: Mapping[str, int]) -> TopicPartition:
     """Return the partition that a text names. Raises SelectorError when the cluster has no such partition."""
-    try:
-        partition = TopicPartition.parse(text)
-    except ValueError as error:
-        raise SelectorError(str(error)) from None
+    partition = _parse_partition(text)
     if partition.topic not in topics:
         raise SelectorError(f"unknown topic {partition.topic!r}{did_you_mean(partition.topic, topics)}")
     if partition.partition >= topics[partition.topic]:
@@ -293,30 +306,21 @@ def _pick(how: str, names: tuple[str, ...], rng: Rng) -> tuple[str, ...]:
 
 
 def _role_of(function: str, argument: str, facts: ClusterFacts) -> tuple[str, ...]:
+    found: str | tuple[str, ...] | None
     if function == "rack":
-        return tuple(name for name, rack in facts.racks.items() if rack == argument)
-    if function == "coordinator":
-        name = coordinator(argument, facts)
-        return () if name is None else (name,)
+        found = rack_members(facts, argument)
+    elif function == "coordinator":
+        found = coordinator(facts, argument)
+    else:
+        found = PARTITION_ROLES[function](facts, _parse_partition(argument))
+    return (found,) if isinstance(found, str) else found or ()
+
+
+def _parse_partition(text: str) -> TopicPartition:
     try:
-        partition = TopicPartition.parse(argument)
+        return TopicPartition.parse(text)
     except ValueError as error:
         raise SelectorError(str(error)) from None
-    leader = facts.leader(partition)
-    match function:
-        case "leader":
-            return () if leader is None else (leader,)
-        case "preferred":
-            return tuple(facts.replicas(partition)[:1])
-        case "followers":
-            return tuple(name for name in facts.replicas(partition) if name != leader)
-        case "replicas":
-            return tuple(facts.replicas(partition))
-        case "isr":
-            return tuple(facts.isr(partition))
-        case "elr":
-            return tuple(facts.elr(partition))
-    raise SelectorError(f"unknown selector {function}(){did_you_mean(function, FUNCTIONS)}")
 
 
 def _named(text: str, facts: ClusterFacts, rest: Sequence[str] | None) -> tuple[str, ...]:

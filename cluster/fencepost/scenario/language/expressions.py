@@ -13,17 +13,8 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.model import ClusterState, client_values
-from fencepost.analysis.model.changes import (
-    CLIENT_CHANGES,
-    GROUP_LAG_CHANGES,
-    LOG_CHANGES,
-    MEMBER_CHANGES,
-    STATE_CHANGES,
-)
 from fencepost.analysis.model.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, Latency
-from fencepost.base.trace.clients import ProduceCompleted, RequestFailed
-from fencepost.base.trace.events import ConsumerPlaced, RecordAcknowledged
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.api_names import kafka_names
 from fencepost.lab.quantities import parse_duration_us
@@ -37,19 +28,7 @@ from fencepost.lab.selectors import (
 from fencepost.scenario.language.comparisons import COMPARISONS, Value, is_missing, size_of
 from fencepost.scenario.language.metric_arguments import ERROR_NAMES, parse_metric, parse_quantile
 from fencepost.scenario.language.program import PROGRAM_VALUES
-from fencepost.scenario.language.values import (
-    COUNTERS,
-    NEEDING_INSIGHT,
-    NUMBERS,
-    OF_CLIENT,
-    OF_KEY,
-    OF_PARTITION,
-    OF_VIEW,
-    PLAIN,
-    STATES,
-    TOTALS,
-    lost,
-)
+from fencepost.scenario.language.values import COUNTERS, STATES, TOTALS, VALUES_OF, Argument, ValueDefinition
 
 __all__ = ["RATE_WINDOW_US", "Expression", "Scope", "Vocabulary", "parse_expression"]
 
@@ -141,7 +120,7 @@ class _Part:
     in_ms: bool = False
     per_second: Callable[[Scope], Value] | None = None  # what rate() of this value reads
     text: str = ""
-    word: str = ""
+    definition: ValueDefinition | None = None
     sent: Callable[[Scope], Value] | None = None  # for a counter, the records that the same clients sent
 
 
@@ -154,7 +133,8 @@ _DURATION_UNIT = re.compile(r"(ms|s)\b")
 _SIDE = re.compile(r"\.(?!size\b)([a-z][a-z0-9-]*)")
 
 _CONSTANTS: Mapping[str, Value] = {"none": None, "true": 1, "false": 0}
-_FUNCTIONS = (*OF_PARTITION, *OF_KEY, *COUNTERS, *OF_CLIENT, "metric", "lag", "rate", "view", "rack")
+_CALLED = (Argument.PARTITION, Argument.KEY, Argument.RACK, Argument.CLIENT)
+_FUNCTIONS = (*(name for argument in _CALLED for name in VALUES_OF[argument]), "latency", "metric", "rate", "view")
 
 
 def parse_expression(text: str, vocabulary: Vocabulary) -> Expression:
@@ -201,7 +181,21 @@ def _check_error_filter(names: tuple[str, ...]) -> None:
         raise SelectorError("errors() takes a client, and at most one error and one API")
 
 
+def _defined(definition: ValueDefinition, *arguments: object) -> _Part:
+    """Return a value of the table, applied to its parsed arguments."""
+    read = definition.read
+    return _Part(
+        lambda scope: read(scope.view, *arguments),
+        definition.kinds,
+        is_number=definition.is_number,
+        needs_insight=definition.needs_insight,
+        of_running_clients=definition.of_running_clients,
+        definition=definition,
+    )
+
+
 def _expression(text: str, parts: list[_Part], is_true: Callable[[Scope], bool]) -> Expression:
+    defined = [part.definition for part in parts if part.definition is not None]
     return Expression(
         text=text,
         is_true=is_true,
@@ -214,9 +208,11 @@ def _expression(text: str, parts: list[_Part], is_true: Callable[[Scope], bool])
         numbers=tuple(part.value for part in parts if part.is_number),
         values=tuple((part.text, part.value) for part in parts if part.text),
         has_rate=any(part.is_rate for part in parts),
-        names=tuple(part.value for part in parts if part.variables or part.word in OF_KEY),
+        names=tuple(
+            part.value for part in parts if part.variables or part.definition in VALUES_OF[Argument.KEY].values()
+        ),
         basis=_basis(parts),
-        counts_losses=any(part.word == "lost" for part in parts),
+        counts_losses=any(each.name == "lost" for each in defined),
     )
 
 
@@ -225,10 +221,10 @@ def _basis(parts: list[_Part]) -> tuple[Callable[[Scope], Value], ...]:
 
     `acked == 0` may be exactly what a test expects, but `failed == 0` and `acked == sent` are vacuous without records.
     """
-    counters = [part for part in parts if part.word in COUNTERS]
-    if len(counters) < 2 and all(part.word not in ("failed", "unknown") for part in counters):
+    counters = [(part.definition.name, part) for part in parts if part.definition and part.definition.name in COUNTERS]
+    if len(counters) < 2 and all(name not in ("failed", "unknown") for name, _ in counters):
         return ()
-    return tuple(read for part in counters for read in (part.value, part.sent) if read is not None)
+    return tuple(read for _, part in counters for read in (part.value, part.sent) if read is not None)
 
 
 class _Parser:
@@ -275,11 +271,7 @@ class _Parser:
             return _Part(lambda scope: number, is_number=True, in_ms=unit is not None)
         if word.startswith("$"):
             return self._variable(word[1:])
-        part = self._call(word) if self.text.startswith("(", self.position) else self._name(word)
-        part.word = word if part.kinds else ""  # a client may be named like a function
-        part.is_number |= word in NUMBERS
-        part.needs_insight |= bool(part.kinds) and word in NEEDING_INSIGHT
-        return part
+        return self._call(word) if self.text.startswith("(", self.position) else self._name(word)
 
     def _variable(self, name: str) -> _Part:
         side = _SIDE.match(self.text, self.position)
@@ -291,26 +283,20 @@ class _Parser:
     def _name(self, word: str) -> _Part:
         if word in _CONSTANTS:
             constant = _CONSTANTS[word]
-            return _Part(lambda scope: constant, is_none=constant is None)
-        if word in PLAIN:
-            read, kinds = PLAIN[word]
-            return _Part(lambda scope: read(scope.view), kinds)
-        if word == "lost" and self.vocabulary.any_client:
-            return _Part(
-                lambda scope: scope.totals.get(word, lost(scope.view)),
-                (*STATE_CHANGES, ProduceCompleted.kind, RecordAcknowledged.kind),
-            )
-        if word in TOTALS:
-            return _Part(lambda scope: scope.totals.get(word), at_end_only=True)
-        if word in COUNTERS:
-            return _Part(
-                lambda scope: client_values.total(scope.view, word),
-                COUNTERS[word],
-                sent=lambda scope: client_values.total(scope.view, "sent"),
-            )
+            return _Part(lambda scope: constant, is_none=constant is None, is_number=constant is not None)
+        definition = VALUES_OF[Argument.NONE].get(word)
+        if word in TOTALS and (definition is None or not self.vocabulary.any_client):
+            return _Part(lambda scope: scope.totals.get(word), at_end_only=True, is_number=True)
+        if definition is not None:
+            part = _defined(definition)
+            if word in TOTALS:
+                part.value = lambda scope: scope.totals.get(word, definition.read(scope.view))
+            if word in COUNTERS:
+                part.sent = lambda scope: client_values.total(scope.view, "sent")
+            return part
         names = (*self.vocabulary.nodes, *self.vocabulary.clients, *STATES)
         if word not in names:
-            known = (*names, *PLAIN, *TOTALS, *COUNTERS, *_FUNCTIONS)
+            known = (*names, *VALUES_OF[Argument.NONE], *TOTALS, *_FUNCTIONS)
             raise SelectorError(f"unknown name {word!r} in {self.text!r}{did_you_mean(word, known)}")
         return _Part(lambda scope: word)
 
@@ -320,31 +306,28 @@ class _Parser:
         argument = self._argument(function)
         if function == "view":
             return self._view(argument)
-        if function in PROGRAM_VALUES and (argument in self.vocabulary.programs or function not in OF_KEY):
+        if function in PROGRAM_VALUES:
             return self._of_program(function, argument)
-        if function in COUNTERS or function in OF_CLIENT:
-            return self._of_client(function, *map(str.strip, argument.split(",")))
         if function == "metric":
             return self._metric(argument)
         if function == "lag":
             return self._lag(argument)
+        if function == "latency" or function in VALUES_OF[Argument.CLIENT]:
+            return self._of_client(function, *map(str.strip, argument.split(",")))
         return self._of_cluster(function, argument)
 
     def _of_cluster(self, function: str, argument: str) -> _Part:
-        if function == "rack":
+        if definition := VALUES_OF[Argument.RACK].get(function):
             if argument not in self.vocabulary.racks:
                 raise SelectorError(f"unknown rack {argument!r}{did_you_mean(argument, self.vocabulary.racks)}")
-            return _Part(lambda scope: tuple(n for n in scope.view.brokers if scope.view.racks.get(n) == argument))
-        if function in OF_KEY:
+            return _defined(definition, argument)
+        if definition := VALUES_OF[Argument.KEY].get(function):
             if function == "coordinator":
                 check_coordinated(argument)
-            of_key, key_kinds = OF_KEY[function]
-            return _Part(lambda scope: of_key(scope.view, argument), key_kinds)
-        if function not in OF_PARTITION:
-            raise SelectorError(f"unknown value {function}(){did_you_mean(function, _FUNCTIONS)}")
-        partition = check_partition(argument, self.vocabulary.topics)
-        read, kinds = OF_PARTITION[function]
-        return _Part(lambda scope: read(scope.view, partition), kinds)
+            return _defined(definition, argument)
+        if definition := VALUES_OF[Argument.PARTITION].get(function):
+            return _defined(definition, check_partition(argument, self.vocabulary.topics))
+        raise SelectorError(f"unknown value {function}(){did_you_mean(function, _FUNCTIONS)}")
 
     def _argument(self, function: str) -> str:
         end = self.text.find(")", self.position)
@@ -366,19 +349,15 @@ class _Parser:
     def _lag(self, argument: str) -> _Part:
         words = self.vocabulary
         if argument.startswith("group:"):
-            group = argument.removeprefix("group:")
-            return _Part(lambda scope: scope.view.group_lag(group), GROUP_LAG_CHANGES, of_running_clients=True)
+            return _defined(VALUES_OF[Argument.KEY]["lag"], argument.removeprefix("group:"))
         is_client = argument in words.clients or argument.startswith("client:")
         if not is_client and argument.rpartition("-")[2].isdigit():
-            partition = check_partition(argument, words.topics)
-            return _Part(lambda scope: scope.view.replica_lag(partition), LOG_CHANGES)
+            return _defined(VALUES_OF[Argument.PARTITION]["lag"], check_partition(argument, words.topics))
         if not (is_client or words.any_client):
             hint = did_you_mean(argument, words.clients)
             problem = f"expected a partition, such as orders-0, or a client{hint}; for a group, write lag(group:NAME)"
             raise SelectorError(f"lag({argument}): {problem}")
-        client = self._client(argument)
-        kinds = (*GROUP_LAG_CHANGES, *COUNTERS["consumed"], ConsumerPlaced.kind)
-        return _Part(lambda scope: client_values.lag(scope.view, client), kinds, of_running_clients=True)
+        return _defined(VALUES_OF[Argument.CLIENT]["lag"], self._client(argument))
 
     def _client(self, name: str) -> str:
         words = self.vocabulary
@@ -398,19 +377,12 @@ class _Parser:
 
         if function == "errors":
             _check_error_filter(options)
-            kinds = (*CLIENT_CHANGES, RequestFailed.kind)
-            return _Part(reading(lambda scope: client_values.errors(scope.view, client, options)), kinds)
-        if options:
+        elif options:
             raise SelectorError(f"{self.text!r}: {function}() takes one client")
-        if function == "assigned":
-            changes = (*MEMBER_CHANGES, *COUNTERS["consumed"], ConsumerPlaced.kind)
-            return _Part(
-                reading(lambda scope: client_values.assigned(scope.view, client)), changes, of_running_clients=True
-            )
-        counter = "size_bytes" if function == "bytes" else function
-        count = reading(lambda scope: client_values.count(scope.view, client, counter))
-        part = _Part(count, COUNTERS.get(function, COUNTERS["sent"]))
-        part.sent = lambda scope: client_values.count(scope.view, client, "sent")
+        part = _defined(VALUES_OF[Argument.CLIENT][function], client, *options)
+        part.value = reading(part.value)
+        if function in COUNTERS:
+            part.sent = lambda scope: client_values.count(scope.view, client, "sent")
         if function in ("acked", "consumed"):
             part.per_second = reading(lambda scope: client_values.rate(scope.view, client, function, scope.now_us))
         return part
@@ -431,12 +403,13 @@ class _Parser:
         def read(scope: Scope) -> Value:
             return client_values.latency_ms(scope.view, client, fraction, scope.now_us, window_us)
 
-        return _Part(read, is_sampled=True, in_ms=True, of_running_clients=window_us is not None)
+        return _Part(read, is_sampled=True, is_number=True, in_ms=True, of_running_clients=window_us is not None)
 
     def _metric(self, argument: str) -> _Part:
         arguments = [each.strip() for each in argument.split(",")]
         metric, selection = parse_metric(arguments, self.vocabulary.nodes, self.vocabulary.topics)
-        part = _Part(lambda scope: metric.value(scope.view, scope.now_us, selection), metric.kinds)
+        part = _Part(lambda scope: metric.value(scope.view, scope.now_us, selection), metric.kinds, is_number=True)
+        part.needs_insight = bool(metric.kinds)
         part.in_ms = part.of_running_clients = isinstance(metric, Latency)
         part.is_sampled = part.in_ms or (isinstance(metric, Gauge) and metric.changes_with_time)
         if isinstance(metric, Counter):
@@ -456,7 +429,14 @@ class _Parser:
         def rate(scope: Scope) -> Value:
             return None if scope.now_us - RATE_WINDOW_US < scope.began_us else per_second(scope)
 
-        return _Part(rate, is_sampled=True, is_rate=True, of_running_clients=True, needs_insight=inner.needs_insight)
+        return _Part(
+            rate,
+            is_sampled=True,
+            is_number=True,
+            is_rate=True,
+            of_running_clients=True,
+            needs_insight=inner.needs_insight,
+        )
 
     def _view(self, node: str) -> _Part:
         if node not in self.vocabulary.nodes:
@@ -467,16 +447,9 @@ class _Parser:
         match = _WORD.match(self.text, self.position)
         word = "" if match is None else match[1]
         self.position += len(word)
-        if word == "active-controller":
-            return _Part(
-                lambda scope: scope.view.names.get(scope.view.nodes[node].voter.leader),
-                STATE_CHANGES,
-                needs_insight=True,
-            )
-        if word not in OF_VIEW:
-            raise SelectorError(f"a node has no {word!r}{did_you_mean(word, (*OF_VIEW, 'active-controller'))}")
-        partition = check_partition(self._argument(word), self.vocabulary.topics)
-        read, kinds = OF_VIEW[word]
-        return _Part(
-            lambda scope: read(scope.view, node, partition), kinds, is_number=word in NUMBERS, needs_insight=True
-        )
+        of_node, of_replica = VALUES_OF[Argument.NODE], VALUES_OF[Argument.REPLICA]
+        if word in of_node:
+            return _defined(of_node[word], node)
+        if word not in of_replica:
+            raise SelectorError(f"a node has no {word!r}{did_you_mean(word, (*of_replica, *of_node))}")
+        return _defined(of_replica[word], node, check_partition(self._argument(word), self.vocabulary.topics))

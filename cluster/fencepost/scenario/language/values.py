@@ -1,13 +1,21 @@
-"""The values that a condition can read, each with the events that can change it."""
+"""The values that a condition can read, each with the events that can change it.
+
+`always` and `never` are evaluated only after a value's listed events, so an omitted event could hide a violation.
+`latency`, `metric`, `rate` and the values of programs have arguments of their own, and are built by the parser.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
+from dataclasses import KW_ONLY, dataclass
+from enum import Enum, auto
+from functools import partial
 
-from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model import ClusterState, client_values
 from fencepost.analysis.model.changes import (
     CLIENT_CHANGES,
     COMPACTION_CHANGES,
+    GROUP_LAG_CHANGES,
     LOG_CHANGES,
     MEMBER_CHANGES,
     OFFSET_CHANGES,
@@ -17,8 +25,9 @@ from fencepost.analysis.model.changes import (
     WATERMARK_CHANGES,
 )
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.clients import RecordsFetched, ShareRecordsFetched
+from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, ShareRecordsFetched
 from fencepost.base.trace.events import (
+    ConsumerPlaced,
     RecordAcknowledged,
     RecordConsumed,
     RecordFailed,
@@ -28,84 +37,39 @@ from fencepost.base.trace.events import (
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.base.trace.transactions import TransactionStateChanged
-from fencepost.lab.selectors import coordinator
+from fencepost.lab.selectors import PARTITION_ROLES, coordinator, rack_members
 from fencepost.scenario.language.comparisons import Value, size_of
 
-OF_PARTITION: Mapping[str, tuple[Callable[[ClusterState, TopicPartition], Value], tuple[str, ...]]] = {
-    "leader": (lambda view, tp: view.leader(tp), STATE_CHANGES),
-    "leader-epoch": (lambda view, tp: view.leader_epoch(tp), STATE_CHANGES),
-    "isr": (lambda view, tp: view.isr(tp), STATE_CHANGES),
-    "elr": (lambda view, tp: view.elr(tp), STATE_CHANGES),
-    "replicas": (lambda view, tp: view.replicas(tp), STATE_CHANGES),
-    "preferred": (lambda view, tp: next(iter(view.replicas(tp)), None), STATE_CHANGES),
-    "followers": (lambda view, tp: tuple(name for name in view.replicas(tp) if name != view.leader(tp)), STATE_CHANGES),
-    "zombie-leader": (lambda view, tp: view.zombie_leader(tp), STATE_CHANGES),
-    "hw": (lambda view, tp: _leaders_replica(view, tp, "high_watermark"), WATERMARK_CHANGES),
-    "leo": (lambda view, tp: _leaders_replica(view, tp, "log_end_offset"), LOG_CHANGES),
-    "compacting": (lambda view, tp: view.compacting(tp), COMPACTION_CHANGES),
-    "compactions": (lambda view, tp: view.compactions(tp), COMPACTION_CHANGES),
-    "lso": (lambda view, tp: view.last_stable_offset(tp), STABLE_OFFSET_CHANGES),
-    "log-start": (lambda view, tp: _leaders_replica(view, tp, "log_start_offset"), LOG_CHANGES),
-}
 
-OF_KEY: Mapping[str, tuple[Callable[[ClusterState, str], Value], tuple[str, ...]]] = {
-    "group-state": (lambda view, key: _of_group(view, key, "state"), (GroupStateChanged.kind,)),
-    "generation": (lambda view, key: _of_group(view, key, "generation"), (GroupStateChanged.kind,)),
-    "members": (lambda view, key: size_of(_of_group(view, key, "members")), MEMBER_CHANGES),
-    "committed": (lambda view, key: _committed(view, key.removeprefix("group:")), (*MEMBER_CHANGES, *OFFSET_CHANGES)),
-    "txn-state": (lambda view, key: view.transaction_state(key), (TransactionStateChanged.kind,)),
-    "coordinator": (lambda view, key: coordinator(key, view), STATE_CHANGES),
-}
-"""Values of groups and transactional IDs, looked up by name. The group or ID need not exist yet."""
+class Argument(Enum):
+    """What a value is about, which determines how it is written and what its reader receives after the state."""
 
-OF_VIEW: Mapping[str, tuple[Callable[[ClusterState, str, TopicPartition], Value], tuple[str, ...]]] = {
-    "leader": (lambda view, node, tp: view.believed_leader(node, tp), STATE_CHANGES),
-    "leader-epoch": (lambda view, node, tp: _believed(view, node, tp, "leader_epoch"), STATE_CHANGES),
-    "isr": (lambda view, node, tp: _believed_names(view, node, tp, "isr"), STATE_CHANGES),
-    "elr": (lambda view, node, tp: _believed_names(view, node, tp, "elr"), STATE_CHANGES),
-    "role": (lambda view, node, tp: _of_replica(view, node, tp, "role"), STATE_CHANGES),
-    "hw": (lambda view, node, tp: _of_replica(view, node, tp, "high_watermark"), WATERMARK_CHANGES),
-    "leo": (lambda view, node, tp: _of_replica(view, node, tp, "log_end_offset"), LOG_CHANGES),
-}
+    NONE = auto()  # isr-full
+    PARTITION = auto()  # hw(orders-0)
+    KEY = auto()  # members(g1): a group or transactional ID, which need not exist yet
+    RACK = auto()  # rack(a)
+    CLIENT = auto()  # acked(p1)
+    NODE = auto()  # view(b1).active-controller
+    REPLICA = auto()  # view(b1).hw(orders-0): the reader receives the node and the partition
 
-COUNTERS: Mapping[str, tuple[str, ...]] = {
-    "sent": (*PRODUCE_CHANGES, RecordSent.kind),
-    "acked": (*PRODUCE_CHANGES, RecordAcknowledged.kind),
-    "failed": (*PRODUCE_CHANGES, RecordFailed.kind),
-    "unknown": (*PRODUCE_CHANGES, RecordUnknown.kind),
-    "consumed": (
-        *CLIENT_CHANGES,
-        RecordsFetched.kind,
-        ShareRecordsFetched.kind,
-        RecordConsumed.kind,
-        ShareRecordProcessed.kind,
-    ),
-}
 
-OF_CLIENT = ("batches", "bytes", "assigned", "errors", "latency")
-"""Numbers that, unlike the counters, have no total over all clients."""
+@dataclass(frozen=True, slots=True)
+class ValueDefinition:
+    """One value of the condition language."""
 
-PLAIN: Mapping[str, tuple[Callable[[ClusterState], Value], tuple[str, ...]]] = {
-    "active-controller": (lambda view: view.active_controller(), STATE_CHANGES),
-    "controller-epoch": (lambda view: view.controller_epoch(), STATE_CHANGES),
-    "brokers": (lambda view: view.brokers, ()),
-    "controllers": (lambda view: view.controllers, ()),
-    "all-partitions-led": (lambda view: int(view.all_partitions_led()), STATE_CHANGES),
-    "isr-full": (lambda view: int(view.isr_full()), STATE_CHANGES),
-}
+    name: str
+    argument: Argument
+    read: Callable[..., Value]
+    kinds: tuple[str, ...]
+    """The kinds of event that can change it."""
+    _: KW_ONLY
+    is_number: bool = False
+    """It is a number, or true or false. Other values are names."""
+    needs_insight: bool = False
+    """It needs the nodes' own trace events, which not every backend provides."""
+    of_running_clients: bool = False
+    """It can only be evaluated while clients are running."""
 
-NEEDING_INSIGHT = (
-    "zombie-leader",
-    "compacting",
-    "compactions",
-    "lso",
-    "log-start",
-    "txn-state",
-    "batches",
-    "errors",
-    "metric",
-)
-"""Values that need the nodes' own trace events, which not every backend provides."""
 
 STATES = (
     "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "Stable", "Dead",
@@ -117,48 +81,127 @@ STATES = (
 TOTALS = ("lost", "duplicates")
 """A scenario counts these when it reads everything back. A running cluster knows `lost` from its leaders' logs."""
 
-NUMBERS = (
-    "leader-epoch", "controller-epoch", "generation", "hw", "leo", "lso", "lag", "compactions", "rate",
-    "all-partitions-led", "isr-full", "true", "false", *COUNTERS, *TOTALS,
-    "log-start", "members", "committed", "metric", *OF_CLIENT,
-)  # fmt: skip
-"""Values that are numbers, or true or false; all others are names."""
 
-
-def _leaders_replica(view: ClusterState, partition: TopicPartition, what: str) -> Value:
+def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
     leader = view.leader(partition)
-    return None if leader is None else _of_replica(view, leader, partition, what)
+    return None if leader is None else _of_replica(view, leader, partition, field)
 
 
-def _of_replica(view: ClusterState, node: str, partition: TopicPartition, what: str) -> Value:
+def _of_replica(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
     replica = view.replica(node, partition)
-    value: Value = None if replica is None else getattr(replica, what)
+    value: Value = None if replica is None else getattr(replica, field)
     return value
 
 
-def _believed(view: ClusterState, node: str, partition: TopicPartition, what: str) -> Value:
+def _believed(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
     known = view.nodes[node].beliefs.get(partition)
-    value: Value = None if known is None else getattr(known, what)
+    value: Value = None if known is None else getattr(known, field)
     return value
 
 
-def _believed_names(view: ClusterState, node: str, partition: TopicPartition, what: str) -> Value:
+def _believed_names(view: ClusterState, node: str, partition: TopicPartition, field: str) -> Value:
     known = view.nodes[node].beliefs.get(partition)
-    return None if known is None else view.named(getattr(known, what))
+    return None if known is None else view.named(getattr(known, field))
 
 
-def _of_group(view: ClusterState, group: str, what: str) -> Value:
+def _of_group(view: ClusterState, group: str, field: str) -> Value:
     known = view.groups.get(group) or view.groups.get(group.removeprefix("group:"))
-    value: Value = None if known is None or not known.state else getattr(known, what)
+    value: Value = None if known is None or not known.state else getattr(known, field)
     return value
 
 
 def _committed(view: ClusterState, group: str) -> Value:
-    known = view.groups.get(group)
+    known = view.groups.get(group.removeprefix("group:"))
     return None if known is None else sum(known.committed.values())
+
+
+def _brokers_in_rack(view: ClusterState, rack: str) -> Value:
+    members = rack_members(view, rack)
+    return tuple(name for name in view.brokers if name in members)
 
 
 def lost(view: ClusterState) -> Value:
     """Count the acknowledged records that are currently missing from the leaders' logs."""
     batches = view.lost_batches()
     return None if batches is None else sum(each.end - each.first for ranges in batches.values() for each in ranges)
+
+
+_SENT_CHANGES = (*PRODUCE_CHANGES, RecordSent.kind)
+_CONSUMED_CHANGES = (
+    *CLIENT_CHANGES,
+    RecordsFetched.kind,
+    ShareRecordsFetched.kind,
+    RecordConsumed.kind,
+    ShareRecordProcessed.kind,
+)
+_POSITION_CHANGES = (*_CONSUMED_CHANGES, ConsumerPlaced.kind)
+_GROUP_CHANGES = (GroupStateChanged.kind,)
+
+COUNTERS = {
+    "sent": _SENT_CHANGES,
+    "acked": (*PRODUCE_CHANGES, RecordAcknowledged.kind),
+    "failed": (*PRODUCE_CHANGES, RecordFailed.kind),
+    "unknown": (*PRODUCE_CHANGES, RecordUnknown.kind),
+    "consumed": _CONSUMED_CHANGES,
+}
+"""The record counts and their events. Each is a value of one client, and a total over all clients."""
+
+_names = ValueDefinition
+_number = partial(ValueDefinition, is_number=True)
+_NONE, _PARTITION, _KEY, _RACK, _CLIENT, _NODE, _REPLICA = Argument
+
+VALUES = (
+    _names("active-controller", _NONE, ClusterState.active_controller, STATE_CHANGES),
+    _number("controller-epoch", _NONE, ClusterState.controller_epoch, STATE_CHANGES),
+    _names("brokers", _NONE, lambda view: view.brokers, ()),
+    _names("controllers", _NONE, lambda view: view.controllers, ()),
+    _number("all-partitions-led", _NONE, lambda view: int(view.all_partitions_led()), STATE_CHANGES),
+    _number("isr-full", _NONE, lambda view: int(view.isr_full()), STATE_CHANGES),
+    _number("lost", _NONE, lost, (*STATE_CHANGES, ProduceCompleted.kind, RecordAcknowledged.kind)),
+    *(_number(name, _NONE, partial(client_values.total, counter=name), kinds) for name, kinds in COUNTERS.items()),
+
+    *(_names(name, _PARTITION, read, STATE_CHANGES) for name, read in PARTITION_ROLES.items()),
+    _number("leader-epoch", _PARTITION, ClusterState.leader_epoch, STATE_CHANGES),
+    _names("zombie-leader", _PARTITION, ClusterState.zombie_leader, STATE_CHANGES, needs_insight=True),
+    _number("hw", _PARTITION, partial(_leaders_replica, field="high_watermark"), WATERMARK_CHANGES),
+    _number("leo", _PARTITION, partial(_leaders_replica, field="log_end_offset"), LOG_CHANGES),
+    _number("log-start", _PARTITION, partial(_leaders_replica, field="log_start_offset"), LOG_CHANGES,
+            needs_insight=True),
+    _number("lso", _PARTITION, ClusterState.last_stable_offset, STABLE_OFFSET_CHANGES, needs_insight=True),
+    _number("lag", _PARTITION, ClusterState.replica_lag, LOG_CHANGES),
+    _names("compacting", _PARTITION, ClusterState.compacting, COMPACTION_CHANGES, needs_insight=True),
+    _number("compactions", _PARTITION, ClusterState.compactions, COMPACTION_CHANGES, needs_insight=True),
+
+    _names("group-state", _KEY, partial(_of_group, field="state"), _GROUP_CHANGES),
+    _number("generation", _KEY, partial(_of_group, field="generation"), _GROUP_CHANGES),
+    _number("members", _KEY, lambda view, key: size_of(_of_group(view, key, "members")), MEMBER_CHANGES),
+    _number("committed", _KEY, _committed, (*MEMBER_CHANGES, *OFFSET_CHANGES)),
+    _number("lag", _KEY, ClusterState.group_lag, GROUP_LAG_CHANGES, of_running_clients=True),
+    _names("txn-state", _KEY, ClusterState.transaction_state, (TransactionStateChanged.kind,), needs_insight=True),
+    _names("coordinator", _KEY, coordinator, STATE_CHANGES),
+
+    _names("rack", _RACK, _brokers_in_rack, ()),
+
+    *(_number(name, _CLIENT, partial(client_values.count, counter=name), kinds) for name, kinds in COUNTERS.items()),
+    _number("bytes", _CLIENT, partial(client_values.count, counter="size_bytes"), _SENT_CHANGES),
+    _number("batches", _CLIENT, partial(client_values.count, counter="batches"), _SENT_CHANGES, needs_insight=True),
+    _number("errors", _CLIENT, lambda view, client, *wanted: client_values.errors(view, client, wanted),
+            (*CLIENT_CHANGES, RequestFailed.kind), needs_insight=True),
+    _number("assigned", _CLIENT, client_values.assigned, (*MEMBER_CHANGES, *_POSITION_CHANGES),
+            of_running_clients=True),
+    _number("lag", _CLIENT, client_values.lag, (*GROUP_LAG_CHANGES, *_POSITION_CHANGES), of_running_clients=True),
+
+    _names("leader", _REPLICA, ClusterState.believed_leader, STATE_CHANGES, needs_insight=True),
+    _number("leader-epoch", _REPLICA, partial(_believed, field="leader_epoch"), STATE_CHANGES, needs_insight=True),
+    _names("isr", _REPLICA, partial(_believed_names, field="isr"), STATE_CHANGES, needs_insight=True),
+    _names("elr", _REPLICA, partial(_believed_names, field="elr"), STATE_CHANGES, needs_insight=True),
+    _names("role", _REPLICA, partial(_of_replica, field="role"), STATE_CHANGES, needs_insight=True),
+    _number("hw", _REPLICA, partial(_of_replica, field="high_watermark"), WATERMARK_CHANGES, needs_insight=True),
+    _number("leo", _REPLICA, partial(_of_replica, field="log_end_offset"), LOG_CHANGES, needs_insight=True),
+
+    _names("active-controller", _NODE, lambda view, node: view.names.get(view.nodes[node].voter.leader), STATE_CHANGES,
+           needs_insight=True),
+)  # fmt: skip
+
+VALUES_OF = {argument: {each.name: each for each in VALUES if each.argument is argument} for argument in Argument}
+"""The values by argument and name."""
