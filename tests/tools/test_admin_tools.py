@@ -26,6 +26,7 @@ from fencepost.tools.admin.cluster import describe_log_dirs
 from fencepost.tools.admin.groups import GroupCalls
 from fencepost.tools.admin.quorum_text import Quorum, QuorumReplica, replication_lines, status_lines
 from fencepost.tools.admin.reassignments import Move, listing, plan_json, read_plan, read_topics, verification
+from fencepost.tools.client.protocol_client import ProtocolClient
 from fencepost.tools.errors import kafka_errors
 
 A, B, C, D = (TopicPartition("t", number) for number in range(4))
@@ -276,6 +277,16 @@ def test_number_too_large_for_the_request_is_a_usage_error(
     with one_response_broker(struct.pack(">ii", 4 + len(body), 1) + body) as address:
         assert command_line([*words, "--bootstrap-server", address]) == 2
     assert "too large for the request" in capsys.readouterr().err
+
+
+def test_silent_bootstrap_server_is_skipped_without_waiting_for_the_timeout() -> None:
+    body = encode_response(18, 0, {"api_keys": [{"api_key": 57, "min_version": 0, "max_version": 2}]})
+    with (
+        socket.create_server(("127.0.0.1", 0)) as silent,
+        one_response_broker(struct.pack(">ii", 4 + len(body), 1) + body) as address,
+        ProtocolClient(f"127.0.0.1:{silent.getsockname()[1]},{address}", 3_600_000) as client,
+    ):
+        assert client.serves(57)
 
 
 def test_connection_closed_by_server_is_reported(capsys: pytest.CaptureFixture[str]) -> None:

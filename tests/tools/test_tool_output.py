@@ -8,7 +8,7 @@ import pytest
 
 from fencepost.lab import LabError
 from fencepost.tools.admin import group_text
-from fencepost.tools.admin.configs import Entity, Setting, describe_entity, parse_added
+from fencepost.tools.admin.configs import ConfigEntry, Entity, describe_entity, parse_added
 from fencepost.tools.admin.group_text import Group, Listing, Member
 from fencepost.tools.admin.topic_text import (
     PartitionFacts,
@@ -84,8 +84,8 @@ def test_assignments_and_configs_are_read() -> None:
 
 def test_configs_are_described_with_their_synonyms() -> None:
     settings = [
-        Setting("retention.ms", "1", 5, synonyms=((5, "log.retention.ms", "1"),)),
-        Setting(
+        ConfigEntry("retention.ms", "1", 5, synonyms=((5, "log.retention.ms", "1"),)),
+        ConfigEntry(
             "cleanup.policy", "compact", 1, synonyms=((1, "cleanup.policy", "compact"), (5, "log.cleanup.policy", None))
         ),
     ]

@@ -3,62 +3,70 @@
 from __future__ import annotations
 
 from types import SimpleNamespace
+from uuid import UUID
 
 import pytest
 from confluent_kafka import ConsumerGroupState, KafkaError, KafkaException
 
-from dead_port import DEAD_ADDRESS
 from fencepost.lab import LabError
+from fencepost.protocol.wire import ApiKey
 from fencepost.tools.admin.configs import ConfigCalls, Entity
 from fencepost.tools.admin.group_offsets import Target, new_offsets
 from fencepost.tools.admin.group_text import Group, TopicAndPartition, complaint
 from fencepost.tools.admin.groups import End, GroupCalls, state_name
-from fencepost.tools.admin.topics import TopicCalls
-from fencepost.tools.client.protocol_client import ProtocolClient
+from fencepost.tools.admin.topics import describe_topics
 
 
 def future(value: object) -> SimpleNamespace:
     return SimpleNamespace(result=lambda: value)
 
 
-class FakeAdmin:
-    """A fake confluent-kafka AdminClient with one topic of one partition."""
+class FakeClient:
+    """A protocol client for a cluster with one broker and one topic of one leaderless partition."""
 
-    def describe_topics(self, topics: object, **_: object) -> dict[str, object]:
-        nobody = SimpleNamespace(id=-1)
-        nodes = [SimpleNamespace(id=number) for number in (2, 3, 1)]
-        partition = SimpleNamespace(id=0, leader=nobody, replicas=nodes, isr=nodes[:1])
-        return {"t": future(SimpleNamespace(name="t", topic_id="a+b/cw==", partitions=[partition]))}
+    def serves(self, api_key: int) -> bool:
+        return False
 
-    def describe_configs(self, resources: list[object], **_: object) -> dict[object, object]:
-        synonym = SimpleNamespace(name="min.insync.replicas", value="1", source=5)
-        entries = {
-            "segment.ms": SimpleNamespace(value="7", is_default=True),
-            "min.insync.replicas": SimpleNamespace(
-                name="min.insync.replicas", value="2", is_default=False, source=1, is_sensitive=False,
-                synonyms={"min.insync.replicas": synonym},
-            ),
-            "cleanup.policy": SimpleNamespace(value="compact", is_default=False),
-        }  # fmt: skip
-        if "was_called" in vars(self):
-            entries = {"min.insync.replicas": entries["min.insync.replicas"]}
-        return {resource: future(entries) for resource in resources}
+    def nodes(self) -> list[SimpleNamespace]:
+        return [SimpleNamespace(node_id=1)]
+
+    def send(self, api_key: int, request: object) -> SimpleNamespace:
+        if api_key == ApiKey.METADATA:
+            partition = SimpleNamespace(partition_index=0, leader_id=-1, replica_nodes=(2, 3, 1), isr_nodes=(2,))
+            topic_id = UUID(bytes=bytes.fromhex("6be6ff") + bytes(13))
+            return SimpleNamespace(
+                topics=[SimpleNamespace(name="t", error_code=0, topic_id=topic_id, partitions=[partition])]
+            )
+        configs = [
+            config("min.insync.replicas", (1, "2"), (5, "1")),
+            config("segment.ms", (5, "7")),
+            config("cleanup.policy", (1, "compact")),
+        ]
+        return SimpleNamespace(results=[SimpleNamespace(error_code=0, configs=configs)])
+
+
+def config(name: str, *values: tuple[int, str]) -> SimpleNamespace:
+    synonyms = [SimpleNamespace(name=name, source=source, value=value) for source, value in values]
+    source, value = values[0]
+    return SimpleNamespace(name=name, value=value, config_source=source, is_sensitive=False, synonyms=synonyms)
 
 
 def test_topic_description_has_url_safe_id_and_non_default_configs() -> None:
-    (topic,) = TopicCalls(FakeAdmin(), 1_000).describe(["t"])
-    assert topic.topic_id == "a-b_cw"
+    (topic,) = describe_topics(FakeClient(), ["t"])
+    assert topic.topic_id == "a-b_" + "A" * 18
     assert topic.partitions[0].leader is None
     assert topic.partitions[0].replicas == (2, 3, 1)
     assert dict(topic.configs) == {"cleanup.policy": "compact", "min.insync.replicas": "2"}
     assert topic.min_isr == 2
 
 
-def test_synonyms_include_the_effective_value_that_librdkafka_drops() -> None:
-    admin = FakeAdmin()
-    admin.was_called = True
-    nobody = ProtocolClient(DEAD_ADDRESS, 1_000)
-    (setting,) = ConfigCalls(admin, nobody, 1_000).settings(Entity("topics", "t"))
+def test_configs_of_a_missing_broker_are_an_error() -> None:
+    with pytest.raises(LabError, match="there is no live broker 7"):
+        ConfigCalls(FakeClient()).settings(Entity("brokers", "7"))
+
+
+def test_synonyms_include_the_effective_value() -> None:
+    setting = ConfigCalls(FakeClient()).settings(Entity("topics", "t"))[0]
     assert setting.synonyms == ((1, "min.insync.replicas", "2"), (5, "min.insync.replicas", "1"))
 
 

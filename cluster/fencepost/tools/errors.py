@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -36,11 +36,8 @@ def failure(cause: str, remedy: str) -> LabError:
 
 
 @contextmanager
-def kafka_errors(doing: str, remedies: Mapping[str, str] | None = None) -> Iterator[None]:
-    """Convert confluent-kafka's exceptions to LabError, with `doing` as the message prefix.
-
-    `remedies` maps error names to remedies that override the general ones.
-    """
+def kafka_errors(doing: str) -> Iterator[None]:
+    """Convert confluent-kafka's exceptions to LabError, with `doing` as the message prefix."""
     from confluent_kafka import KafkaException
 
     try:
@@ -48,7 +45,7 @@ def kafka_errors(doing: str, remedies: Mapping[str, str] | None = None) -> Itera
     except KafkaException as error:
         reason = error.args[0]
         name = reason.name() if hasattr(reason, "name") else ""
-        raise failure(f"{doing}: {reason_of(reason)}", (remedies or {}).get(name) or remedy_for(name)) from error
+        raise failure(f"{doing}: {reason_of(reason)}", remedy_for(name)) from error
     except OverflowError as error:  # the values come from a command line
         raise usage(f"{doing}: a number is too large: {error}.", "Use a smaller one.") from error
 

@@ -166,7 +166,7 @@ def admin_client(server: str | None, config: Path | None, properties: Sequence[s
 def protocol_client(
     server: str | None, config: Path | None, properties: Sequence[str] | None, timeout_ms: int
 ) -> ProtocolClient:
-    """Create the client for requests that librdkafka does not support. Raises LabError (usage)."""
+    """Create the protocol client for a command. Raises LabError (usage)."""
     from fencepost.tools.client.protocol_client import ProtocolClient
 
     return ProtocolClient(bootstrap(server), timeout_ms, admin_properties(config, properties))

@@ -12,7 +12,6 @@ from fencepost.tools.errors import failure, usage
 
 if TYPE_CHECKING:
     from fencepost.tools.admin.topic_text import Report
-    from fencepost.tools.admin.topics import TopicCalls
     from fencepost.tools.client.protocol_client import ProtocolClient
 
 _PARTITIONS_MAX, _REPLICAS_MAX = 100_000, 10_000  # librdkafka's limits
@@ -84,7 +83,7 @@ def topics(
 ) -> None:
     """Create, list, describe, alter or delete topics, as kafka-topics does."""
     from fencepost.tools.admin.topic_text import Report, matching, parse_assignment, parse_topic_configs
-    from fencepost.tools.admin.topics import TopicCalls
+    from fencepost.tools.admin.topics import DOING, TopicCalls
 
     actions = {"--create": create, "--list": list_, "--describe": describe, "--alter": alter, "--delete": delete}
     action = kafka_options.only_action(actions)
@@ -103,6 +102,20 @@ def topics(
     if action not in ("--list", "--describe"):
         kafka_options.required_topic(topic)
     assignment = None if replica_assignment is None else parse_assignment(replica_assignment)
+
+    def chosen(known: list[str]) -> list[str]:
+        names = matching(known, topic, exclude_internal=exclude_internal)
+        if topic is not None and not names and not if_exists and not list_:
+            raise failure(f"{DOING}: Topic '{topic}' does not exist as expected", _LIST)
+        return names
+
+    if describe:
+        report = Report(
+            under_replicated_partitions, unavailable_partitions, under_min_isr_partitions, at_min_isr_partitions
+        )
+        with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
+            _describe(client, chosen(client.topics()), report, topics_with_overrides)
+        return
     admin = kafka_options.admin_client(bootstrap_server, command_config, command_property)
     calls = TopicCalls(admin, timeout)
     if create:
@@ -112,17 +125,9 @@ def topics(
         if calls.create(topic, partitions, replication_factor, assignment, configs, if_not_exists=if_not_exists):
             typer.echo(f"Created topic {topic}.")
         return
-    names = matching(calls.names(), topic, exclude_internal=exclude_internal)
-    if topic is not None and not names and not if_exists and action != "--list":
-        raise failure(f"Error while executing topic command : Topic '{topic}' does not exist as expected", _LIST)
+    names = chosen(calls.names())
     if list_:
         typer.echo("\n".join(names))
-    elif describe:
-        report = Report(
-            under_replicated_partitions, unavailable_partitions, under_min_isr_partitions, at_min_isr_partitions
-        )
-        with kafka_options.protocol_client(bootstrap_server, command_config, command_property, timeout) as client:
-            _describe(calls, client, names, report, topics_with_overrides)
     elif names and alter:
         calls.add_partitions(names, _required_partitions(partitions), assignment)
     elif names:
@@ -147,14 +152,12 @@ def _required_partitions(partitions: int | None) -> int:
     return partitions
 
 
-def _describe(
-    calls: TopicCalls, client: ProtocolClient, names: list[str], report: Report, only_overridden: bool
-) -> None:
+def _describe(client: ProtocolClient, names: list[str], report: Report, only_overridden: bool) -> None:
     from fencepost.tools.admin.topic_text import describe_topic
-    from fencepost.tools.admin.topics import with_eligible_leaders
+    from fencepost.tools.admin.topics import describe_topics
 
-    live_brokers = calls.live_brokers()
-    for topic in with_eligible_leaders(client, calls.describe(names)):
+    live_brokers = [node.node_id for node in client.nodes()]
+    for topic in describe_topics(client, names):
         if only_overridden and not topic.configs:
             continue
         show_lines(describe_topic(topic, report, live_brokers, with_partitions=not only_overridden))

@@ -1,22 +1,16 @@
-"""Requests and output of the `configs` command (`kafka.admin.ConfigCommand`).
-
-Cluster-wide broker defaults use the protocol client, because librdkafka rejects their empty resource name.
-"""
+"""Requests and output of the `configs` command (`kafka.admin.ConfigCommand`)."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from fencepost.base.errors import ErrorCode
-from fencepost.protocol.wire import ApiKey
-from fencepost.tools.client.protocol_client import ProtocolClient, check
-from fencepost.tools.errors import failure, kafka_errors, usage
-
-if TYPE_CHECKING:
-    from confluent_kafka.admin import AdminClient
+from fencepost.protocol.wire import ApiKey, Fields
+from fencepost.tools.client.protocol_client import ProtocolClient
+from fencepost.tools.errors import failure, remedy_for, usage
 
 DOING = "Error while executing config command"
 
@@ -24,8 +18,11 @@ BROKER_DEFAULTS = ""
 """The resource name of the cluster-wide broker defaults."""
 
 
-_BROKER_RESOURCE = 4
+_RESOURCE_TYPES = {"topics": 2, "brokers": 4, "groups": 32}
 _SET, _DELETE = 0, 1
+
+DEFAULT_SOURCE = 5
+"""The source of a config that has Kafka's default value."""
 
 # A comma inside brackets does not end a config: add-config=name=[one,two],other=value.
 _COMMA = re.compile(r",(?=[^\]]*(?:\[|$))")
@@ -67,7 +64,7 @@ class Entity:
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
+class ConfigEntry:
     """One config of an entity; `synonyms` are (source, name, value), the one in effect first."""
 
     name: str
@@ -103,7 +100,7 @@ def rejection_remedy(entity: Entity) -> str:
     return f"{shows}."
 
 
-def describe_entity(entity: Entity, settings: Sequence[Setting], *, show_all: bool) -> list[str]:
+def describe_entity(entity: Entity, settings: Sequence[ConfigEntry], *, show_all: bool) -> list[str]:
     """Return the output lines for an entity's dynamic configs, or with `show_all` for all of its configs."""
     if entity.name == BROKER_DEFAULTS:
         lines = [f"Default configs for {entity.type} in the cluster are:"]
@@ -119,109 +116,71 @@ def describe_entity(entity: Entity, settings: Sequence[Setting], *, show_all: bo
     return lines
 
 
-def _synonyms(entry: Any) -> tuple[tuple[int, str, str | None], ...]:
-    """Return a config's synonyms. librdkafka keeps only one per name, which is not always the one in effect."""
-    kept = tuple((int(each.source), each.name, each.value) for each in entry.synonyms.values())
-    if not kept or any(source == int(entry.source) for source, _, _ in kept):
-        return kept
-    return ((int(entry.source), entry.name, entry.value), *kept)
-
-
 def _text(value: str | None) -> str:
     return "null" if value is None else value
 
 
 class ConfigCalls:
-    """Blocking config requests that time out after `timeout_ms`. All methods raise LabError."""
+    """Blocking config requests. All methods raise LabError. `doing` is the prefix of their error messages."""
 
-    def __init__(self, admin: AdminClient, client: ProtocolClient, timeout_ms: int) -> None:
-        self._admin = admin
+    def __init__(self, client: ProtocolClient, doing: str = DOING) -> None:
         self._client = client
-        self._timeout_s = timeout_ms / 1000
+        self._doing = doing
 
     def names(self, entity_type: str) -> list[str]:
         """Return all entities of a type."""
-        with kafka_errors(DOING):
-            cluster = self._admin.list_topics(timeout=self._timeout_s)
         if entity_type == "topics":
-            return sorted(cluster.topics)
-        return [*(str(broker) for broker in sorted(cluster.brokers)), BROKER_DEFAULTS]
+            return self._client.topics()
+        return [*(str(node.node_id) for node in self._client.nodes()), BROKER_DEFAULTS]
 
-    def settings(self, entity: Entity) -> list[Setting]:
+    def settings(self, entity: Entity) -> list[ConfigEntry]:
         """Return all configs of an entity, including defaults."""
-        if entity.name == BROKER_DEFAULTS:
-            return self._broker_defaults()
-        resource = self._resource(entity)
-        with kafka_errors(DOING):
-            described = self._admin.describe_configs([resource], request_timeout=self._timeout_s)
-            entries = described[resource].result()
+        request = {"resources": (_resource(entity, configuration_keys=None),), "include_synonyms": True}
+        (result,) = self._send(entity, ApiKey.DESCRIBE_CONFIGS, request).results
+        self._check(result)
         return [
-            Setting(
-                entry.name,
-                entry.value,
-                int(entry.source),
-                bool(entry.is_sensitive),
-                _synonyms(entry),
-            )
-            for entry in entries.values()
-        ]
-
-    def alter(self, entity: Entity, added: Mapping[str, str], deleted: Sequence[str]) -> None:
-        """Set and delete configs. Deleting a config that is not set is an error."""
-        from confluent_kafka.admin import AlterConfigOpType, ConfigEntry
-
-        if deleted:
-            settings = self.settings(entity)
-            present = [each.name for each in settings if each.source == entity.dynamic_source]
-            invalid = [name for name in deleted if name not in present]
-            if invalid:
-                raise failure(
-                    f"{DOING}: Invalid config(s): {','.join(invalid)}",
-                    f"Set on {entity.text}: {', '.join(sorted(present)) or 'nothing'}.",
-                )
-        if entity.name == BROKER_DEFAULTS:
-            self._alter_broker_defaults(entity, added, deleted)
-            return
-        resource: Any = self._resource(entity)
-        for name, value in added.items():
-            entry = ConfigEntry(name, value, incremental_operation=AlterConfigOpType.SET)
-            resource.add_incremental_config(entry)
-        for name in deleted:
-            entry = ConfigEntry(name, None, incremental_operation=AlterConfigOpType.DELETE)
-            resource.add_incremental_config(entry)
-        with kafka_errors(DOING, {"INVALID_CONFIG": rejection_remedy(entity)}):
-            futures = self._admin.incremental_alter_configs([resource], request_timeout=self._timeout_s)
-            futures[resource].result()
-
-    def _broker_defaults(self) -> list[Setting]:
-        resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configuration_keys": None}
-        response = self._client.send(ApiKey.DESCRIBE_CONFIGS, {"resources": (resource,), "include_synonyms": True})
-        (found,) = response.results
-        check(found.error_code, found.error_message, DOING)
-        return [
-            Setting(
+            ConfigEntry(
                 entry.name,
                 entry.value,
                 entry.config_source,
                 entry.is_sensitive,
                 tuple((each.source, each.name, each.value) for each in entry.synonyms),
             )
-            for entry in found.configs
+            for entry in result.configs
         ]
 
-    def _alter_broker_defaults(self, entity: Entity, added: Mapping[str, str], deleted: Sequence[str]) -> None:
+    def alter(self, entity: Entity, added: Mapping[str, str], deleted: Sequence[str]) -> None:
+        """Set and delete configs. Deleting a config that is not set is an error."""
+        if deleted:
+            settings = self.settings(entity)
+            present = [each.name for each in settings if each.source == entity.dynamic_source]
+            invalid = [name for name in deleted if name not in present]
+            if invalid:
+                raise failure(
+                    f"{self._doing}: Invalid config(s): {','.join(invalid)}",
+                    f"Set on {entity.text}: {', '.join(sorted(present)) or 'nothing'}.",
+                )
         changes = [{"name": name, "config_operation": _SET, "value": value} for name, value in added.items()]
         changes += [{"name": name, "config_operation": _DELETE, "value": None} for name in deleted]
-        resource = {"resource_type": _BROKER_RESOURCE, "resource_name": BROKER_DEFAULTS, "configs": changes}
-        response = self._client.send(
-            ApiKey.INCREMENTAL_ALTER_CONFIGS, {"resources": (resource,), "validate_only": False}
-        )
-        (outcome,) = response.responses
-        if outcome.error_code != ErrorCode.NONE:
-            raise failure(f"{DOING}: {outcome.error_message}", rejection_remedy(entity))
+        request = {"resources": (_resource(entity, configs=changes),), "validate_only": False}
+        (result,) = self._send(entity, ApiKey.INCREMENTAL_ALTER_CONFIGS, request).responses
+        is_invalid = result.error_code in (ErrorCode.INVALID_CONFIG, ErrorCode.INVALID_REQUEST)
+        self._check(result, rejection_remedy(entity) if is_invalid else None)
 
-    def _resource(self, entity: Entity) -> Any:
-        from confluent_kafka.admin import ConfigResource
+    def _send(self, entity: Entity, api_key: int, request: Fields) -> Any:
+        """Send a request about one broker to that broker, which alone knows its static configs."""
+        if entity.type != "brokers" or entity.name == BROKER_DEFAULTS:
+            return self._client.send(api_key, request)
+        for node in self._client.nodes():
+            if node.node_id == int(entity.name):
+                return self._client.send_to(node, api_key, request)
+        raise failure(f"{self._doing}: there is no live broker {entity.name}", "`fencepost ps` shows the brokers.")
 
-        kinds = {"topics": "TOPIC", "brokers": "BROKER", "groups": "GROUP"}
-        return ConfigResource(ConfigResource.Type[kinds[entity.type]], entity.name)
+    def _check(self, result: Any, remedy: str | None = None) -> None:
+        error = ErrorCode(result.error_code)
+        if error is not ErrorCode.NONE:
+            raise failure(f"{self._doing}: {result.error_message or error.name}", remedy or remedy_for(error.name))
+
+
+def _resource(entity: Entity, **fields: Any) -> Fields:
+    return {"resource_type": _RESOURCE_TYPES[entity.type], "resource_name": entity.name, **fields}

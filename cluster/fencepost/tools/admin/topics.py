@@ -1,26 +1,25 @@
-"""Requests of the `topics` command. The client library has no admin call for the ELR."""
+"""Requests of the `topics` command. Descriptions use the protocol client, because librdkafka omits the ELR."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
+from uuid import UUID
 
+from fencepost.base.ids import id_text
 from fencepost.protocol.wire import ApiKey, Fields
+from fencepost.tools.admin.configs import DEFAULT_SOURCE, ConfigCalls, Entity
 from fencepost.tools.admin.topic_text import PartitionFacts, TopicFacts
+from fencepost.tools.client.protocol_client import ProtocolClient, check
 from fencepost.tools.errors import kafka_errors
 
 if TYPE_CHECKING:
     from confluent_kafka.admin import AdminClient
 
-    from fencepost.tools.client.protocol_client import ProtocolClient
-
 _RESPONSE_PARTITION_LIMIT = 2000  # per response, as in Kafka's tool
 
 DOING = "Error while executing topic command "
-
-_URL_SAFE = str.maketrans("+/", "-_")
-"""librdkafka prints IDs in standard base64, and Kafka's `Uuid` in URL-safe base64."""
 
 
 class TopicCalls:
@@ -34,11 +33,6 @@ class TopicCalls:
         """Return all topics."""
         with kafka_errors(DOING):
             return [str(name) for name in self._admin.list_topics(timeout=self._timeout_s).topics]
-
-    def live_brokers(self) -> list[int]:
-        """Return the IDs of the live brokers."""
-        with kafka_errors(DOING):
-            return [int(broker) for broker in self._admin.list_topics(timeout=self._timeout_s).brokers]
 
     def create(
         self,
@@ -77,39 +71,34 @@ class TopicCalls:
         """Increase the partition count. `assignment` covers all partitions; the existing ones are skipped."""
         from confluent_kafka.admin import NewPartitions
 
+        with kafka_errors(DOING):
+            topics = self._admin.list_topics(timeout=self._timeout_s).topics
         wanted = []
-        for topic in self.describe(names):
-            added = None if assignment is None else [list(each) for each in assignment[len(topic.partitions) :]]
+        for name in names:
+            existing = len(topics[name].partitions) if name in topics else 0
+            added = None if assignment is None else [list(each) for each in assignment[existing:]]
             shape = {} if added is None else {"replica_assignment": added}
-            wanted.append(NewPartitions(topic.name, count, **shape))
+            wanted.append(NewPartitions(name, count, **shape))
         with kafka_errors(DOING):
             for future in self._admin.create_partitions(wanted, **self._timeouts()).values():
                 future.result()
-
-    def describe(self, names: Sequence[str]) -> list[TopicFacts]:
-        """Fetch the topics' partitions and configs."""
-        from confluent_kafka import TopicCollection
-        from confluent_kafka.admin import ConfigResource
-
-        if not names:
-            return []
-        timeout = {"request_timeout": self._timeout_s}
-        resources = [ConfigResource(ConfigResource.Type.TOPIC, name) for name in names]
-        with kafka_errors(DOING):
-            described = self._admin.describe_topics(TopicCollection(list(names)), **timeout)
-            configs = {
-                resource.name: future.result()
-                for resource, future in self._admin.describe_configs(resources, **timeout).items()
-            }
-            return [_facts(described[name].result(), configs[name]) for name in names]
 
     def _timeouts(self) -> dict[str, float]:
         return {"operation_timeout": self._timeout_s, "request_timeout": self._timeout_s}
 
 
-def with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts]) -> list[TopicFacts]:
+def describe_topics(client: ProtocolClient, names: Sequence[str]) -> list[TopicFacts]:
+    """Fetch the topics' partitions and configs. Raises LabError."""
+    if not names:
+        return []
+    request = {"topics": [{"name": name} for name in names], "allow_auto_topic_creation": False}
+    found = {topic.name: topic for topic in client.send(ApiKey.METADATA, request).topics}
+    return _with_eligible_leaders(client, [_facts(client, found[name]) for name in names])
+
+
+def _with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts]) -> list[TopicFacts]:
     """Return the topics with each partition's ELR (KIP-966), if the brokers support it."""
-    if not topics or not client.serves(ApiKey.DESCRIBE_TOPIC_PARTITIONS):
+    if not client.serves(ApiKey.DESCRIBE_TOPIC_PARTITIONS):
         return list(topics)
     request: Fields = {
         "topics": tuple({"name": topic.name} for topic in topics),
@@ -135,16 +124,18 @@ def with_eligible_leaders(client: ProtocolClient, topics: Sequence[TopicFacts]) 
     ]
 
 
-def _facts(topic: Any, entries: dict[str, Any]) -> TopicFacts:
+def _facts(client: ProtocolClient, topic: Any) -> TopicFacts:
+    check(topic.error_code, None, DOING)
     partitions = tuple(
         PartitionFacts(
-            each.id,
-            None if each.leader is None or each.leader.id < 0 else each.leader.id,
-            tuple(node.id for node in each.replicas),
-            tuple(node.id for node in each.isr),
+            each.partition_index,
+            None if each.leader_id < 0 else each.leader_id,
+            tuple(each.replica_nodes),
+            tuple(each.isr_nodes),
         )
-        for each in topic.partitions
+        for each in sorted(topic.partitions, key=lambda each: each.partition_index)
     )
-    changed = {name: entry.value for name, entry in sorted(entries.items()) if not entry.is_default}
-    topic_id = str(topic.topic_id).translate(_URL_SAFE).rstrip("=")
-    return TopicFacts(topic.name, topic_id, partitions, changed, int(entries["min.insync.replicas"].value))
+    entries = {entry.name: entry for entry in ConfigCalls(client, DOING).settings(Entity("topics", topic.name))}
+    changed = {name: str(entry.value) for name, entry in sorted(entries.items()) if entry.source != DEFAULT_SOURCE}
+    topic_id = id_text(getattr(topic, "topic_id", None) or UUID(int=0))  # older versions of Metadata have no ID
+    return TopicFacts(topic.name, topic_id, partitions, changed, int(str(entries["min.insync.replicas"].value)))

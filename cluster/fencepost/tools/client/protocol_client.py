@@ -1,4 +1,8 @@
-"""A blocking interface to the protocol client, for requests that librdkafka cannot send."""
+"""A blocking interface to the protocol client, for the admin tools.
+
+`acls`, `consumer-groups` and the actions of `topics` other than `--describe` use librdkafka's admin client, which also
+supports OAUTHBEARER and PKCS#12 keystores.
+"""
 
 from __future__ import annotations
 
@@ -23,6 +27,7 @@ GROUP_KEY, TRANSACTION_KEY = 0, 1
 
 _BATCHED_KEYS_VERSION = 4  # the FindCoordinator version that added batching (KIP-699)
 _CLIENT_ID = "fencepost-admin"
+_CONNECT_DELAY_S = 0.25  # between the attempts on successive bootstrap servers
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +82,10 @@ class ProtocolClient:
         found = [Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers]
         return sorted(found, key=lambda node: node.node_id)
 
+    def topics(self) -> list[str]:
+        """Return the names of all topics, sorted."""
+        return sorted(topic.name for topic in self.send(ApiKey.METADATA, {"topics": None}).topics)
+
     def leaders(self) -> dict[TopicPartition, int]:
         """Return the leader of every partition, -1 for none."""
         response = self.send(ApiKey.METADATA, {"topics": None})
@@ -98,18 +107,31 @@ class ProtocolClient:
         return Node(found.node_id, found.host, found.port, None)
 
     def _broker(self) -> str:
-        if self._address is not None:
-            return self._address
+        if self._address is None:
+            self._address = self._run(self._first_to_respond())
+        return self._address
+
+    async def _first_to_respond(self) -> str:
+        """Overlap the attempts, so that a paused broker does not cost a whole timeout."""
+
+        async def connect(position: int, address: str) -> str:
+            await asyncio.sleep(position * _CONNECT_DELAY_S)
+            await self._client.connect(address, timeout_s=self._timeout_s)
+            return address
+
+        attempts = [asyncio.create_task(connect(*each)) for each in enumerate(self._bootstrap)]
         errors = []
-        for address in self._bootstrap:
-            try:
-                self._run(self._client.connect(address, timeout_s=self._timeout_s))
-            except NoResponse as error:
-                errors.append(error)
-            else:
-                self._address = address
-                return address
-        raise NoResponse(" ".join(dict.fromkeys(error.cause for error in errors)), errors[-1].remedy, FAILED)
+        try:
+            for attempt in asyncio.as_completed(attempts):
+                try:
+                    return await attempt
+                except NoResponse as error:
+                    errors.append(error)
+        finally:
+            for task in attempts:
+                task.cancel()
+            await asyncio.gather(*attempts, return_exceptions=True)
+        raise NoResponse(" ".join(dict.fromkeys(error.cause for error in errors)), errors[-1].remedy)
 
     def _version(self, api_key: int) -> int:
         return self._run(self._client.version(self._broker(), ApiKey(api_key), timeout_s=self._timeout_s))
