@@ -29,7 +29,7 @@ from fencepost.lab.supervisor.server import Command, Supervisor
 from fencepost.lab.supervisor.trace_log import MARK, Checkpoint
 from fencepost.runtime.live.launch_spec import LOG_FILE
 from fencepost.testing.processing import require_partition
-from fencepost.testing.timeline import Entry, Timeline, section
+from fencepost.testing.timeline import Entry, NotableEvents, section
 
 if TYPE_CHECKING:
     from fencepost.scenario.language.expressions import Vocabulary
@@ -61,7 +61,7 @@ class ConditionService:
         assert supervisor.tracing.log is not None
         self._log = supervisor.tracing.log
         self.state = self._log.state
-        self._timeline = Timeline(self.state.name)
+        self._timeline = NotableEvents(self.state.name)
         self._since_us = 0
         self._changed = asyncio.Event()
         self._loading: asyncio.Future[ModuleType] | None = None

@@ -26,7 +26,7 @@ from fencepost.testing.expectations import verdict_error
 from fencepost.testing.html_report import write_report
 from fencepost.testing.sim import APPLICATION, Sim
 from fencepost.testing.simulation_guards import application_guards
-from fencepost.testing.timeline import Timeline
+from fencepost.testing.timeline import NotableEvents
 
 _CRASHES_SHOWN_MAX = 3
 
@@ -41,7 +41,7 @@ class SimulatedRun:
         self._seed = seed
         self._tasks = BackgroundTasks()
         self._crashes: list[tuple[str, BaseException]] = []
-        self._timeline = Timeline(str)
+        self._timeline = NotableEvents(str)
         self._began_us = 0
         self._lab: Lab | None = None
         self._error: BaseException | None = None
@@ -86,7 +86,7 @@ class SimulatedRun:
         assert loop is not None
         loop.fails_on_escape = True
         self._tasks.watch(loop)
-        timeline = self._timeline = Timeline(ClusterState(lab.target.node_ids).name)
+        timeline = self._timeline = NotableEvents(ClusterState(lab.target.node_ids).name)
         lab.target.subscribe(timeline.on_event)
         self._lab, self._began_us = lab, lab.target.now_us()
         sim = self._sim = Sim(lab, self._seed)

@@ -37,7 +37,7 @@ class Entry(NamedTuple):
     text: str
 
 
-class Timeline:
+class NotableEvents:
     """Collects notable events from a trace. Faults have their own buffer, so that other events cannot evict them."""
 
     def __init__(self, node_name: Callable[[int], str]) -> None:

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 import typer
 from typer.core import TyperCommand
 
-from fencepost.base.service_settings import GROUPS, SETTINGS, Setting
+from fencepost.base.service_settings import GROUPS, SETTINGS, ServiceSetting
 
 _TYPES: Mapping[str, Any] = {
     "number": int | None,
@@ -51,7 +51,7 @@ def with_setting_flags(command: Callable[..., None]) -> Callable[..., None]:
     return command
 
 
-def given_flags(flags: Mapping[str, Any]) -> Iterator[tuple[Setting, Any]]:
+def given_flags(flags: Mapping[str, Any]) -> Iterator[tuple[ServiceSetting, Any]]:
     """Yield the settings that the command line has, with their values."""
     return ((_FLAGS[name], value) for name, value in flags.items() if value not in (None, []))
 
@@ -68,11 +68,11 @@ def repeatable_flags(flags: Mapping[str, Any]) -> list[str]:
     return words
 
 
-def _opposite(setting: Setting) -> str:
+def _opposite(setting: ServiceSetting) -> str:
     return setting.opposite or f"--no-{setting.name}"
 
 
-def _annotation(setting: Setting) -> Any:
+def _annotation(setting: ServiceSetting) -> Any:
     lowest, highest = setting.limits if setting.kind == "number" else (None, None)
     option = typer.Option(
         f"--{setting.name}/{_opposite(setting)}" if setting.kind == "switch" else f"--{setting.name}",

@@ -28,27 +28,27 @@ _FOCUS_KINDS = {"overview": "topic", "records": "topic", "topic": "topic", "grou
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class LessonProblem:
     """A problem, whose text begins with its path in the file. A warning is something that may be intended."""
 
     text: str
     is_warning: bool = False
 
 
-def review(plan: Plan) -> Iterator[Finding]:
+def review(plan: Plan) -> Iterator[LessonProblem]:
     """Yield the problems of a scenario's lesson, if it has one. Only the simulator runs."""
     lesson = plan.scenario.lesson
     if lesson is None:
         return
     if reasons := simulation_problems(plan):
-        yield Finding(f"{reasons[0]}, so the lesson was not run", is_warning=True)
+        yield LessonProblem(f"{reasons[0]}, so the lesson was not run", is_warning=True)
     elif lesson.exercise is not None:
         yield from _review_exercise(plan, lesson.exercise)
     else:
         yield from _review_lesson(plan, lesson)
 
 
-def _review_lesson(plan: Plan, lesson: Lesson) -> Iterator[Finding]:
+def _review_lesson(plan: Plan, lesson: Lesson) -> Iterator[LessonProblem]:
     moments = {f"lesson/moments/{number}": moment for number, moment in enumerate(lesson.moments)}
     opening = {} if lesson.opening is None else {"lesson/opening": lesson.opening.moment}
     yield from _review_run(plan, "lesson", [opening, moments])
@@ -57,22 +57,24 @@ def _review_lesson(plan: Plan, lesson: Lesson) -> Iterator[Finding]:
         yield from _review_run(make_plan(plan.document, change.variant), "lesson/change", [result])
 
 
-def _review_run(plan: Plan, path: str, sequences: Sequence[Mapping[str, GuidedMoment]]) -> Iterator[Finding]:
+def _review_run(plan: Plan, path: str, sequences: Sequence[Mapping[str, GuidedMoment]]) -> Iterator[LessonProblem]:
     """Run a plan, and check its verdict and each sequence of moments, which are given by their paths."""
     run = run_in_simulation(plan, plan.scenario.seed, "", is_hashing=False)
     if run.result.verdict != "as-expected":
         unmet = ", ".join([check.id for check in run.result.checks if not check.is_as_expected])
-        yield Finding(f"{path}: the run does not end as expected: {unmet or run.result.verdict}")
+        yield LessonProblem(f"{path}: the run does not end as expected: {unmet or run.result.verdict}")
     state = _final_state(plan, run.trace)
     for moments in sequences:
         located = locate_moments(plan, run.trace, list(moments.values()))
         for number, (place, moment) in enumerate(moments.items()):
             if number == len(located):
                 later = " or those after it" if number + 1 < len(moments) else ""
-                yield Finding(f"{place}: the run ends first, so students do not see this moment{later}")
+                yield LessonProblem(f"{place}: the run ends first, so students do not see this moment{later}")
             elif number < len(located) and (failed := located[number].failed):
                 when = f"{located[number].elapsed_s:.1f}s"
-                yield Finding(f"{place}: students do not see this moment, because at {when} this is false: {failed[0]}")
+                yield LessonProblem(
+                    f"{place}: students do not see this moment, because at {when} this is false: {failed[0]}"
+                )
             yield from _focus_problems(place, moment.view, moment.focus, state)
             yield from _point_problems(place, moment.point, state)
 
@@ -94,16 +96,16 @@ def _subjects(state: ClusterState) -> dict[str, list[str]]:
     }
 
 
-def _focus_problems(path: str, view: str, focus: str, state: ClusterState) -> Iterator[Finding]:
+def _focus_problems(path: str, view: str, focus: str, state: ClusterState) -> Iterator[LessonProblem]:
     kind = _FOCUS_KINDS.get(view, "partition")
     subjects = _subjects(state)
     names = subjects[kind] + (subjects["topic"] if view == "cluster" else [])
     is_deleted = kind == "partition" and focus.rpartition("-")[0] in state.deleted_at
     if focus and view != "quorum" and focus not in names and not is_deleted:
-        yield Finding(f"{path}/focus: the {view} view has no {kind} {focus!r}{did_you_mean(focus, names)}")
+        yield LessonProblem(f"{path}/focus: the {view} view has no {kind} {focus!r}{did_you_mean(focus, names)}")
 
 
-def _point_problems(path: str, point: str, state: ClusterState) -> Iterator[Finding]:
+def _point_problems(path: str, point: str, state: ClusterState) -> Iterator[LessonProblem]:
     names = [
         *_LANDMARKS,
         *state.nodes,
@@ -112,31 +114,31 @@ def _point_problems(path: str, point: str, state: ClusterState) -> Iterator[Find
     ]
     name = point.removeprefix("known-").partition("@")[0]
     if point and name not in names:
-        yield Finding(f"{path}/point: nothing is called {point!r}{did_you_mean(name, names)}", is_warning=True)
+        yield LessonProblem(f"{path}/point: nothing is called {point!r}{did_you_mean(name, names)}", is_warning=True)
 
 
-def _review_exercise(plan: Plan, exercise: Exercise) -> Iterator[Finding]:
+def _review_exercise(plan: Plan, exercise: Exercise) -> Iterator[LessonProblem]:
     path, document = "lesson/exercise", plan.document
     if problems := list(_definition_problems(plan, exercise)):
-        yield from map(Finding, problems)
+        yield from map(LessonProblem, problems)
         return
     if exercise.view is not None and exercise.focus:
         trace = run_in_simulation(plan, plan.scenario.seed, "", is_hashing=False).trace
         yield from _focus_problems(path, exercise.view, exercise.focus, _final_state(plan, trace))
     if grade(document, exercise).solved:
-        yield Finding(f"{path}: it is solved without a change; add a check that fails until it is solved")
+        yield LessonProblem(f"{path}: it is solved without a change; add a check that fails until it is solved")
         return
     yield from _solution_problems(document, exercise)
     for name, patch in exercise.wrong.items():
         try:
             make_plan(patched(document, patch))
         except ScenarioError as error:
-            yield Finding(f"{path}/wrong/{name}: it cannot run: {error.problems[0]}")
+            yield LessonProblem(f"{path}/wrong/{name}: it cannot run: {error.problems[0]}")
         if _solves(document, exercise, patch):
-            yield Finding(f"{path}/wrong/{name}: this answer solves the exercise; add a check that it fails")
+            yield LessonProblem(f"{path}/wrong/{name}: this answer solves the exercise; add a check that it fails")
     for trick, patch in _tricks(document, exercise):
         if _solves(document, exercise, patch):
-            yield Finding(f"{path}: {trick} solves it; if that avoids its subject, add a check", is_warning=True)
+            yield LessonProblem(f"{path}: {trick} solves it; if that avoids its subject, add a check", is_warning=True)
 
 
 def _definition_problems(plan: Plan, exercise: Exercise) -> Iterator[str]:
@@ -174,18 +176,20 @@ def _path_problem(complete: Document, path: str) -> str:
     return ""
 
 
-def _solution_problems(document: Document, exercise: Exercise) -> Iterator[Finding]:
+def _solution_problems(document: Document, exercise: Exercise) -> Iterator[LessonProblem]:
     if not exercise.solution:
-        yield Finding("lesson/exercise: it has no solution, so it may be unsolvable", is_warning=True)
+        yield LessonProblem("lesson/exercise: it has no solution, so it may be unsolvable", is_warning=True)
         return
     try:
         graded = _grade_patch(document, exercise, exercise.solution)
     except ScenarioError as error:
-        yield Finding(f"lesson/exercise/solution: students cannot give this answer: {error.problems[0]}")
+        yield LessonProblem(f"lesson/exercise/solution: students cannot give this answer: {error.problems[0]}")
         return
     if not graded.solved:
         unmet = ", ".join(graded.unmet) or graded.result.verdict
-        yield Finding(f"lesson/exercise/solution: it does not solve the exercise; with seed {graded.seed}: {unmet}")
+        yield LessonProblem(
+            f"lesson/exercise/solution: it does not solve the exercise; with seed {graded.seed}: {unmet}"
+        )
 
 
 def _tricks(document: Document, exercise: Exercise) -> Iterator[tuple[str, Document]]:

@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, StrictInt, TypeAdapter, ValidationError
 
-from fencepost.base.service_settings import GROUPS, SETTINGS, Setting
+from fencepost.base.service_settings import GROUPS, SETTINGS, ServiceSetting
 from fencepost.lab.errors import USAGE, LabError
 from fencepost.lab.selectors import did_you_mean
 from fencepost.lab.text_files import read_text
@@ -91,7 +91,7 @@ def as_arguments(command: Any) -> Any:
     return ["/bin/sh", "-c", command] if isinstance(command, str) and command else command
 
 
-def _type_of(setting: Setting) -> Any:
+def _type_of(setting: ServiceSetting) -> Any:
     lowest, highest = setting.limits
     texts = Annotated[list[ConfigText], BeforeValidator(lambda given: given if isinstance(given, list) else [given])]
     types: Mapping[str, Any] = {
@@ -107,7 +107,7 @@ def _type_of(setting: Setting) -> Any:
     return types.get(setting.kind, ConfigText)
 
 
-def _normalized(setting: Setting, value: Any) -> Any:
+def _normalized(setting: ServiceSetting, value: Any) -> Any:
     if setting.kind == "names":
         return _names(value)
     return as_arguments(value) if setting.kind == "command" else value
