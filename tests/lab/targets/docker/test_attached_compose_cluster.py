@@ -10,12 +10,13 @@ import subprocess
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from tests.cli.command_line import ROOT, Shell, eventually, lose_nothing_while_leaders_are_broken
 from tests.lab.targets.docker.engine import engine_with_image
 
-from fencepost.lab.targets.docker.compose import unpack_access
+from fencepost.lab.targets.docker.compose import complete_access, unpack_access
 
 PROJECT = "fencepost-attached"
 ENCRYPTED = "fencepost-encrypted"
@@ -158,6 +159,25 @@ def test_the_copy_of_a_security_folder_has_no_files_of_others(tmp_path: Path) ->
             archive.addfile(member, io.BytesIO(content))
     unpack_access(packed.getvalue(), tmp_path / "copy")
     assert [(file.name, file.read_text()) for file in (tmp_path / "copy").iterdir()] == [("ca.pem", "a key")]
+
+
+def test_security_folder_is_not_copied_until_its_keys_are_complete() -> None:
+    docker = pytest.importorskip("docker")
+    names: list[str] = []
+
+    def get_archive(path: str) -> tuple[list[bytes], None]:
+        if not names:
+            raise docker.errors.NotFound(path)
+        packed = io.BytesIO()
+        with tarfile.open(fileobj=packed, mode="w") as archive:
+            for name in names:
+                archive.addfile(tarfile.TarInfo(f"security/{name}"))
+        return [packed.getvalue()], None
+
+    for name in ("users.properties", "ca.pem", "nodes.pem", "client.properties"):
+        assert complete_access(SimpleNamespace(get_archive=get_archive), "/security") is None
+        names.append(name)
+    assert complete_access(SimpleNamespace(get_archive=get_archive), "/security") is not None
 
 
 @pytest.mark.live

@@ -11,6 +11,7 @@ import io
 import logging
 import signal
 import tarfile
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -35,6 +36,8 @@ _SERVICE = "com.docker.compose.service"
 _DATA = "/var/lib/fencepost"
 _ALIVE = ("running", "paused")
 _POLL_S = 2.0
+_KEYS_POLL_S = 0.25
+_KEYS_TIMEOUT_S = 120.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +87,19 @@ def spec_of(nodes: list[FoundNode]) -> ClusterSpec:
     if {node.name: int(node.settings["FENCEPOST_NODE_ID"]) for node in nodes} != dict(spec.node_ids):
         raise LabError("These node IDs are not supported.", "Number brokers from 1, controllers from 101.")
     return spec
+
+
+def complete_access(container: Any, path: str) -> bytes | None:
+    """Return a container's security folder as a tar archive, or None until a node has created all its keys."""
+    import docker
+
+    try:
+        packed = b"".join(container.get_archive(path)[0])
+    except docker.errors.NotFound:
+        return None
+    with tarfile.open(fileobj=io.BytesIO(packed)) as archive:
+        # It is written after the keys. With an incomplete copy, the lab would generate keys that no node accepts.
+        return packed if any(Path(name).name == "client.properties" for name in archive.getnames()) else None
 
 
 def unpack_access(packed: bytes, folder: Path) -> None:
@@ -150,11 +166,17 @@ class _Found(Containers):
                 container.reload()
 
     def copy_security(self, folder: Path) -> None:
-        """Copy the folder with keys and passwords that the nodes share: they answer only those who have their key."""
+        """Copy the keys and passwords that the nodes share, waiting for nodes that are still creating them."""
         node = next(iter(self.nodes.values()))
+        path = node.settings.get("FENCEPOST_SECURITY_DIR", "")
+        deadline_s = time.monotonic() + _KEYS_TIMEOUT_S
         with engine_errors(f"The keys of {node.name} cannot be read"):
-            content, _ = node.container.get_archive(node.settings.get("FENCEPOST_SECURITY_DIR", ""))
-            packed = b"".join(content)
+            while (packed := complete_access(node.container, path)) is None:
+                is_running = any(one.container.status == "running" for one in find_nodes(self.engine, self._project))
+                if not is_running or time.monotonic() > deadline_s:
+                    remedy = f"Start the project. `docker compose -p {self._project} logs` shows why a node failed."
+                    raise LabError(f"{node.name} has no keys in FENCEPOST_SECURITY_DIR ({path}).", remedy)
+                time.sleep(_KEYS_POLL_S)
         unpack_access(packed, folder)
 
     def address(self, name: str) -> tuple[str, int]:
