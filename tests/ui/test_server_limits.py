@@ -6,6 +6,7 @@ from starlette.testclient import TestClient
 from fencepost.lab.quantities import parse_duration_us, parse_size_bytes
 from fencepost.lab.selectors import SelectorError, parse_selector
 from fencepost.scenario.language.expressions import Vocabulary, parse_expression
+from fencepost.scenario.library import known_scenarios
 from fencepost.ui.server import make_app
 
 POSTS = ["/api/progress", *(f"/api/clusters/mine/{name}" for name in ("break", "heal", "records"))]
@@ -72,3 +73,34 @@ def test_oversized_condition_is_rejected(text):
 def test_quantity_beyond_any_float_is_rejected(parse, unit):
     with pytest.raises(ValueError, match="is not a"):
         parse("9" * 400 + unit)
+
+
+@pytest.mark.parametrize("value", ["x" * 5000, "x" * 300, "a%00b"], ids=["long-path", "long-name", "nul"])
+@pytest.mark.parametrize(
+    "path",
+    [
+        "/static/{}",
+        "/vendor/pyodide/{}",
+        "/api/clusters/{}/records?topic=orders&partition=0&first=0&end=1",
+        *(f"/api/scenario?{name}={{}}" for name in ("scenario", "run", "cluster")),
+    ],
+)
+def test_name_that_no_file_can_have_is_rejected(path, value, tmp_path, monkeypatch):
+    monkeypatch.setenv("FENCEPOST_HOME", str(tmp_path))
+    client = TestClient(make_app(8123, "secret"), "http://127.0.0.1:8123", headers={"Authorization": "Bearer secret"})
+    assert client.get(path.format(value)).status_code in (400, 404)
+
+
+@pytest.mark.parametrize(
+    "query",
+    [
+        "scenario=demo&then=" + "[" * 5000,
+        "scenario=demo&set=seed=" + "[" * 5000,
+        "scenario=demo&set=" + "a/" * 5000 + "b=1",
+        "scenario={exercise}&answer=" + "[" * 5000,
+    ],
+    ids=["step", "value", "key", "answer"],
+)
+def test_deeply_nested_parameter_is_rejected(client, query):
+    exercise = next(known.name for known in known_scenarios() if known.path.parent.name == "exercises")
+    assert client.get(f"/api/scenario?{query.format(exercise=exercise)}").status_code == 400

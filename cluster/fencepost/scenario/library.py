@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from dataclasses import dataclass
 from pathlib import Path
@@ -83,10 +84,11 @@ def scenario_file(given: Path) -> Path:
     renumbered. Raises ScenarioError for an unknown name.
     """
     former = _FILE.fullmatch(given.name)
-    if former is not None and former["number"] and not given.exists():
+    exists = os.path.exists(given)  # Path.exists raises for a name that is too long
+    if former is not None and former["number"] and not exists:
         renumbered = [known.path for known in known_scenarios() if known.name == former["stem"]]
         return renumbered[0] if renumbered else given
-    if given.exists() or given.suffix or len(given.parts) != 1:
+    if exists or given.suffix or len(given.parts) != 1:
         return given
     try:
         return known_scenario(str(given)).path

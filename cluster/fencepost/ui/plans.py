@@ -62,7 +62,7 @@ def _answered(document: Document, answer: str) -> Document:
         raise ScenarioError(["this scenario is not an exercise"])
     try:
         parts = json.loads(answer)
-    except ValueError:
+    except (ValueError, RecursionError):
         parts = None
     if not isinstance(parts, dict) or not all(isinstance(text, str) for text in parts.values()):
         raise ScenarioError(["an answer is a JSON object with YAML text for each part that may be changed"])

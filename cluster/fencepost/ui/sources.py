@@ -72,6 +72,8 @@ def read_source(parameters: Iterable[tuple[str, str]]) -> Source:
     )
     if sum(map(bool, (source.run, source.scenario, source.cluster))) != 1:
         raise LabError("The URL names nothing to show.", "Give one of run=, scenario=, cluster=.", USAGE)
+    if "\0" in source.run + source.scenario:
+        raise LabError("The URL's path contains a NUL character.", "Copy the link again.", USAGE)
     return source
 
 

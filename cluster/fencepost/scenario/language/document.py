@@ -301,6 +301,8 @@ def with_override(document: Document, assignment: str) -> Document:
     path, equals, value = assignment.partition("=")
     if not equals or not path.strip("/"):
         raise ScenarioError([f"--set {assignment!r}: write a path with slashes, =, and a value"])
+    if path.strip("/").count("/") >= NESTING_MAX:
+        raise ScenarioError([f"--set: the path is nested more than {NESTING_MAX} deep"])
     patch: Any = read_value(value)
     for part in reversed(path.strip("/").split("/")):
         patch = {part: patch}
