@@ -215,7 +215,7 @@ def test_result_notes_internal_topic_that_kafka_would_not_create(config: str, is
         nodes="controllers: 1, brokers: 1",
         config=config,
     )
-    assert ("cannot create __consumer_offsets" in differences(result)) == is_noted
+    assert ("unless offsets.topic.replication.factor is set" in differences(result)) == is_noted
 
 
 @pytest.mark.parametrize(("library", "is_noted"), [("aiokafka", True), ("java", False)])

@@ -125,7 +125,7 @@ def _internal_topic_differences(trace: Sequence[Traced], configs: Mapping[str, s
         assert isinstance(traced.event, PartitionMetadataApplied)
         name = unset.pop(traced.event.topic, None)
         if name is not None and len(traced.event.replicas) < int(DEFINITIONS[name].default):
-            yield f"Kafka cannot create {traced.event.topic} on so few brokers unless {name} is set"
+            yield f"on so few brokers, Kafka cannot create an internal topic that this run used unless {name} is set"
 
 
 def _has_early_retention(trace: Sequence[Traced], since_us: int) -> bool:
