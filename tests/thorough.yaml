@@ -20,7 +20,7 @@
 - {tests: tests/mutants/test_mutants.py, keeps: vote-twice, instead: one mutant}
 - {tests: tests/scenario/workloads/test_share_workloads.py::test_bundled_scenario_replays, instead: shorter share group scenarios}
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
-- {tests: tests/runtime/sim/test_damaged_batches.py::test_a_sole_replica, instead: the other test of that file}
+- {tests: tests/runtime/sim/test_damaged_batches.py::test_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_last_value_of_every_key, keeps: '\[1\]', instead: one seed}
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}

@@ -21,7 +21,7 @@ STALLS = {
         "steps": "{id: lock, at: 500ms, password: {user: app}}, {id: reconnect, at: 1s, restart: b1}",
     },
     "max.poll.interval.ms": {
-        "cluster": "config: {offsets.topic.num.partitions: 1}",
+        "cluster": "config: {offsets.topic.num.partitions: 1, offsets.topic.replication.factor: 1}",
         "client": "consume: t, group: g, work: 2s, config: {max.poll.records: 4, max.poll.interval.ms: 3000}",
         "steps": "",
     },

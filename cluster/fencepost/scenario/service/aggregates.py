@@ -45,7 +45,7 @@ def value_findings(verify: Verify, actual: Mapping[str, str], activity: Activity
     expected = verify.learned.final_values
     if expected is None or actual == expected:
         return []
-    names = sorted(name for name in {*expected, *actual} if expected.get(name) != actual.get(name))
+    names = sorted(name for name in {**expected, **actual} if expected.get(name) != actual.get(name))
     now, then = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
     evidence = f"{shown(names[0])} ends with {now}, but with {then} in the baseline, which had the same input."
     surplus = sum(_total(actual.get(name, "")) - _total(expected.get(name, "")) for name in names)
