@@ -9,39 +9,51 @@ theme: {name: mkdocs, highlightjs: false, color_mode: auto}
 validation: {omitted_files: warn, absolute_links: warn, unrecognized_links: warn, anchors: warn}
 nav:
   - Home: index.md
-  - Guides:
+  - Clusters:
       - cluster.md
-      - testing-a-service.md
-      - tutorial.md
-      - results.md
-      - pytest.md
-      - import.md
-      - incidents.md
-      - external-clusters.md
-      - lessons.md
       - web-ui.md
       - containers.md
       - security.md
-      - troubleshooting.md
-      - upgrading.md
-  - Reference:
-      - cli.md
-      - scenarios.md
-      - faults.md
-      - invariants.md
-      - python.md
-      - http.md
-      - metrics.md
-      - observing.md
-      - history.md
       - tools.md
       - schema-registry.md
+      - metrics.md
+  - Testing:
+      - testing-a-service.md
+      - python.md
+      - http.md
+      - checks.md
+      - history.md
+  - Experiments:
+      - tutorial.md
+      - scenarios.md
+      - faults.md
+      - import.md
+      - incidents.md
+      - external-clusters.md
       - kafka.md
-      - glossary.md
-  - Project:
-      - architecture.md
+  - Learning:
+      - lessons.md
       - tour.md
+  - Project:
+      - troubleshooting.md
+      - architecture.md
       - contributing.md
       - performance.md
-      - parity.md
-      - mutants.md
+  - Reference:
+      - reference/cli.md
+      - reference/scenarios.md
+      - reference/faults.md
+      - reference/invariants.md
+      - reference/results.md
+      - reference/python.md
+      - reference/http.md
+      - reference/history.md
+      - reference/metrics.md
+      - reference/web-ui.md
+      - reference/incidents.md
+      - reference/kafka.md
+      - reference/clients.md
+      - reference/parity.md
+      - reference/mutants.md
+      - reference/glossary.md
+      - reference/upgrading.md

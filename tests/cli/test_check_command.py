@@ -100,5 +100,5 @@ def test_documented_example_matches_the_output(shell: Shell) -> None:
 
 
 def test_the_documentation_lists_every_anomaly_as_the_code_defines_it() -> None:
-    page = (ROOT / "docs" / "history.md").read_text()
+    page = (ROOT / "docs/reference/history.md").read_text()
     assert dict(re.findall(r"^\| `([a-z0-9-]+)` \| (.*) \|$", page.split("## Anomalies")[1], re.MULTILINE)) == ANOMALIES

@@ -1,4 +1,4 @@
-"""Runs the commands of `make demo`, the README and docs/cluster.md, on free ports."""
+"""Runs the commands of `make demo`, the README, docs/cluster.md and docs/import.md, on free ports."""
 
 import json
 import os
@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.live, pytest.mark.thorough]
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-SETUP, CLUSTER, SERVICE, IMPORT, LEARN = re.findall(r"```console\n(.*?)```", README, re.DOTALL)
+SERVICE, SETUP, _, CLUSTER, IMPORT, LEARN = re.findall(r"```console\n(.*?)```", README, re.DOTALL)
 
 
 def session(text):
@@ -58,11 +58,15 @@ def test_the_service_example_is_the_one_that_test_suite_command_runs():
 def test_the_import_example(run, tmp_path):
     shutil.copy(ROOT / re.search(r"\[this sample\]\((.*?)\)", README)[1], tmp_path)
     (import_command, _), (run_command, shown) = session(IMPORT)
-    run(import_command)
+    assumptions = run(f"({import_command}) 2>&1")
     output = normalized(run(f"{run_command} --no-report"))
     header, topic, *rows = shown.splitlines()
     assert normalized(header) in output
     assert normalized(" ".join(rows)) in output.rpartition(topic)[2]
+    (guide_import, guide_assumptions), (guide_run, table) = session((ROOT / "docs/import.md").read_text())
+    assert (guide_import, guide_run) == (import_command, run_command)
+    assert guide_assumptions == assumptions
+    assert normalized(table) in output
 
 
 def test_the_lesson_example(run):

@@ -36,7 +36,7 @@ class Mutant:
 
     @property
     def name(self) -> str:
-        """The mutant's ID, as listed in docs/mutants.md."""
+        """The mutant's ID, as listed in docs/reference/mutants.md."""
         return self.plant.__name__.replace("_", "-")
 
     @property

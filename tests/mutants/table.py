@@ -1,4 +1,4 @@
-"""Run every mutant under its schedule, and rewrite the last table of `docs/mutants.md`."""
+"""Run every mutant under its schedule, and rewrite the last table of `docs/reference/mutants.md`."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 from mutant_catalogue import MUTANTS
 from mutant_hunt import Catch, Mutant, hunt
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "mutants.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/mutants.md"
 
 HEAD = """| Mutant | Bug | Schedule | Caught by | Seeds |
 | --- | --- | --- | --- | ---: |

@@ -12,7 +12,7 @@ from mutant_hunt import SCHEDULES, Mutant, alarms_without_mutant, hunt
 
 from fencepost.analysis.checks import INVARIANTS
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "mutants.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/mutants.md"
 
 
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant.name)

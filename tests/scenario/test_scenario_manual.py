@@ -28,7 +28,7 @@ def test_the_tutorial_fails_and_then_passes(index: int, variant: str | None, ver
     plan = make_plan(read_document("".join(blocks("tutorial.md", "yaml"))), variant)
     result = run_in_simulation(plan, 1, "").result
     assert result.verdict == verdict and (result.lost > 0) == (variant is None)
-    headline = blocks("tutorial.md", "console")[index].splitlines()[1]
+    headline = re.findall(r"^[A-Z ]+  orders .*", blocks("tutorial.md", "console")[0], re.MULTILINE)[index]
     assert without_numbers(headline) in without_numbers(terminal_text(result))
 
 
@@ -40,7 +40,7 @@ def test_claims_of_example_lesson_hold() -> None:
 
 
 def test_the_reference_lists_every_client_config() -> None:
-    page = (DOCS / "scenarios.md").read_text()
+    page = (DOCS / "reference/scenarios.md").read_text()
     assert {
         name for name in (*CONSUMER_CONFIGS, *LIBRDKAFKA_CONSUMER, *LIBRDKAFKA_PRODUCER) if f"`{name}`" not in page
     } == set()

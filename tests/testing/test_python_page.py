@@ -1,4 +1,4 @@
-"""The examples of docs/python.md and docs/pytest.md behave as described."""
+"""The examples of docs/python.md behave as described."""
 
 from __future__ import annotations
 
@@ -8,13 +8,8 @@ from pathlib import Path
 import pytest
 from tests.testing.test_pytest_fixtures import run_pytest
 
-
-def examples(page: str) -> list[str]:
-    text = (Path(__file__).resolve().parents[2] / "docs" / page).read_text()
-    return re.findall(r"```python\n(.*?)```", text, flags=re.DOTALL)
-
-
-REAL, *VIRTUAL = examples("python.md")
+PAGE = (Path(__file__).resolve().parents[2] / "docs" / "python.md").read_text()
+PYTEST, _, REAL, *VIRTUAL = re.findall(r"```python\n(.*?)```", PAGE, flags=re.DOTALL)
 CONFTEST = """
 import pytest
 
@@ -40,10 +35,9 @@ def test_simulated_example_passes(example: str) -> None:
 @pytest.mark.live
 @pytest.mark.thorough
 def test_the_pytest_example_fails_until_acks_is_all(tmp_path: Path) -> None:
-    example = examples("pytest.md")[0]
     (tmp_path / "conftest.py").write_text(CONFTEST)
-    (tmp_path / "test_1.py").write_text(example)
-    (tmp_path / "test_all.py").write_text(example.replace('"acks": "1"', '"acks": "all"'))
+    (tmp_path / "test_1.py").write_text(PYTEST)
+    (tmp_path / "test_all.py").write_text(PYTEST.replace('"acks": "1"', '"acks": "all"'))
     output = run_pytest(tmp_path).stdout
     assert "1 failed, 1 passed" in output and "FAILED test_1.py" in output, output
     assert "CheckFailed" in output and "Report: " in output, output

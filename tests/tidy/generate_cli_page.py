@@ -1,4 +1,4 @@
-"""Writes docs/cli.md from the commands' own help. Run it after changing a command."""
+"""Writes docs/reference/cli.md from the commands' own help. Run it after changing a command."""
 
 from pathlib import Path
 
@@ -7,16 +7,16 @@ import typer
 from fencepost.cli import _module
 from fencepost.cli.command_list import SECTIONS
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "cli.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/cli.md"
 
 VARIABLES = {
     "FENCEPOST_HOME": "The directory for clusters and lesson progress. Default: `~/.fencepost`",
     "FENCEPOST_SEED": "Runs simulated tests with this seed only",
     "FENCEPOST_SEEDS": "The number of seeds for each simulated test",
-    "FENCEPOST_TOKEN": "The token of the [HTTP API](http.md). Default: random",
+    "FENCEPOST_TOKEN": "The token of the [HTTP API](../http.md). Default: random",
     "FENCEPOST_READY_FILE": "The file that `fencepost container` creates when the cluster is ready",
     "FENCEPOST_URL": "Printed by `up --http`: the address of the HTTP API",
-    "FENCEPOST_DIR": "Set for a [service under test](testing-a-service.md): its scratch directory",
+    "FENCEPOST_DIR": "Set for a [service under test](../testing-a-service.md): its scratch directory",
     "FENCEPOST_INSTANCE": "Set for a service under test: its instance number",
     "FENCEPOST_UNIQUE": "Set for a service under test: a name that no other schedule has",
     "FENCEPOST_ID": "Set for a feed command: the input's ID",

@@ -1,4 +1,4 @@
-"""Writes docs/kafka.md from the API registry, the list of differences from Kafka, and the config table."""
+"""Writes docs/reference/kafka.md from the API registry, the list of differences from Kafka, and the config table."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fencepost.base.config.types import Basis, ConfigDefinition
 from fencepost.server.broker import api_table
 from fencepost.server.broker.kafka_differences import kafka_differences
 
-PAGE = Path(__file__).resolve().parents[2] / "docs" / "kafka.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/reference/kafka.md"
 
 _LIMITS = (
     "CONNECTIONS_MAX",

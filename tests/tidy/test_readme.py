@@ -13,15 +13,17 @@ from fencepost.scenario.language.schema import Client
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-LANGUAGE = (ROOT / "docs" / "scenarios.md").read_text()
+LANGUAGE = (ROOT / "docs/reference/scenarios.md").read_text()
+PAGES = sorted((ROOT / "docs").rglob("*.md"))
+GUIDE_WORDS_MAX = 22_000
 
 
 def test_kafka_page_is_up_to_date() -> None:
-    assert PAGE.read_text() == page(), "docs/kafka.md is out of date: python tests/tidy/generate_kafka_page.py"
+    assert PAGE.read_text() == page(), "out of date: python tests/tidy/generate_kafka_page.py"
 
 
 def test_the_table_of_scenarios_has_every_scenario() -> None:
-    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", LANGUAGE.split("## Explore")[0], flags=re.MULTILINE)
+    listed = re.findall(r"^\| `([a-z0-9-]+)` \|", LANGUAGE.split("## Bundled scenarios")[1], flags=re.MULTILINE)
     assert sorted(listed) == sorted(path.stem for path in (ROOT / "scenarios").glob("*.yaml"))
 
 
@@ -34,26 +36,36 @@ def test_the_architecture_lists_every_package() -> None:
 
 
 def test_the_manual_lists_every_invariant_and_every_client_key() -> None:
-    manual = "".join(page.read_text() for page in sorted((ROOT / "docs").glob("*.md")))
+    manual = (ROOT / "docs/reference/invariants.md").read_text()
     assert markdown() in manual, f"the table of invariants is out of date; it should be:\n{markdown()}"
     keys = [field.alias or name for name, field in Client.model_fields.items()]
     assert [key for key in keys if f"`{key}" not in LANGUAGE] == []
 
 
 def test_every_relative_link_resolves_to_a_file() -> None:
-    pages = [ROOT / "README.md", *(ROOT / "docs").glob("*.md")]
+    pages = [ROOT / "README.md", *PAGES]
     links = [(page, link) for page in pages for link in re.findall(r"\]\(([^)#:]+)\)", page.read_text())]
     assert len(links) > len(pages)
     assert [f"{page.name}: {link}" for page, link in links if not (page.parent / link).exists()] == []
 
 
 def test_every_page_of_docs_can_be_reached_from_the_readme() -> None:
-    assert [page.name for page in (ROOT / "docs").glob("*.md") if f"docs/{page.name}" not in README] == []
+    assert [page for page in PAGES if page.relative_to(ROOT).as_posix() not in README] == []
+
+
+def test_the_guides_stay_within_their_word_limit() -> None:
+    words = {page.name: len(page.read_text().split()) for page in PAGES if page.parent.name != "reference"}
+    assert sum(words.values()) < GUIDE_WORDS_MAX, words
+
+
+def test_no_page_names_a_commit() -> None:
+    commit = re.compile(r"`(?=\d*[a-f])(?=[a-f]*\d)[0-9a-f]{7,40}`")
+    assert [found for page in (ROOT / "README.md", *PAGES) for found in commit.findall(page.read_text())] == []
 
 
 def test_the_command_reference_is_current_and_has_every_variable() -> None:
     text = generate_cli_page.PAGE.read_text()
-    assert text == generate_cli_page.page(), "docs/cli.md is out of date: python tests/tidy/generate_cli_page.py"
+    assert text == generate_cli_page.page(), "out of date: python tests/tidy/generate_cli_page.py"
     source = "".join(path.read_text() for path in (ROOT / "cluster").rglob("*.py"))
     assert [name for name in re.findall(r"FENCEPOST_[A-Z_]+", source) if f"`{name}`" not in text] == []
 

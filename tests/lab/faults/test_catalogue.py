@@ -87,8 +87,8 @@ def test_every_option_belongs_to_a_fault_and_every_need_is_an_option() -> None:
 
 
 def test_the_documentation_has_the_table() -> None:
-    text = (ROOT / "docs" / "faults.md").read_text()
-    assert markdown() in text, f"docs/faults.md is out of date; its table should be:\n{markdown()}"
+    text = (ROOT / "docs/reference/faults.md").read_text()
+    assert markdown() in text, f"docs/reference/faults.md is out of date; its table should be:\n{markdown()}"
 
 
 @pytest.mark.parametrize("kind", [kind for kind in CATALOGUE if kind.group != "operation"], ids=lambda kind: kind.verb)

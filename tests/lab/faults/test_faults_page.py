@@ -1,4 +1,4 @@
-"""The example and the table of operator keys in docs/faults.md match the product."""
+"""The examples of docs/faults.md and the reference table of operator keys match the product."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def blocks(language: str) -> list[str]:
 
 
 def test_the_page_lists_every_key() -> None:
-    assert key_table() in PAGE.read_text(), key_table()
+    assert key_table() in (PAGE.parent / "reference/faults.md").read_text(), key_table()
 
 
 def test_the_example_steps_are_valid() -> None:

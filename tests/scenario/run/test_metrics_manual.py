@@ -1,4 +1,4 @@
-"""Runs the examples of docs/metrics.md and docs/observing.md. Run this file to print the reference table."""
+"""Runs the examples of docs/metrics.md and docs/checks.md. Run this file to print the reference table."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def reference_table() -> str:
 
 
 def test_the_reference_lists_every_metric() -> None:
-    assert reference_table() in (DOCS / "metrics.md").read_text()
+    assert reference_table() in (DOCS / "reference/metrics.md").read_text()
 
 
 def test_the_scenario_holds_and_its_csv_shows_the_fault(tmp_path: Path) -> None:
@@ -116,9 +116,7 @@ def assert_changes_are_declared(run: Run) -> None:
 @pytest.mark.live
 def test_the_example_of_an_observed_client(tmp_path: Path) -> None:
     environment = {**os.environ, "FENCEPOST_HOME": str(tmp_path)}
-    subprocess.run(
-        [sys.executable, "-c", blocks("observing.md", "python")[0]], env=environment, check=True, timeout=180
-    )
+    subprocess.run([sys.executable, "-c", blocks("checks.md", "python")[0]], env=environment, check=True, timeout=180)
 
 
 def eventually(read: Callable[[], Any]) -> Any:

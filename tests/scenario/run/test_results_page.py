@@ -1,4 +1,4 @@
-"""The example of docs/results.md prints what the page shows."""
+"""The example of docs/tutorial.md prints what the page shows."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-PAGE = (Path(__file__).resolve().parents[3] / "docs" / "results.md").read_text()
+PAGE = (Path(__file__).resolve().parents[3] / "docs" / "tutorial.md").read_text()
 
 
 @pytest.mark.live
 def test_the_example_prints_what_the_page_shows(tmp_path: Path) -> None:
-    (tmp_path / "lost-orders.yaml").write_text(PAGE.split("```yaml\n")[1].split("```")[0])
+    (tmp_path / "orders.yaml").write_text("".join(re.findall(r"```yaml\n(.*?)```", PAGE, re.DOTALL)))
     command, _, shown = PAGE.split("```console\n$ ")[1].split("```")[0].partition("\n")
     done = subprocess.run(
         [sys.executable, "-m", *command.split()], cwd=tmp_path, capture_output=True, text=True, check=False

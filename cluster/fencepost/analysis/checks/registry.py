@@ -128,7 +128,7 @@ INVARIANTS: Mapping[str, type[Invariant]] = {invariant.name: invariant for invar
 
 
 def markdown() -> str:
-    """Return the table of docs/invariants.md. Each description is the first line of the invariant's module."""
+    """Return the table of docs/reference/invariants.md. A description is the first line of its module."""
     rows = ["| Invariant | Requires that | Evidence | Checked |", "| --- | --- | --- | --- |"]
     for invariant in (*_NAMED, *_WHITE_BOX):
         name, _, claim = (sys.modules[invariant.__module__].__doc__ or "").splitlines()[0].partition(": ")

@@ -31,7 +31,8 @@ def parse_metric(
     name, *filters = arguments
     metric = METRICS.get(name) or next((each for each in METRICS.values() if each.prometheus_name == name), None)
     if metric is None:
-        raise SelectorError(f"unknown metric {name!r}{did_you_mean(name, METRICS) or '; docs/metrics.md lists them'}")
+        hint = did_you_mean(name, METRICS) or "; docs/reference/metrics.md lists them"
+        raise SelectorError(f"unknown metric {name!r}{hint}")
     selection: dict[str, str] = {}
     for text in filters:
         labels = _labels(metric, text, nodes, topics)

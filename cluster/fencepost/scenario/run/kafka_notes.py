@@ -1,6 +1,7 @@
 """Finds the ignored configs and the known differences from Apache Kafka that may have affected a run.
 
-Everything is derived from the nodes' trace, so a run on Kafka itself has no notes. docs/kafka.md lists all differences.
+Everything is derived from the nodes' trace, so a run on Kafka itself has no notes.
+docs/reference/kafka.md lists all differences.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-# Intentional differences between Fencepost and Apache Kafka 4.2. docs/kafka.md is generated from this file.
+# Intentional differences between Fencepost and Apache Kafka 4.2. docs/reference/kafka.md is generated from this file.
 #
 #   kafka, fencepost   the behavior of each
 #   why                the reason
