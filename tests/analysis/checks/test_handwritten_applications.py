@@ -221,6 +221,19 @@ def test_restart_with_latest_before_the_first_commit_skips_records(commits, outc
     assert result_of(story, "worked-at-least-once").checks[0].outcome == outcome
 
 
+def test_records_of_a_partition_that_was_never_assigned_are_pending():
+    async def story(sim):
+        await feed(sim, 0, 3)
+        async with consumer_of(sim, "orders") as consumer:
+            await drain(sim, consumer)
+        await sim.add_partitions(topic="orders", total=2)
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="feeder") as producer:
+            await producer.send_and_wait("orders", b"tea", partition=1)
+
+    (group,) = result_of(story, "worked-at-least-once").groups
+    assert (group.processed, group.pending) == (3, 1)
+
+
 def test_retries_of_requests_that_no_broker_had_read_explain_reordering():
     text = """
 clients: {p1: {produce: orders, rate: 10/s, acks: all, config: {enable.idempotence: false}}}

@@ -30,6 +30,13 @@ _ASSIGNMENT_SPREAD_US = US_PER_SECOND
 def account_for_groups(evidence: Evidence) -> list[Consumption]:
     """Return each group's outcomes by partition, and add findings and doubts about them."""
     reads, model = evidence.ledger.reads, evidence.ledger.timeline.model
+    # A group subscribes to a whole topic, including a partition that was added and never assigned.
+    whole_topics = {
+        reads.cursor(group, *key)
+        for group, topic in reads.members.assigned_us
+        for key in evidence.ledger.timeline.logs
+        if key.topic == topic
+    }
     cursors = [cursor for by_group in reads.cursors.values() for cursor in by_group.values()]
     has_consumed = {one.group for one in cursors if one.owner or (one.connection and _has_offsets(one))}
     has_consumed |= reads.reporting & {client.group for client in evidence.setting.clients.values()}
@@ -41,7 +48,7 @@ def account_for_groups(evidence: Evidence) -> list[Consumption]:
     for report in reads.unattributed[:1]:
         place = f"{report.topic}-{report.partition}@{report.offset}"
         _doubt_both(evidence, Doubt(f"{place} was reported as processed, but not by which group", topic=report.topic))
-    subscribed = (one for one in cursors if one.clients or one.processed)
+    subscribed = (one for one in cursors if one.clients or one.processed or one in whole_topics)
     return [_Account(evidence, one).settle() for one in subscribed if one.group in has_consumed & is_current]
 
 
