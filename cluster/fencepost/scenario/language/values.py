@@ -28,6 +28,7 @@ from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, ShareRecordsFetched
 from fencepost.base.trace.events import (
     ConsumerPlaced,
+    LogTruncated,
     RecordAcknowledged,
     RecordConsumed,
     RecordFailed,
@@ -196,7 +197,8 @@ VALUES = (
     _names("isr", _REPLICA, partial(_believed_names, field="isr"), STATE_CHANGES, needs_insight=True),
     _names("elr", _REPLICA, partial(_believed_names, field="elr"), STATE_CHANGES, needs_insight=True),
     _names("role", _REPLICA, partial(_of_replica, field="role"), STATE_CHANGES, needs_insight=True),
-    _number("hw", _REPLICA, partial(_of_replica, field="high_watermark"), WATERMARK_CHANGES, needs_insight=True),
+    _number("hw", _REPLICA, partial(_of_replica, field="high_watermark"), (*WATERMARK_CHANGES, LogTruncated.kind),
+            needs_insight=True),
     _number("leo", _REPLICA, partial(_of_replica, field="log_end_offset"), LOG_CHANGES, needs_insight=True),
 
     _names("active-controller", _NODE, lambda view, node: view.names.get(view.nodes[node].voter.leader), STATE_CHANGES,
