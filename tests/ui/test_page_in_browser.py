@@ -66,6 +66,7 @@ lesson:
   moments:
     - {after: crash + 100ms, view: cluster, check: leader(orders-0) == none, text: The leader is down}
   explains: The leader answers before another replica has the record.
+  change: {variant: wait-for-all, text: Wait., result: Now no acknowledged record is lost., at: 4s, view: partition}
 """
 BUSY = """
 lab: v1
@@ -450,6 +451,7 @@ def test_axe_finds_no_serious_problem(
 
 def take_lesson(page: Page) -> None:
     expect(page.locator("#next")).to_be_disabled()
+    expect(page.locator("#lesson-title")).to_be_focused()
     click(page, "All are there")
     page.get_by_role("button", name="The last ones are lost").dispatch_event("click")  # too late
     expect(page.locator("#timeline")).to_be_hidden()
@@ -461,7 +463,9 @@ def take_lesson(page: Page) -> None:
     expect(page.locator("#verdict")).to_have_text("✕ You predicted: All are there")
     click(page, "Next →")
     click(page, "Run the change →")
-    expect(page.locator("#headline")).to_contain_text("no acknowledged record is lost")
+    expect(page.locator("#headline")).to_have_text("Now no acknowledged record is lost.")
+    expect(page.locator("#clock")).to_contain_text("4.0")
+    expect(page.locator("#figures")).not_to_contain_text("durable")
     click(page, "Next →")
     page.get_by_role("link", name="All lessons").click()
     expect(page.locator(".chapters")).to_be_visible()
