@@ -25,11 +25,11 @@ lesson:
   answer: "Record 1, jam: the first that it has not read"
   answer-check: [shipping-gets-all]
   moments:
-    - when: consumed(Shipping) == 2
+    - when: consumed(Shipping) == 3
       view: records
       focus: orders
       point: Shipping
-      text: Shipping has read record 1, although Billing read it before. Each consumer has its own pointer.
+      text: Shipping has read record 1 of partition 0, although Billing read it before. Each consumer has its own pointer.
       terms:
         record: One message, such as an order.
         consumer: A program that reads records.
