@@ -49,6 +49,14 @@ def test_every_relative_link_resolves_to_a_file() -> None:
     assert [f"{page.name}: {link}" for page, link in links if not (page.parent / link).exists()] == []
 
 
+def test_every_section_that_the_readme_links_to_exists() -> None:
+    links = re.findall(r"\]\((docs/[^)#]+)#([^)]+)\)", README)
+    assert links
+    for path, anchor in links:
+        headings = re.findall(r"^#+ (.*)", (ROOT / path).read_text(), re.MULTILINE)
+        assert anchor in [heading.lower().replace(" ", "-") for heading in headings], path
+
+
 def test_every_page_of_docs_can_be_reached_from_the_readme() -> None:
     assert [page for page in PAGES if page.relative_to(ROOT).as_posix() not in README] == []
 
