@@ -35,6 +35,7 @@ CORRECT = {
     },
     "truncation": {
         "kafka": f"return {OLDER} if leader_epoch not in my_epochs else {SHARED}",
+        "int-subclass": f"return type('Offset', (int,), {{}})({SHARED})",
         "shared-prefix": f"return {SHARED}",
         "one-at-a-time": f"return max({SHARED}, len(my_epochs) - 1)",
         "beyond-its-end": "epochs = my_epochs[:leader_end] | "
@@ -70,6 +71,7 @@ WRONG = {
         "assumes-min-isr-2": (f"if len(isr) < 2: return current | {COMMIT}", "two-failures", "stall"),
         "counts-joining": (f"if len(isr + joining) < min_isr: return current | {COMMIT}", "safety", "risk"),
         "caps-min-isr": (f"if len(isr) < min(2, min_isr): return current | {COMMIT}", "safety", "risk"),
+        "stops-at-min-isr-3": (f"if len(isr) < min_isr or min_isr > 2: return current | {COMMIT}", "safety", "stall"),
         "one-joiner": (f"{GUARD} | joining = joining[:1] | {COMMIT}", "safety", "risk"),
         "waits-for-any-unknown": (
             f"{GUARD} | if None in log_ends.values(): return current | {COMMIT}",
@@ -104,6 +106,9 @@ WRONG = {
         "exactly-at": ("return follower_end == high_watermark >= epoch_start", None, "stall"),
         "exactly-at-either": ("return follower_end == max(high_watermark, epoch_start)", "two-failures", "stall"),
         "empty-log": ("return not follower_end or follower_end >= max(high_watermark, epoch_start)", "safety", "risk"),
+        "waits-for-commit": ("return follower_end >= high_watermark >= epoch_start", "safety", "stall"),
+        "not-empty": ("return follower_end >= max(high_watermark, epoch_start, 1)", "safety", "stall"),
+        "nearly-all": ("return follower_end >= 0.98 * max(high_watermark, epoch_start)", "safety", "risk"),
         "no-return": ("follower_end >= max(high_watermark, epoch_start)", "idle-return", "error"),
     },
     "truncation": {
@@ -114,6 +119,13 @@ WRONG = {
         "by-epoch-only": (f"return {OLDER}", "former-leader", "stall"),
         "whole-epoch": ("return len([epoch for epoch in my_epochs if epoch < leader_epoch])", "late-commit", "loss"),
         "one-too-many": (f"return max(0, {SHARED} - 1)", "late-commit", "loss"),
+        "never-empties": (f"return {SHARED} or len(my_epochs)", "safety", "stall"),
+        "assumes-consecutive-epochs": (
+            "later = leader_epoch + 1 | "
+            "return min(leader_end, my_epochs.index(later) if later in my_epochs else len(my_epochs))",
+            "safety",
+            "stall",
+        ),
         "always-one": ("return max(0, len(my_epochs) - 1)", "safety", "risk"),
         "assumes-known-epoch": (
             "return min(leader_end, len(my_epochs) - my_epochs[::-1].index(leader_epoch))",
@@ -135,6 +147,11 @@ WRONG = {
         "ignores-running": ("return next(iter(isr + elr), None)", "eligible-returns", "error"),
         "first-of-elr": ("return next((n for n in isr + elr[:1] if n in running), None)", "eligible-returns", "stall"),
         "last-of-elr": ("return next((n for n in isr + elr[-1:] if n in running), None)", "leader-returns", "stall"),
+        "needs-two-running": (
+            f"{COMPLETE} | return complete[0] if complete and running[1:] else None",
+            "safety",
+            "stall",
+        ),
         "any-without-elr": (
             "return next((name for name in running if name in (isr or elr or replicas)), None)",
             "all-restarted",

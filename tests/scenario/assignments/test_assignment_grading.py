@@ -89,9 +89,16 @@ def test_rule_that_is_never_called_is_inconclusive(monkeypatch):
     assert outcomes(replace(truncation, schedules=()), all_rules())[-1].verdict == "inconclusive"
 
 
+def test_failure_caused_by_an_earlier_call_mentions_state():
+    body = "seen.append(high_watermark) | return follower_end >= max(*seen, epoch_start)"
+    source = "seen = []\n" + source_of("join-isr", body)
+    (failed,) = outcomes(only(find_assignment("join-isr")), source)
+    assert "keep state" in failed.diagnosis.context
+
+
 def test_random_failure_is_shrunk_to_the_same_failure():
     source = source_of(
-        "high-watermark", f"{GUARD} | if current > 45: return max(log_ends[b] or 0 for b in isr) | {COMMIT}"
+        "high-watermark", f"{GUARD} | if 45 < current < 99: return max(log_ends[b] or 0 for b in isr) | {COMMIT}"
     )
     failed = outcomes(replace(WATERMARK, schedules=()), source, random_runs=8)[-1]
     assert (failed.title, failed.diagnosis.line) == (WATERMARK.titles[-1], 3)
@@ -108,6 +115,7 @@ def test_random_failure_is_shrunk_to_the_same_failure():
         ("return high_watermark(current, log_ends, isr, joining, min_isr)", 2, "RecursionError"),
         ("while True: pass", 2, "endless loop"),
         ("while True: |     try: current += 1 |     except Exception: pass", None, "endless loop"),
+        ("while True: |     try: |         while True: pass |     except: pass", 2, "endless loop"),
         ("pass", 2, "Is a return statement missing?"),
         ("x = 1 | return 0.0", 3, "must return an offset"),
         ("return False", 2, "must return an offset"),

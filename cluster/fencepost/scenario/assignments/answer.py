@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import inspect
 import io
 import sys
@@ -19,6 +20,7 @@ INSTRUCTIONS_MAX = 500_000
 
 _OUTPUT_CHARS_MAX = 500
 _FILE = "<answer>"
+_LIMIT_CHECK = "_check_instruction_limit"
 
 
 class AnswerError(Exception):
@@ -46,19 +48,22 @@ class Answer:
         if len(source) > SOURCE_CHARS_MAX:
             raise AnswerError(f"The file has more than {SOURCE_CHARS_MAX:,} characters. A rule needs only a few lines.")
         try:
-            code = compile(source.removeprefix("\ufeff"), _FILE, "exec", dont_inherit=True)
+            tree = _with_limit_checks(ast.parse(source.removeprefix("\ufeff"), _FILE))
+            code = compile(tree, _FILE, "exec", dont_inherit=True)
         except SyntaxError as error:
             raise AnswerError(f"{type(error).__name__}: {error.msg}", error.lineno or 0) from None
         except (ValueError, RecursionError, MemoryError) as error:
             raise AnswerError(f"The file is not valid Python: {_describe(error)}") from None
-        self._names: dict[str, Any] = {"__name__": "answer"}
-        _run(partial(exec, code, self._names))
+        self._counter = _InstructionCounter()
+        self._names: dict[str, Any] = {"__name__": "answer", _LIMIT_CHECK: self._counter.check}
+        _run(partial(exec, code, self._names), self._counter)
         for name, parameters in signatures.items():
             self._check_signature(name, parameters)
 
     def call(self, name: str, arguments: Mapping[str, Any]) -> Returned:
         """Call a function with copies of the arguments, which it may modify. Raises AnswerError."""
-        return _run(partial(self._names[name], **{key: copy(value) for key, value in arguments.items()}))
+        copies = {key: copy(value) for key, value in arguments.items()}
+        return _run(partial(self._names[name], **copies), self._counter)
 
     def _check_signature(self, name: str, parameters: Sequence[str]) -> None:
         expected = f"def {name}({', '.join(parameters)})"
@@ -87,13 +92,26 @@ class _InstructionCounter:
         self.line = frame.f_lineno or self.line
         frame.f_trace_opcodes = True  # `while True: pass` has no line events before Python 3.12
         self.count += 1
-        if self.count > INSTRUCTIONS_MAX:
-            raise _InstructionLimitError
+        self.check()
         return self.trace
 
+    def check(self) -> None:
+        if self.count > INSTRUCTIONS_MAX:
+            raise _InstructionLimitError
 
-def _run(function: Callable[[], Any]) -> Returned:
-    counter, printed, previous_trace = _InstructionCounter(), io.StringIO(), sys.gettrace()
+
+def _with_limit_checks(tree: ast.Module) -> ast.Module:
+    """Check the limit in every loop. Python stops tracing at the first limit error, which a bare `except` can catch."""
+    for node in ast.walk(tree):
+        if isinstance(node, ast.While | ast.For):
+            check = ast.Expr(ast.Call(ast.Name(_LIMIT_CHECK, ast.Load()), [], []))
+            node.body.insert(0, ast.fix_missing_locations(ast.copy_location(check, node)))
+    return tree
+
+
+def _run(function: Callable[[], Any], counter: _InstructionCounter) -> Returned:
+    counter.count = counter.line = 0
+    printed, previous_trace = io.StringIO(), sys.gettrace()
     value, problem = None, ""
     with redirect_stdout(printed), redirect_stderr(printed):
         sys.settrace(counter.trace)

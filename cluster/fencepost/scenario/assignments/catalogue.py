@@ -20,7 +20,7 @@ from fencepost.scenario.assignments.contracts import (
 from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.document import Document, read_document
 
-SAFETY_TITLE = "No call puts a record at risk"
+SAFETY_TITLE = "No call risks a record or blocks progress"
 RANDOM_TITLE = "Survives random faults"
 
 _SCHEDULES = Path(__file__).parent / "schedules"

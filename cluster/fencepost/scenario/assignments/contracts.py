@@ -1,7 +1,8 @@
 """What each rule receives, which results are valid, and which valid results put committed records at risk.
 
 A result is at risk if some cluster that matches the arguments could lose a committed record because of it. That depends
-on the arguments alone, and is no comparison with Kafka's result: a more cautious rule is graded by its progress.
+on the arguments alone, and is no comparison with Kafka's result: a more cautious rule fails only if it can block a
+partition for good.
 """
 
 from __future__ import annotations
@@ -85,10 +86,18 @@ def make_call(answer: Answer, call: Call) -> str:
     except AnswerError as error:
         call.line, call.output = error.line, error.output
         return str(error)
+    value = _plain(value)
     if problem := _invalid_result(call, value):
         return f"{call.rule} returned {_shown(value)}. {problem}"
     call.result, call.has_returned = value, True
     return ""
+
+
+def _plain(value: object) -> object:
+    """Convert a subclass of int or str, other than bool, without running any of its methods."""
+    if isinstance(value, int) and not isinstance(value, bool):
+        return int.__int__(value)
+    return str.__str__(value) if isinstance(value, str) else value
 
 
 def _invalid_result(call: Call, value: object) -> str:
@@ -122,6 +131,26 @@ def shared_end(call: Call) -> int:
     return int(min(len(older), given["leader_end"]))
 
 
+def blocks_progress(call: Call) -> bool:
+    """Whether a result withholds a safe step in a state that may never change, so that waiting does not help."""
+    given, result = call.arguments, call.result
+    if call.rule == HIGH_WATERMARK:
+        end = given["log_ends"][call.node]
+        is_settled = not given["joining"] and all(given["log_ends"][replica] == end for replica in given["isr"])
+        return bool(is_settled and len(given["isr"]) >= given["min_isr"] and result <= given["current"] < end)
+    if call.rule == JOIN:
+        return not result and given["follower_end"] >= max(given["high_watermark"], given["epoch_start"])
+    if call.rule == TRUNCATE:
+        return bool(shared_end(call) < len(given["my_epochs"]) <= result)
+    return result is None and bool(electable(call))
+
+
+def electable(call: Call) -> list[str]:
+    """Return the running replicas that are certain to have every committed record."""
+    given = call.arguments
+    return [replica for replica in given["running"] if replica in (*given["isr"], *given["elr"])]
+
+
 def risks(call: Call) -> list[Risk]:
     """Return how a valid result endangers committed records. Empty if it is safe."""
     given, result = call.arguments, call.result
@@ -138,7 +167,7 @@ def risks(call: Call) -> list[Risk]:
         reason = "They may be committed: a follower learns of commits late."
         return [Risk(call.node, result, end, "They are committed." if end <= given["my_high_watermark"] else reason)]
     if call.rule == ELECT and result is not None and result not in (*given["isr"], *given["elr"]):
-        return [Risk(result, 0, 0, "Records were committed without it.")]
+        return [Risk(result, 0, 0, "Records may have been committed without it.")]
     return []
 
 

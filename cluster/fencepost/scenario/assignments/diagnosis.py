@@ -15,6 +15,7 @@ from fencepost.scenario.assignments.contracts import (
     TRUNCATE,
     Call,
     Risk,
+    electable,
     moves_backwards,
     risks,
     shared_end,
@@ -22,6 +23,12 @@ from fencepost.scenario.assignments.contracts import (
 from fencepost.scenario.assignments.recording import Loss, Recording, offsets
 
 _FAULT_STEPS_MAX = 2
+_STUCK = {
+    HIGH_WATERMARK: "The ISR is large enough and has every record, so there is nothing left to wait for.",
+    JOIN: "If the follower has the leader's whole log and the ISR is too small to commit, these numbers never change.",
+    TRUNCATE: "The follower deletes nothing, so the leader's next response is the same.",
+    ELECT: "The controller does not call your function again until another broker fails or returns.",
+}
 
 
 class Step(Struct, frozen=True):
@@ -157,10 +164,10 @@ def stall(recording: Recording) -> Diagnosis | None:
     """Explain why the cluster makes no progress. None if no call explains it."""
     leader = recording.metadata.leader
     is_stuck: dict[str, Callable[[Call], object]] = {
-        ELECT: lambda call: not leader and call.result is None and call.arguments["running"],
+        ELECT: lambda call: not leader and call.result is None and electable(call),
         TRUNCATE: lambda call: _is_diverged(recording, call.node) and call.result > shared_end(call),
         JOIN: lambda call: call.node == leader and not call.result and _is_complete_outsider(recording, call.follower),
-        HIGH_WATERMARK: lambda call: call.node == leader and call.result < recording.replicas[leader].end,
+        HIGH_WATERMARK: lambda call: call.node == leader and _commits_up_to(call) < call.arguments["log_ends"][leader],
     }
     for rule, predicate in is_stuck.items():
         for call in _latest(call for call in recording.calls if call.rule == rule):
@@ -176,11 +183,21 @@ def _stalled(recording: Recording, latest: Call) -> Diagnosis:
         if (earlier.arguments, earlier.result) != (latest.arguments, latest.result):
             break
         call = earlier
+    context = f"Paused at the call that blocks progress. {recording.missed_goal}"
+    return _no_progress(call, recording.time_us, context)
+
+
+def blocked(call: Call) -> Diagnosis:
+    """Explain a direct call whose result would block a partition for good."""
+    return _no_progress(call, call.time_us, f"No schedule reached this state, but a cluster can. {_STUCK[call.rule]}")
+
+
+def _no_progress(call: Call, time_us: int, context: str) -> Diagnosis:
     given, result = call.arguments, call.result
     if call.rule == ELECT:
         summary, headline = "no leader", "Your rule leaves the partition without a leader."
-        effect = f"Your rule returns None, with {listed(given['running'])} running."
-        harm = "The partition is still offline, so no client can write or read."
+        effect = f"Your rule returns None, although it could safely elect {electable(call)[0]}."
+        harm = "The partition stays offline, so no client can write or read."
     elif call.rule == TRUNCATE:
         summary, headline = f"{call.node} never catches up", "Your rule keeps records that the leader does not have."
         effect = f"Your rule returns {result}, so the end of {call.node}'s log still differs from the leader's."
@@ -188,15 +205,18 @@ def _stalled(recording: Recording, latest: Call) -> Diagnosis:
     elif call.rule == JOIN:
         summary, headline = f"{call.follower} never rejoins", "Your rule keeps a complete replica out of the ISR."
         effect = f"Your rule returns False, although {call.follower} has every committed record."
-        harm = f"{call.follower} is still outside the ISR, so it cannot take over if the leader fails."
+        harm = f"{call.follower} stays outside the ISR, so it cannot take over if the leader fails."
     else:
-        waiting = offsets(max(result, given["current"]), recording.replicas[call.node].end)
+        waiting = offsets(_commits_up_to(call), given["log_ends"][call.node])
         summary, headline = "writes are never acknowledged", "Your rule stops committing records."
         effect = f"Your rule returns {result}, so {call.node} does not commit {waiting}."
-        harm = "The producer is still waiting, and consumers see nothing new."
-    steps = (Step(call.time_us, "call", "this call", effect), Step(recording.time_us, "harm", "no progress", harm))
-    context = f"Paused at the call that blocks progress. {recording.missed_goal}"
+        harm = "The producer keeps waiting, and consumers see nothing new."
+    steps = (Step(call.time_us, "call", "this call", effect), Step(time_us, "harm", "no progress", harm))
     return Diagnosis("stall", summary, headline, context, call.line, call, steps)
+
+
+def _commits_up_to(call: Call) -> int:
+    return int(max(call.result, call.arguments["current"]))
 
 
 def _subject(call: Call) -> tuple[str, str, str]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Literal
 
 from msgspec import Struct
+from msgspec.structs import replace
 
 from fencepost.analysis.model.wording import count, listed
 from fencepost.analysis.report import RunResult
@@ -20,7 +21,7 @@ from fencepost.runtime.sim import Simulation, run_simulation
 from fencepost.scenario.assignments import diagnosis
 from fencepost.scenario.assignments.answer import Answer, AnswerError
 from fencepost.scenario.assignments.catalogue import RANDOM_TITLE, SAFETY_TITLE, Assignment, Schedule, read_schedule
-from fencepost.scenario.assignments.contracts import PARAMETERS, Call, make_call
+from fencepost.scenario.assignments.contracts import ELECT, PARAMETERS, Call, blocks_progress, make_call
 from fencepost.scenario.assignments.diagnosis import Diagnosis
 from fencepost.scenario.assignments.probes import probe_calls
 from fencepost.scenario.assignments.recording import Fault, Frame, Recording
@@ -43,6 +44,9 @@ _WRITTEN_SEEDS_MAX = 3
 
 _EXTRA_SEEDS_MAX = 30
 """How many more random schedules are tried while a rule has not been called in any."""
+
+_REPEATS_MAX = 200
+"""How often a direct call is repeated before it counts as blocked. A rule may hesitate, since followers fetch again."""
 
 _SHRINKING_TRIES_MAX = 25
 _KAFKA_ONLY = "invariants/commit-needs-min-isr"
@@ -95,9 +99,25 @@ def grade(assignment: Assignment, source: str, random_runs: int = RANDOM_RUNS) -
     None is yielded after each run within a longer test, so that a caller with a time limit sees progress.
     """
     for outcome in _outcomes(assignment, source, random_runs):
-        yield outcome
         if outcome is not None and outcome.verdict != "passed":
+            yield _with_state_note(outcome, source)
             return
+        yield outcome
+
+
+def _with_state_note(outcome: Outcome, source: str) -> Outcome:
+    """Say so if the arguments alone do not explain the decisive call's result."""
+    found = outcome.diagnosis
+    # A call that failed in a simulation may depend on it: there, time.sleep() raises an exception.
+    if found is None or found.call is None or (outcome.replay is not None and not found.call.has_returned):
+        return outcome
+    again = replace(found.call, result=None, has_returned=False)
+    with suppress(AnswerError):  # the file loaded before, so this would not be the failure to explain
+        make_call(_load(source, (again.rule,)), again)
+    if not again.has_returned or (found.call.has_returned and again.result == found.call.result):
+        return outcome
+    note = f"A fresh copy of your code returns {again.result!r} here. Does it keep state, or use random numbers?"
+    return replace(outcome, diagnosis=replace(found, context=f"{found.context} {note}"))
 
 
 def _outcomes(assignment: Assignment, source: str, random_runs: int) -> Iterator[Outcome | None]:
@@ -159,10 +179,19 @@ def _check_calls(runs: Sequence[_Run], source: str, rules: Collection[str]) -> O
             return _failed(SAFETY_TITLE, found, run)
     answer, probes = _load(source, rules), [call for rule in rules for call in probe_calls(rule)]
     for call in probes:
-        problem = make_call(answer, call)
-        if found := diagnosis.failed_call(call, problem) if problem else _unsafe_call([call]):
+        if found := _probe(answer, call):
             return _failed(SAFETY_TITLE, found, None)
     return Outcome(SAFETY_TITLE, "passed", count(len(probes) + sum(len(run.recording.calls) for run in runs), "call"))
+
+
+def _probe(answer: Answer, call: Call) -> Diagnosis | None:
+    for _ in range(1 if call.rule == ELECT else _REPEATS_MAX):  # the controller does not repeat an election
+        call.result, call.has_returned = None, False
+        if problem := make_call(answer, call):
+            return diagnosis.failed_call(call, problem)
+        if (found := _unsafe_call([call])) or not blocks_progress(call):
+            return found
+    return diagnosis.blocked(call)
 
 
 def _run_random(rules: Collection[str], source: str, runs: int) -> Iterator[Outcome | None]:

@@ -1,7 +1,7 @@
 """Calls a student's functions directly with every small state that a cluster can reach.
 
 The schedules cover the situations that teach something. These calls cover the rest, such as an empty log or
-`min.insync.replicas=3`, so that an unsafe rule does not pass by luck.
+`min.insync.replicas=3`, so that a wrong rule does not pass by luck.
 """
 
 from __future__ import annotations
@@ -13,6 +13,9 @@ from typing import Any
 from fencepost.scenario.assignments.contracts import ELECT, HIGH_WATERMARK, JOIN, PARAMETERS, TRUNCATE, Call
 
 _OFFSETS = (0, 1, 2, 9)
+_LARGE_OFFSETS = (99, 100)
+"""These expose a relative tolerance, such as "95 % of the log is enough"."""
+
 _REPLICAS = ("b1", "b2", "b3")
 
 
@@ -29,8 +32,13 @@ def probe_calls(rule: str) -> Iterator[Call]:
 
 
 def _leader_states() -> Iterator[tuple[Any, ...]]:
-    for current, end in combinations_with_replacement(_OFFSETS, 2):
-        known = [offset for offset in _OFFSETS if offset <= end]
+    for offsets in (_OFFSETS, _LARGE_OFFSETS):
+        yield from _leader_states_at(offsets)
+
+
+def _leader_states_at(offsets: tuple[int, ...]) -> Iterator[tuple[Any, ...]]:
+    for current, end in combinations_with_replacement(offsets, 2):
+        known = [offset for offset in offsets if offset <= end]
         followers = [
             *(("isr", offset) for offset in (None, *known) if offset is None or offset >= current),
             *(("joining", offset) for offset in known),
@@ -43,7 +51,7 @@ def _leader_states() -> Iterator[tuple[Any, ...]]:
 
 
 def _follower_positions() -> Iterator[tuple[Any, ...]]:
-    return product((*_OFFSETS, 8), repeat=3)
+    return product((*_OFFSETS, 8, *_LARGE_OFFSETS), repeat=3)
 
 
 def _diverged_logs() -> Iterator[tuple[Any, ...]]:
@@ -55,7 +63,8 @@ def _diverged_logs() -> Iterator[tuple[Any, ...]]:
             # An epoch starts at the same offset in every log that has it.
             is_possible = leader_epoch not in epochs or leader_end > epochs.index(leader_epoch)
             if is_possible and leader_epoch <= epochs[-1] and shared < length:
-                yield from ((list(epochs), committed, leader_epoch, leader_end) for committed in (0, shared // 2))
+                for committed in sorted({0, shared // 2, shared}):
+                    yield list(epochs), committed, leader_epoch, leader_end
 
 
 def _elections() -> Iterator[tuple[Any, ...]]:
