@@ -13,7 +13,7 @@ from fencepost.lab.errors import LabError
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.ui.playground.experiment import Action, Experiment, Setup
 from fencepost.ui.playground.link import decode_link, encode_link
-from fencepost.ui.playground.session import Playground
+from fencepost.ui.playground.session import Playground, saved_scenario
 from fencepost.ui.playground.stepped_run import SteppedRun
 
 SECOND = 1_000_000
@@ -127,6 +127,12 @@ def test_saved_scenario_expects_the_loss_that_the_page_showed():
     result = run_in_simulation(make_plan(read_document(scenario)), 1, "").result
     assert (result.verdict, result.lost) == ("as-expected", page.lost())
     assert page.lost() > 5 and f"lost == {page.lost()}" in scenario
+
+
+def test_saved_scenario_passes_with_actions_that_had_no_effect():
+    actions = [(0.5, "kill b3"), (0.6, "kill b3"), (0.7, "start b2"), (0.8, "resume b1")]
+    scenario = saved_scenario(experiment_of(actions), SECOND)
+    assert run_in_simulation(make_plan(read_document(scenario)), 1, "").result.verdict == "as-expected"
 
 
 def test_action_in_the_past_replaces_later_actions_and_keeps_earlier_frames():

@@ -113,10 +113,10 @@ class Experiment:
 
     def document(self, duration_us: int) -> Document:
         """Return the scenario that repeats these actions."""
-        # A split that nothing crosses, or a change that the cluster rejects, is a valid thing to have tried.
+        # A split that nothing crosses, a second kill, or a change that the cluster rejects is valid to have tried.
         steps = [
             {"id": step.id, "at": _duration(step.at_us), **step.keys}
-            | ({} if step.keys.keys() & {*_PROCESS_VERBS, "heal", "reconfigure", "add-broker"} else {"optional": True})
+            | ({} if step.keys.keys() & {"heal", "reconfigure", "add-broker"} else {"optional": True})
             for step in self.steps
         ]
         return {**self._document(self._counts, duration_us), "steps": steps}

@@ -29,6 +29,7 @@ function openHelp(status) {
       "Select a broker, controller or client to break or repair it. Drag the dashed line down to split the network: the brokers and producers above it reach only each other.",
       "To lose records, set p1 to acks=1, drag the line below b1, and wait ten seconds. Then step back and try acks=all.",
       "An action at an earlier moment replaces all later ones. Copy link shares the set-up, the seed and the actions, which replay exactly.",
+      "The count of lost records leaves out acks=0, which no broker acknowledges. A saved scenario counts those too, and heals every fault before it counts.",
       "Keyboard: Tab reaches every control, and Enter activates it. ↑ and ↓ move the line of the split. Space pauses, ← and → step through events, and with Shift through your actions.",
       "These are Fencepost’s real brokers in simulated time, with Kafka’s timeouts: a silent broker is fenced after 9 s, a request times out after 30 s, and a silent consumer leaves its group after 45 s. Clients refresh their metadata every 5 s instead of every 5 minutes.",
       status && limitsText(status),
