@@ -23,6 +23,7 @@ def run(page, body):
 def test_assignment_is_solved_in_an_exported_site(tmp_path):
     expect.set_options(timeout=TIMEOUT_MS)
     command = [sys.executable, "-m", "fencepost", "export", "site", "--playground", "--only", "leader-crash"]
+    command += ["--only", "each-order-once"]
     subprocess.run(command, cwd=tmp_path, check=True, capture_output=True)
     site = tmp_path / "site"
     with zipfile.ZipFile(next(site.glob("engine/app-*.zip"))) as app:
@@ -32,6 +33,10 @@ def test_assignment_is_solved_in_an_exported_site(tmp_path):
         page.on("request", lambda request: requests.append(request.url))
         page.on("pageerror", errors.append)
         page.goto(url)
+        expect(page.locator("#progress")).to_have_text("0 of 2 completed")  # the exercise can be solved here
+        page.get_by_role("button", name="Help").click()
+        assert set(page.locator("#dialog a").all_inner_texts()) == {"Lesson: leader crash"}
+        page.keyboard.press("Escape")
         page.get_by_role("link", name="Programming assignments").click()
         page.get_by_role("link", name="Write the high watermark rule").click()
 

@@ -1,6 +1,7 @@
 // Dialogs, the list of keys, and tooltips that explain Kafka's terms where they appear.
 
 import { GLOSSARY, termsIn } from "../course/glossary.js";
+import { entryOf } from "../course/progress.js";
 import { button, byId, h, patch, table } from "../draw/dom.js";
 import { naturalOrder } from "../format.js";
 import { clamp } from "../model/arrays.js";
@@ -45,7 +46,8 @@ const definition = ({ name, text, lesson }) =>
     {},
     h("b", {}, name),
     ` ${text} `,
-    !embedded && h("a", linkTo({ scenario: lesson, predict: "1" }), `Lesson: ${lesson.replaceAll("-", " ")}`),
+    (!embedded || entryOf(lesson)) &&
+      h("a", linkTo({ scenario: lesson, predict: "1" }), `Lesson: ${lesson.replaceAll("-", " ")}`),
   );
 
 export function openHelp() {

@@ -183,7 +183,7 @@ function browseRuns({ runs = [] }) {
 
 export function homeScreen() {
   const { library, problem } = course;
-  const lessons = courseOrder().filter((entry) => !embedded || entry.kind !== "exercise");
+  const lessons = courseOrder().filter((entry) => canSimulate || entry.kind !== "exercise");
   const done = lessons.filter(isDone);
   const next = lessons.find((entry) => !isDone(entry));
   const header = [
