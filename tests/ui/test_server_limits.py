@@ -1,5 +1,7 @@
 """A cluster's web server serves no other cluster, and rejects oversized input on every route."""
 
+import json
+
 import pytest
 from starlette.testclient import TestClient
 
@@ -8,6 +10,7 @@ from fencepost.lab.selectors import SelectorError, parse_selector
 from fencepost.scenario.language.expressions import Vocabulary, parse_expression
 from fencepost.scenario.library import known_scenarios
 from fencepost.ui.server import make_app
+from fencepost.ui.worker import execute
 
 POSTS = ["/api/progress", *(f"/api/clusters/mine/{name}" for name in ("break", "heal", "records"))]
 
@@ -104,3 +107,11 @@ def test_name_that_no_file_can_have_is_rejected(path, value, tmp_path, monkeypat
 def test_deeply_nested_parameter_is_rejected(client, query):
     exercise = next(known.name for known in known_scenarios() if known.path.parent.name == "exercises")
     assert client.get(f"/api/scenario?{query.format(exercise=exercise)}").status_code == 400
+
+
+@pytest.mark.parametrize("job", ["run", "save", "grade"])
+@pytest.mark.parametrize("arguments", [{}, {"query": [[]]}])
+def test_job_without_a_query_string_is_rejected(job, arguments):
+    messages = []
+    execute(json.dumps({"job": job, "arguments": arguments}), messages.append)
+    assert json.loads(messages[-1])["error"]["cause"] == "The job has no `query` string."

@@ -23,7 +23,7 @@ def bundled_exercise(source: Source) -> str:
 
 def grade(arguments: Mapping[str, Any], emit: Emit) -> dict[str, Any]:
     """Grade the answer of the source in `query`."""
-    source = parse_source(arguments["query"])
+    source = parse_source(arguments.get("query"))
     plan = planned(Source(scenario=source.scenario, answer=source.answer or "{}"))  # ignore the source's other changes
     lesson = plan.scenario.lesson
     assert lesson is not None and lesson.exercise is not None, "applying the answer has checked this"

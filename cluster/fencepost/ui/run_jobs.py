@@ -39,14 +39,14 @@ clients: {p1: {produce: orders, rate: 20/s}, r1: {consume: orders}}
 
 def play(arguments: Mapping[str, Any], emit: Emit) -> Mapping[str, Any]:
     """Replay or simulate the source in `query`, and return its result."""
-    source = parse_source(arguments["query"])
+    source = parse_source(arguments.get("query"))
     return _replay(source, emit) if source.is_saved_run else _simulate(source, emit)
 
 
 def save(arguments: Mapping[str, Any], _emit: Emit) -> str:
     """Return the text of a scenario file for `document` or `query`, with the outcomes of its run as expectations."""
     plan = make_plan(
-        arguments["document"] if "document" in arguments else changed_document(parse_source(arguments["query"]))
+        arguments["document"] if "document" in arguments else changed_document(parse_source(arguments.get("query")))
     )
     reject_programs(plan)
     return scenario_text(plan, run_in_simulation(plan, plan.scenario.seed, "").result)

@@ -48,8 +48,10 @@ class Source:
         return urlencode(given | {"seed": seed, "set": self.changes, "then": self.steps}, doseq=True)
 
 
-def parse_source(query: str) -> Source:
-    """Like `read_source`, for a query string."""
+def parse_source(query: object) -> Source:
+    """Like `read_source`, for the query string in a job's arguments."""
+    if not isinstance(query, str):
+        raise LabError("The job has no `query` string.", "Give one such as scenario=demo.", USAGE)
     return read_source(parse_qsl(query, keep_blank_values=True))
 
 

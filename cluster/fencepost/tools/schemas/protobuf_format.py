@@ -16,6 +16,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from fencepost.base.installation import install_advice
 from fencepost.base.plain_text import shown
 from fencepost.tools.errors import usage
 from fencepost.tools.schemas.schema_files import imported_names
@@ -214,8 +215,8 @@ def _add_well_known(name: str, files: dict[str, FileDescriptorProto]) -> None:
     try:
         module = importlib.import_module(package + name.removesuffix(".proto").replace("/", ".") + "_pb2")
     except ImportError as error:
-        cause = f"The imported file {name} is missing (confluent-kafka[protobuf] installs the standard ones)."
-        raise usage(cause, "Install that package, or supply the file.") from error
+        remedy = f"Supply the file, or install the standard ones. {install_advice('confluent-kafka[protobuf]')}"
+        raise usage(f"The imported file {name} is missing.", remedy) from error
     file = FileDescriptorProto.FromString(module.DESCRIPTOR.serialized_pb)
     for imported in file.dependency:
         _add_well_known(imported, files)
