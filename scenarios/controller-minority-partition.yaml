@@ -7,6 +7,8 @@ lesson:
 cluster:
   brokers: 3
   controllers: 3
+  # With the default of 2 s, the majority's brokers sometimes find the new controller too late, and are fenced too.
+  config: {controller.quorum.request.timeout.ms: 1000}
   topics: {orders: {partitions: 1, replication-factor: 3, config: {min.insync.replicas: 2}}}
 clients:
   # A producer looks for a new leader only when a request times out, by default after 30 s.

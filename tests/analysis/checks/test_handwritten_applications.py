@@ -245,11 +245,11 @@ steps:
     assert [one.cause for one in result.anomalies if one.name == "nonmonotonic-send"] == ["retry"]
 
 
-def test_retention_may_delete_the_last_value_of_a_key_in_a_compacted_topic():
+def test_retention_that_deletes_the_last_value_of_a_key_violates_the_compaction_check():
     text = "clients: {p1: {produce: orders, rate: 10/s, count: 12, keys: 12}}"
     overrides = (
         "cluster/topics/orders/config={cleanup.policy: 'compact,delete', segment.ms: 200, retention.ms: 1200}",
         "cluster/config={log.retention.check.interval.ms: 200, log.initial.task.delay.ms: 0}",
     )
     result = run(text, "compaction-keeps-the-latest", overrides=overrides)
-    assert (result.checks[0].outcome, result.records[0].removed > 0) == ("holds", True), terminal_text(result)
+    assert (result.checks[0].outcome, result.records[0].removed > 0) == ("violated", True), terminal_text(result)

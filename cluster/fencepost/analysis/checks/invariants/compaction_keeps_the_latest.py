@@ -17,8 +17,8 @@ For replicas:
 - None compacts above its own high watermark, because those records may still be truncated.
 - None compacts its active segment, because appends during the rewrite would be lost.
 
-Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`.
-Retention (`cleanup.policy=compact,delete`), DeleteRecords and the deletion of the topic may remove a key's last value.
+Records without keys, and keys that no workload sent, are not checked. Duplicates are left to `no-duplicates`. Topics
+with time-based or size-based retention are not exempt, although retention also deletes a key's last value.
 """
 
 from __future__ import annotations
@@ -29,7 +29,6 @@ from dataclasses import dataclass, field
 from fencepost.analysis.checks.evidence import Evidence, ReplicaLog
 from fencepost.analysis.checks.invariant import Invariant, Violation
 from fencepost.analysis.checks.keyed_records import KeyedRecord, KeyedRecords
-from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.checks.subjects import each
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import ConsumerPlaced, LogCompacted, RecordConsumed, RecordSent, Traced
@@ -108,8 +107,7 @@ class CompactionKeepsTheLatest(Invariant):
         reported: set[str] = set()
         for missing in self._missing:
             record = missing.record
-            is_superseded = self._records.was_superseded(record, missing.time_us)
-            if record.value not in reported and not is_superseded and not _was_deleted(evidence, missing):
+            if record.value not in reported and not self._records.was_superseded(record, missing.time_us):
                 reported.add(record.value)
                 self._report_missing(missing)
         for partition, by_node in sorted(evidence.replicas.items()):
@@ -205,15 +203,9 @@ class CompactionKeepsTheLatest(Invariant):
 
     def _compare(self, evidence: Evidence, partition: TopicPartition, by_node: Mapping[str, ReplicaLog]) -> None:
         end = evidence.high_watermarks.get(partition, 0)
-        # Each replica applies retention on its own, so only the offsets that none has deleted are compared.
-        logs = evidence.ledger.timeline.logs.get(partition, [])[-1:]
-        start = max((one.below for log in logs for one in log.deletions), default=0)
-        latest = {
-            node: {key: last for key, last in _latest(evidence, partition, replica, end).items() if last[0] >= start}
-            for node, replica in sorted(by_node.items())
-        }
+        latest = {node: _latest(evidence, partition, replica, end) for node, replica in sorted(by_node.items())}
         for record in self._records.last_records(partition):
-            if start <= record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
+            if record.last_offset < end and not self._records.may_be_gone(record, evidence.time_us):
                 for node, found in latest.items():
                     if found.get(record.key, (-1, None))[0] < record.last_offset:
                         message = f"{node} has {_found(found, record.key)} of {record.key}, without {record.value}"
@@ -229,14 +221,6 @@ class CompactionKeepsTheLatest(Invariant):
 
     def _violated(self, time_us: int, message: str, partition: TopicPartition, offset: int, value: str) -> None:
         self.violated(Violation(time_us, message, partition, offset, value))
-
-
-def _was_deleted(evidence: Evidence, missing: _Missing) -> bool:
-    """Whether a skipped record had been deleted on purpose, or by retention that was due."""
-    record, losses = missing.record, LossCauses(evidence.ledger.timeline, evidence.setting, 0)
-    batches = evidence.ledger.writes.at(record.partition, record.offset)
-    own = (one for one in batches if one.appended_us >= record.sent_us and one.survives)
-    return any(losses.deleted(batch, record.offset, missing.time_us) for batch in own)
 
 
 def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
