@@ -40,7 +40,9 @@ lesson:
       view: partition
       focus: orders-0
       point: leader
-      text: The controller has fenced the broker and elected a follower. Writes continue in epoch 1, with an ISR of two.
+      text: >-
+        Nine seconds after the broker's last heartbeat, the controller has fenced it and elected a follower. Writes
+        continue in epoch 1, with an ISR of two.
       terms:
         fence: To exclude a broker or client that is presumed dead or was replaced.
         epoch: A counter that increases with each new leader, so that an outdated one can be recognized.

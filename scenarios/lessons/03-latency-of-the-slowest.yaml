@@ -27,8 +27,8 @@ lesson:
       focus: orders-0
       point: high-watermark
       text: >-
-        The high watermark waits for the slow follower. It stays in the ISR, because it is far less than 30 seconds
-        behind.
+        The high watermark waits until the slow follower's next fetch request reports the newest records. That follower
+        stays in the ISR, because it is far less than 30 seconds behind.
       check: [isr(orders-0).size == 3, hw(orders-0) < leo(orders-0)]
     - after: slow-link + 10s
       view: metrics

@@ -41,8 +41,8 @@ lesson:
       focus: orders-0
       point: leader
       text: >-
-        The new controller has written a new leader for orders-0 to the metadata log. The producer found it after its
-        request timed out, and is writing again.
+        The new controller has written a new leader for orders-0 to the metadata log, which the old leader cannot read.
+        The producer found the new one after its request timed out, and is writing again.
       terms:
         metadata log: The quorum's log of decisions, such as leader and ISR changes.
       check: [leader(orders-0) in $side.main, rate(acked(p1)) > 3]

@@ -30,7 +30,7 @@ lesson:
       point: b1
       text: Two brokers now act as leader, each in its own epoch. Only the new one acknowledges records.
       check: [zombie-leader(orders-0) == b1, leader-epoch(orders-0) > view(b1).leader-epoch(orders-0), rate(acked(p-main)) > 1]
-    - after: mended + 1s
+    - after: mended + 5250ms
       view: partition
       focus: orders-0
       point: b1
@@ -42,7 +42,7 @@ lesson:
     rejects an old epoch. acks=1 needs neither.
   change:
     variant: acks-1
-    after: mended + 1s
+    after: mended + 5250ms
     view: partition
     focus: orders-0
     point: b1

@@ -29,7 +29,7 @@ lesson:
       focus: orders-0
       text: The leader has crashed. Two followers are running, but neither may be elected, so the partition is offline.
       check: [metric(OfflinePartitionsCount) == 1, metric(ActiveBrokerCount) == 2, rate(acked(p1)) == 0]
-    - after: rejoined + 1s
+    - after: rejoined + 5250ms
       view: partition
       focus: orders-0
       point: leader

@@ -49,7 +49,9 @@ lesson:
     focus: orders-0
     point: b3
     text: Truncate by leader epoch, as Kafka does today.
-    result: With epochs, b3 truncates nothing that the leader has, and the same two crashes lose no record.
+    result: >-
+      With epochs, b3 keeps every acknowledged record through the same two crashes. New writes wait for a second
+      replica.
     check: [leader(orders-0) == b3, durable]
   in-production:
     metric: No metric shows this loss. UncleanLeaderElectionsPerSec stays at 0.

@@ -16,7 +16,7 @@ lesson:
   answer: None, and those records are lost
   answer-check: [no-error, durable]
   moments:
-    - at: 4s
+    - at: 4050ms
       view: partition
       focus: orders-0
       point: p1
@@ -28,7 +28,7 @@ lesson:
       point: p1
       text: The frozen leader stores nothing, but the producer still counts every record as delivered.
       check: [acked(p1) > 65, metric(MessagesInPerSec) < 53, failed(p1) == 0, unknown(p1) == 0]
-    - after: elected + 3s
+    - after: elected + 3050ms
       view: partition
       focus: orders-0
       point: p1
@@ -42,7 +42,7 @@ lesson:
     resend those records to the new leader.
   change:
     variant: acks-all
-    after: elected + 3s
+    after: elected + 3050ms
     view: partition
     focus: orders-0
     text: Use acks=all.

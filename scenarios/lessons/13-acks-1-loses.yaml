@@ -49,7 +49,8 @@ lesson:
     focus: orders-0
     point: leader
     text: Use acks=all.
-    result: With acks=all, those records were never acknowledged. The producer resends them, and none is lost.
+    result: >-
+      With acks=all, a record that the followers lack is not acknowledged. The producer resends it, and none is lost.
     check: [acked(p1) <= leo(orders-0), durable]
   in-production:
     metric: >-

@@ -39,7 +39,7 @@ lesson:
     - after: late
       view: group
       focus: g1
-      text: Four restarts have caused eight rebalances.
+      text: Four restarts have caused eight rebalances, from generation 1 to generation 9.
       check: [generation(g1) == 9]
   explains: >-
     In a classic rebalance, every member gives up its partitions and waits until all have rejoined. A static member,

@@ -26,7 +26,7 @@ lesson:
       check: [lag(group:g1) < 8]
     - after: crash + 15s
       view: cluster
-      focus: __consumer_offsets
+      focus: __consumer_offsets-0
       text: One broker is down. orders accepts writes, but the only partition of __consumer_offsets is offline.
       check: [metric(OfflinePartitionsCount) == 1, leader(__consumer_offsets-0) == none, rate(acked(p1)) > 2]
     - after: crash + 25s

@@ -30,8 +30,8 @@ lesson:
       focus: orders-0
       point: p2
       text: >-
-        A new instance, p2, has started with the same transactional.id. Before it could write, the transaction
-        coordinator aborted the open transaction.
+        A new instance, p2, has started with the same transactional.id, so the transaction coordinator aborted the
+        transaction of p1. The one that is open now belongs to p2.
       check: [txn-state(job) == Ongoing, no-aborted]
     - after: long-back
       view: transactions

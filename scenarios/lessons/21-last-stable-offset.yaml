@@ -9,7 +9,7 @@ lesson:
     at: 0s
     view: records
     focus: orders
-    text: t1 writes in transactions, and p1 without. Two consumers read.
+    text: t1 will write in transactions, and p1 without.
   predict: >-
     Two producers write to one partition. One is disconnected in the middle of a transaction. The other keeps writing
     without transactions. What does a read_committed consumer receive in the next 30 seconds?

@@ -24,7 +24,9 @@ lesson:
       view: transactions
       focus: orders-0
       point: t1
-      text: t1 has timed out and aborted. No transaction is open, but one of its requests is still in the network.
+      text: >-
+        t1 has timed out and aborted. No transaction is open, but the network still holds one of its requests, as the
+        timeline shows.
       check: [txn-state(job) != Ongoing, lso(orders-0) == hw(orders-0), failed(t1) == 4]
     - after: late.end + 500ms
       view: transactions
@@ -38,7 +40,7 @@ lesson:
       view: transactions
       focus: orders-0
       point: r-committed
-      text: The 20-second transaction timeout has long passed, and r-committed is still blocked.
+      text: The 20-second transaction timeout has passed, and r-committed is still blocked.
       check: [rate(consumed(r-committed)) == 0, rate(consumed(r-any)) > 0, ends]
   explains: >-
     Only the coordinator applies the transaction timeout, and it has no open transaction. Since Kafka 3.6, a leader

@@ -24,7 +24,9 @@ lesson:
       view: partition
       focus: orders-0
       point: page-cache
-      text: Over 80 records are acknowledged, and no broker has flushed any of them.
+      text: >-
+        About 90 records are acknowledged, and no broker has flushed any of them. The operating system may have written
+        some to disk, but nothing guarantees that.
       check: [acked(p1) > 80, metric(LogFlushRateAndTimeMs) == 0]
     - after: crash + 2s
       view: partition
@@ -38,7 +40,7 @@ lesson:
       view: partition
       focus: orders-0
       point: leader
-      text: The brokers have restarted, and the new leader has every acknowledged record.
+      text: The brokers have restarted, and the leader has every acknowledged record.
       check: [leo(orders-0) >= acked(p1), durable]
   explains: >-
     A write hands data to the page cache, which belongs to the operating system and outlives the process. Only a failure
@@ -51,7 +53,9 @@ lesson:
     focus: orders-0
     point: leader
     text: Cut the power instead of killing the processes.
-    result: A power loss erases the page caches. Acknowledged records that had not reached a disk are lost.
+    result: >-
+      After a power loss, each broker has only what happened to reach its disk. The acknowledged records that the leader
+      lacks are lost.
     check: [leo(orders-0) < acked(p1), durable]
   in-production:
     metric: LogFlushRateAndTimeMs shows how rarely Kafka flushes.

@@ -38,7 +38,9 @@ lesson:
       view: partition
       focus: orders-0
       point: leader
-      text: The brokers are back, but each has lost the end of its log. acks=all could not prevent this loss.
+      text: >-
+        The brokers are back, but each has lost the end of its log, and the followers have truncated theirs to match the
+        leader. acks=all could not prevent this loss.
       check: [view(b1).leo(orders-0) < acked(p1), view(b2).leo(orders-0) < acked(p1), view(b3).leo(orders-0) < acked(p1), durable]
   explains: >-
     A replica counts a record as stored once it is in the page cache. Linux writes it to disk within about 30 seconds.

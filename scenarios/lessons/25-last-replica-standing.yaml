@@ -35,7 +35,9 @@ lesson:
       view: partition
       focus: orders-0
       point: b1
-      text: b1 returns without the records that had not reached its disk, and is elected anyway.
+      text: >-
+        The operating system had written only part of the page cache to disk. b1 returns without the rest, and is
+        elected anyway.
       check: [leader(orders-0) == b1]
     - after: rejoined + 500ms
       view: partition

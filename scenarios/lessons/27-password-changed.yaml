@@ -8,7 +8,7 @@ lesson:
     Brokers check a password only when a client connects, so an old password keeps working until the connection breaks.
   terms:
     SASL: The protocol with which a client logs in to a broker.
-  opening: {at: 3s, view: cluster, focus: orders}
+  opening: {at: 3s, view: overview, focus: orders}
   predict: >-
     The password of a producer's user is changed, but the producer keeps the old one. Ten seconds later, all brokers
     restart. When does the producer fail?
@@ -36,7 +36,9 @@ lesson:
     - after: end
       view: metrics
       focus: failed-authentication-total
-      text: Failed logins begin with the restart, although the cause is the earlier password change.
+      text: >-
+        Failed logins begin once the restarted brokers accept connections, although the cause is the earlier password
+        change.
       check: [rate(metric(failed-authentication-total)) > 0]
   explains: >-
     A broker authenticates each connection once, so changing a password or removing a user affects only new connections.

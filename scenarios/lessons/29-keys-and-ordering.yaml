@@ -53,8 +53,8 @@ lesson:
     focus: orders
     text: Send the records without keys.
     result: >-
-      Without keys, the producer sticks to one partition for about 16 KB, and then picks another. Nothing keeps a
-      customer's records together.
+      Without keys, all 12 go to one partition. The producer switches about every 16 KB, which would split a customer's
+      records.
     check: [acked(p1) == 12, one-partition-per-key]
   in-production:
     metric: LogEndOffset grows unevenly across partitions when a few keys dominate.

@@ -38,7 +38,9 @@ lesson:
     - at: 7s
       view: topic
       focus: orders
-      text: Thirty records took only three requests. In exchange, their latency was up to two seconds.
+      text: >-
+        Thirty records took only three requests, as the timeline shows. In exchange, their latency was up to two
+        seconds.
       terms:
         latency: The time from sending a record to its acknowledgement.
       check: [batches(p1) == 3, acked(p1) == 30, "latency(p1, max) > 1800ms"]

@@ -22,7 +22,9 @@ lesson:
       view: group
       focus: shop
       point: w1
-      text: w1 is the only member, so it reads both partitions.
+      text: >-
+        w1 is the only member, so it reads both partitions. It skipped the records from before it joined, because
+        auto.offset.reset is latest.
       terms:
         member: A consumer in a group.
       check: [assigned(w1) == 2, members(shop) == 1]

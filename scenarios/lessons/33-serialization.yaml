@@ -50,8 +50,8 @@ lesson:
     point: r1
     text: Let the JSON producer write one malformed record.
     result: >-
-      The broker stores the malformed record too. The consumer crashes on it after every restart, and never gets past
-      it.
+      The broker stores the malformed record 1 too. After every restart, the consumer rereads record 0 and crashes on
+      record 1.
     check: [leo(orders-0) == 9, all-consumed]
   in-production:
     metric: BytesInPerSec shows the size of the records as brokers store them, including their batch headers.

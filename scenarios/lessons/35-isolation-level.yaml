@@ -12,7 +12,7 @@ lesson:
     at: 0s
     view: records
     focus: orders
-    text: One producer writes in transactions, and two consumers read.
+    text: One producer will write in transactions, for two consumers.
   predict: >-
     A producer writes four records in a transaction and commits it. It writes four more in a second transaction and
     aborts it. How many records does a consumer with the Java default receive?

@@ -39,8 +39,8 @@ lesson:
       focus: orders
       point: Billing
       text: >-
-        Billing is back. Its committed offset no longer exists, so auto.offset.reset moved it to record 6, without an
-        error.
+        Billing is back. Its committed offset no longer exists, so auto.offset.reset made it continue at record 6,
+        without an error. It has read only 9 of the 12 records.
       check: [log-start(orders-0) == 6, leo(orders-0) == 12]
   explains: >-
     A broker regularly deletes the segments whose records are all older than retention.ms, whatever consumers have read.

@@ -35,8 +35,8 @@ lesson:
       focus: prices
       point: prices-0@4
       text: >-
-        Catalog has read five records, with two prices for tea. The newer one is in the active segment, so it has not
-        replaced the older one yet.
+        Catalog has read five records, with two prices for tea. Record 7 is in the active segment, so it has not
+        replaced record 4 yet.
       terms:
         active segment: The segment that receives new records. Compaction ignores it.
       check: [consumed(Catalog) == 5]

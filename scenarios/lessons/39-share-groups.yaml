@@ -28,7 +28,7 @@ lesson:
       focus: workers
       text: All three workers read jobs-0. The broker gives each record to one of them, with an acquisition lock.
       terms:
-        acquisition lock: It reserves a record for one member, until that acknowledges it or 30 seconds have passed.
+        acquisition lock: It reserves a record until the member acknowledges it, for at most 30 seconds.
       check: [consumed(w1) > 0, consumed(w2) > 0, consumed(w3) > 0]
     - after: freeze + 6s
       view: group
