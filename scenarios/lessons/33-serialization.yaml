@@ -21,7 +21,9 @@ lesson:
       view: records
       focus: orders
       point: orders-0@2
-      text: A JSON value is readable text, and repeats every field name. Each order takes over 60 bytes.
+      text: >-
+        A JSON value is readable text that repeats every field name, as in "customer": "guest". Each order takes over 60
+        bytes.
       check: [acked(json) == 3, bytes(json) > 180]
     - at: 5s
       view: records
