@@ -241,3 +241,17 @@ def test_result_notes_retries_across_a_clean_restart() -> None:
         config=SHORT_SESSIONS,
     )
     assert "only the last batch" in differences(result)
+
+
+def test_result_notes_crash_after_delete_records() -> None:
+    result = run(
+        """
+        steps:
+          - {id: delete, at: 1s, delete-records: {partition: orders-0, before: 6}}
+          - {id: crash, at: 2s, kill: brokers, for: 1s}
+        """,
+        duration="4s",
+        config=SHORT_SESSIONS,
+        orders="{replicas: [[b1, b2, b3]], records: 10}",
+    )
+    assert "bring deleted records back" in differences(result)

@@ -193,3 +193,13 @@ def test_retries_write_each_record_once(attempts: list[tuple[int, bool]], start:
         sequence = (sequence + count) % (SEQUENCE_MAX + 1)
         records += count
     assert log.log_end_offset == records
+
+
+def test_restarting_the_log_at_a_later_offset_forgets_snapshotted_producers() -> None:
+    """A stale snapshot could restore a transaction whose marker the replica will never get."""
+    disk = MemoryDisk()
+    log = open_log(disk)
+    send(log, 0)
+    write_snapshot(disk, DIRECTORY, log.log_end_offset, log.producers)
+    log.truncate_fully_and_start_at(100)
+    assert (log.producers.get(PRODUCER), open_log(disk).producers.get(PRODUCER)) == (None, None)

@@ -29,6 +29,8 @@ from fencepost.base.trace.shares import ShareRecordsAcquired
 _CORRUPTING = frozenset(("damage", "bit-rot", "disk-misread"))
 _DESTROYING = _CORRUPTING | {"wipe", "power-off", "torn-write", "disk-lie"}
 
+_LOSING_RESPONSES = frozenset(("lose-reply", "hold", "drop"))
+_STOPPING_CLEANLY = frozenset(("stop", "restart", "rolling-restart"))
 _LIBRDKAFKA = ("librdkafka", "confluent-kafka")
 _SENDING_EPOCHS = (*_LIBRDKAFKA, "apache-kafka-java", "fencepost")
 
@@ -78,12 +80,14 @@ def _fault_differences(
         yield "Fencepost rebuilds corrupt indexes and checkpoints, and checks batches that Kafka sends unchecked"
     if not targets.get("disk-slow", set()).isdisjoint(controllers):
         yield "a slow disk also delays a Kafka controller's Raft messages, which can cost it the leadership"
-    if 2 * len(targets.get("wipe", set()).intersection(controllers)) > len(controllers):
-        yield "most controllers lost the metadata log, of which Kafka's brokers have a copy on disk"
+    if not targets.get("wipe", set()).isdisjoint(controllers):
+        yield "a controller lost the metadata log. If committed metadata is lost with it, Kafka's brokers may exit"
+    if "delete-records" in targets and not {"kill", "power-off"}.isdisjoint(targets):
+        yield "Kafka saves the log start offset only once a minute, so a crash can bring deleted records back"
     has_lost_client = "disconnect" in targets or any(one.time_us >= since_us for one in select(trace, ClientFaulted))
     if has_lost_client and any(True for _ in select(trace, ShareRecordsAcquired)):
         yield "Kafka releases a share consumer's records when its connection closes, not when their locks expire"
-    if "lose-reply" in targets and not {"stop", "restart", "rolling-restart"}.isdisjoint(targets):
+    if not _LOSING_RESPONSES.isdisjoint(targets) and not _STOPPING_CLEANLY.isdisjoint(targets):
         yield "after a clean restart, Kafka recognizes a retry of only the last batch of each producer, not of five"
 
 

@@ -40,7 +40,7 @@
 - kafka: Brokers store the metadata log on disk
   fencepost: Brokers keep metadata in memory and fetch it again at startup
   why: The controllers have the log, and it is small
-  risk: If most controllers lose their disks, brokers keep their data and stop following them. Kafka's may exit instead. The result says so
+  risk: If controllers lose committed metadata, brokers keep their data and stop following them. Kafka's may exit instead. The result says so
 
 - kafka: Metadata snapshots are sent in chunks (KIP-630)
   fencepost: A snapshot is one message. Above 64 MiB, no snapshot is taken and the log is not truncated
@@ -273,3 +273,18 @@
   why: They change how a broker behaves
   seen:
     - {api: "DescribeConfigs", field: "*[fencepost.*", kafka: "absent"}
+
+- kafka: The log start offset is saved once a minute (`log.flush.start.offset.checkpoint.interval.ms`)
+  fencepost: It is saved at once
+  why: Recovery uses it to tell deleted records from lost ones
+  risk: If all replicas crash soon after DeleteRecords, Kafka serves the deleted records again. The result says so
+
+- kafka: A transaction coordinator has one request with markers in flight to each broker
+  fencepost: It sends each transaction's markers independently
+  why: Not modelled yet
+  risk: In Kafka, one slow partition also delays other transactions that have a partition on the same broker. The result does not say so
+
+- kafka: The controller caps `min.insync.replicas` for the ELR by the replica count of the topic's first partition
+  fencepost: It caps it by each partition's own replica count
+  why: Not modelled yet
+  risk: If a topic's partitions have different replica counts, a partition may get a leader in only one of the two. The result does not say so

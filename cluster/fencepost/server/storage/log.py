@@ -430,8 +430,9 @@ class Log:
         return True
 
     def truncate_fully_and_start_at(self, offset: int) -> None:
-        """Delete all records and restart the log at `offset`."""
+        """Delete all records and producer state, and restart the log at `offset`."""
         self._lower_recovery_point(offset)
+        delete_snapshots(self._disk, self.directory, keep=lambda _: False)
         if offset > self.log_start_offset:  # first, or recovery after a crash would report the gap as data loss
             self._move_log_start(offset)
         self._segments.replace_all(offset, self._settings.index_interval_bytes)
