@@ -126,6 +126,17 @@ function working({ topic, brokers, controllers, producers, consumers, partitions
 
 /** @param {Overview} overview @returns {Headline} */
 export function overviewHeadline(overview) {
+  const headline = mostUrgent(overview);
+  const unacknowledged = overview.producers.filter((one) => one.acks === "0").map((one) => one.name);
+  if (!unacknowledged.length || headline.tone) return headline;
+  return {
+    ...headline,
+    detail: `With acks=0, records of ${listed(unacknowledged)} can be lost unnoticed. This page counts only acknowledged records.`,
+  };
+}
+
+/** @param {Overview} overview @returns {Headline} */
+function mostUrgent(overview) {
   const { partitions } = overview;
   /** @param {Rule[]} rules */
   const firstOf = (...rules) => rules.flatMap((rule) => partitions.flatMap((one) => rule(overview, one) ?? []))[0];
