@@ -137,10 +137,15 @@ def on_every_broker(cluster: ThreeBrokers, partition: TopicPartition, replicas: 
 
 
 def kill_and_fence(cluster: ThreeBrokers, name: str) -> None:
-    """Kill a broker and wait until it is fenced."""
+    """Kill a broker and wait until both others know that it is fenced, so that neither sends a client to it."""
     witness = TopicPartition(cluster.new_topic(), 0)
     cluster.kill(name)
-    cluster.until(f"{name} is fenced", lambda now: len(now.isr(witness)) == 2 and len(now.replies) == 2)
+
+    def is_fenced_everywhere(now):
+        offsets = [reply.metadata_offset for reply in now.replies.values()]
+        return len(now.isr(witness)) == 2 and len(offsets) == 2 and offsets[0] == offsets[1]
+
+    cluster.until(f"{name} is fenced", is_fenced_everywhere)
 
 
 def test_reassignment_to_a_dead_broker_can_be_cancelled_or_completes_on_restart(cluster: ThreeBrokers) -> None:
