@@ -9,7 +9,7 @@ from fencepost.scenario.explore.reproducer import found_text, recorded_failure
 from fencepost.scenario.explore.search import Exploration, ExploredSeeds
 from fencepost.scenario.explore.shrink import Shrunk, shrink
 from fencepost.scenario.explore.trial import Failure, Trial, fails_alike, try_document
-from fencepost.scenario.language.document import Document, patch_in_words, patch_lines, read_document, with_override
+from fencepost.scenario.language.document import Document, patch_in_words, read_document, told_patch, with_override
 from fencepost.scenario.language.lesson_schema import Lesson
 from fencepost.scenario.language.plan import Plan
 from fencepost.scenario.language.planner import make_all_plans, make_plan
@@ -45,7 +45,6 @@ __all__ = [
     "make_all_plans",
     "make_plan",
     "patch_in_words",
-    "patch_lines",
     "read_document",
     "recorded_failure",
     "run_in",
@@ -54,6 +53,7 @@ __all__ = [
     "run_plan",
     "run_story",
     "shrink",
+    "told_patch",
     "try_document",
     "with_override",
 ]

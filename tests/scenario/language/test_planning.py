@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fencepost.scenario.errors import ScenarioError
-from fencepost.scenario.language.document import patch_in_words, patch_lines, patched, read_document, with_override
+from fencepost.scenario.language.document import patch_in_words, patched, read_document, told_patch, with_override
 from fencepost.scenario.language.planner import make_all_plans, make_plan
 
 SCENARIOS = sorted((Path(__file__).resolve().parents[3] / "scenarios").glob("*.yaml"))
@@ -148,7 +148,7 @@ def test_variant_patch_is_listed_as_equivalent_overrides() -> None:
     assert acks_1.changes == ("clients/p1/acks=1",)
     patch = {"steps": {"crash": {"kill": None, "stop": "b1"}}, "x": {"on": True, "list": ["a", 1], "none": {}}}
     changes = ["steps/crash/kill=null", "steps/crash/stop=b1", "x/on=true", 'x/list=["a", 1]', "x/none={}"]
-    assert list(patch_lines(patch)) == changes
+    assert list(told_patch(patch)) == changes
     document = {"steps": [{"id": "crash", "kill": "b2"}], "x": {}}
     for change in changes:
         document = with_override(document, change)

@@ -113,7 +113,7 @@ def test_invalid_setting_is_reported_with_its_line(invoke, line, message):
 
 def test_help_has_a_section_for_each_group(invoke, capsys):
     invoke("--help")
-    assert re.findall(r"^(\w.*):$", capsys.readouterr().out, re.MULTILINE) == [*GROUPS, "Other options"]
+    assert re.findall(r"^(\w.*):$", capsys.readouterr().out, re.MULTILINE) == ["Options", *GROUPS, "Help"]
 
 
 def test_each_dependency_and_the_registry_add_schedules(invoke):

@@ -29,12 +29,12 @@ class GroupedCommand(TyperCommand):
     def format_options(self, ctx: Any, formatter: Any) -> None:
         """Write the sections."""
         titles = {each: title for title, group in GROUPS.items() for each in group}
-        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in GROUPS}
+        sections: dict[str, list[tuple[str, str]]] = {title: [] for title in ("Options", *GROUPS, "Help")}
         for parameter in self.get_params(ctx):
             if record := parameter.get_help_record(ctx):
                 name = "run" if parameter.name == "command" else parameter.name or ""
                 setting = SETTINGS.get(name.replace("_", "-"))
-                sections.setdefault(titles[setting] if setting else "Other options", []).append(record)
+                sections[titles[setting] if setting else "Help" if name == "help" else "Options"].append(record)
         for title, records in sections.items():
             with formatter.section(title):
                 formatter.write_dl(records, col_max=24)

@@ -220,11 +220,11 @@ def _merged(document: Any, patch: Any) -> Any:
     return result
 
 
-def patch_lines(patch: Any, path: str = "") -> Iterator[str]:
+def told_patch(patch: Any, path: str = "") -> Iterator[str]:
     """List the changes of a patch in the syntax of `--set`. Replaced lists of steps or checks are summarized."""
     if isinstance(patch, dict) and patch:
         for key, value in patch.items():
-            yield from patch_lines(value, f"{path}/{key}" if path else str(key))
+            yield from told_patch(value, f"{path}/{key}" if path else str(key))
     elif (
         path in ("steps", "expect")
         and isinstance(patch, list)
@@ -246,7 +246,7 @@ def _item_summary(item: Document) -> str:
 def patch_in_words(patch: Any) -> str:
     """Describe a patch for readers who have not seen the file: `p1: acks=1`, `crash: stop=b1`. Checks are left out."""
     changes: dict[str, dict[str, str]] = {}
-    for change in patch_lines(patch):
+    for change in told_patch(patch):
         path, _, value = change.partition("=")
         match path.split("/"):
             case ["expect", *_] | ["steps", _, "note"]:

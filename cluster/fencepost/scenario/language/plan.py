@@ -10,7 +10,7 @@ from fencepost.analysis.checks.scope import CheckScope
 from fencepost.lab.faults.actions import FaultAction
 from fencepost.lab.operations.models import Operation
 from fencepost.lab.spec import ClusterSpec
-from fencepost.scenario.language.document import Document, patch_lines
+from fencepost.scenario.language.document import Document, told_patch
 from fencepost.scenario.language.expressions import Expression
 from fencepost.scenario.language.field_types import VerdictWord
 from fencepost.scenario.language.program import Execution, Program
@@ -123,4 +123,4 @@ class Plan:
     @property
     def changes(self) -> tuple[str, ...]:
         """The variant's changes to the base scenario, in the syntax of `--set`."""
-        return () if self.variant is None else tuple(patch_lines(self.scenario.variants[self.variant].patch))
+        return () if self.variant is None else tuple(told_patch(self.scenario.variants[self.variant].patch))
