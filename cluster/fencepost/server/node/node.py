@@ -24,6 +24,7 @@ from fencepost.server.storage import check_identity
 
 _logger = logging.getLogger(__name__)
 
+_SHUTDOWN_POLL_SECONDS = 0.01
 _RPC_GRACE_SECONDS = 0.2
 """How long in-flight RPCs may run when a node stops. It is short because peers retry elsewhere."""
 
@@ -143,4 +144,19 @@ class Node:
         """Stop the broker first: its controlled shutdown needs a controller, which may be in this process."""
         _logger.info("stopping %s", self.config.name)
         for role in reversed(self._roles):
+            if role is self.controller_role:
+                await self._wait_for_other_brokers()
             await role.stop()
+
+    async def _wait_for_other_brokers(self) -> None:
+        """If the whole cluster is stopping, keep the quorum up until every broker's shutdown is committed.
+
+        A broker that is left unfenced would have to wait for its old session at the next start.
+        """
+        if self.broker_role is None or self.controller_role is None or not self.broker_role.stops_with_cluster:
+            return
+        controller = self.controller_role.controller
+        while not self._skips_handoff:  # polled, because a standby controller has no listeners for commits
+            if all(each.fenced for each in controller.committed.brokers.values()):
+                return
+            await asyncio.sleep(_SHUTDOWN_POLL_SECONDS)
