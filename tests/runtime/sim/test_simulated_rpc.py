@@ -179,6 +179,23 @@ def test_calls_fail_unavailable_while_server_is_down_and_succeed_after_restart()
     assert simulate(with_channel(main)) == (Code.UNAVAILABLE, Code.UNAVAILABLE, True, 7)
 
 
+def test_rebooted_server_resets_connection_whose_first_reset_was_lost_with_the_power() -> None:
+    async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, int]:
+        await send_request(channel, 7)
+        simulation.network.set_rules("cut", [cut("a", "p")])
+        simulation.machine("a").kill()
+        start_services(simulation, "a")
+        await asyncio.sleep(1)
+        simulation.machine("a").power_off()
+        start_services(simulation, "a")
+        simulation.network.clear_rules("cut")
+        await asyncio.sleep(1)
+        on_old_connection = await code_of(send_request(channel, 7, timeout=5))
+        return on_old_connection, (await send_request(channel, 7, timeout=5)).producer_id_start
+
+    assert simulate(with_channel(main)) == (Code.UNAVAILABLE, 7)
+
+
 def test_calls_to_powered_off_server_hang_until_deadline() -> None:
     async def main(simulation: Simulation, services: ToyServices, channel: Any) -> tuple[object, object]:
         await send_request(channel, 7)

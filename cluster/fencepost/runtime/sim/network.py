@@ -227,7 +227,7 @@ class End:
         self.number = network.loop.next_number()
         self.is_open = True
         self.responds_with_reset = False
-        self.has_reset_peer = False
+        self._power_losses_at_reset: int | None = None
         self.has_rejected_certificate = False
         self.on_reset: Callable[[], None] | None = None
         self.carrier: Any = None  # the transport or RPC connection on this side
@@ -266,9 +266,10 @@ class End:
             self.reset_peer()
 
     def reset_peer(self) -> None:
-        """Send a reset to the peer, at most once."""
-        if self.peer.is_open and not self.has_reset_peer:
-            self.has_reset_peer = True
+        """Send a reset to the peer, once per boot: a power loss discards one that is still buffered."""
+        power_losses = self.network.machine(self.machine_name).power_losses
+        if self.peer.is_open and self._power_losses_at_reset != power_losses:
+            self._power_losses_at_reset = power_losses
             self.lane(None).send(self.peer.was_reset)
 
     def was_reset(self) -> None:
