@@ -16,7 +16,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from io import TextIOWrapper
 from types import ModuleType
-from typing import NoReturn, cast
+from typing import NoReturn
 
 __all__ = ["main"]
 
@@ -62,8 +62,7 @@ def _begin(arguments: list[str]) -> int:
         if isinstance(stream, TextIOWrapper):  # the encoding may lack ✔; a file must not lose user text
             stream.reconfigure(errors="replace" if stream.isatty() else "backslashreplace")
     os.environ.setdefault("GRPC_VERBOSITY", "ERROR")  # otherwise gRPC logs every disconnected peer
-    # kio registers strategies with Hypothesis wherever that is installed, which takes long and leaves a folder behind.
-    sys.modules.setdefault("hypothesis", cast(ModuleType, None))
+    importlib.import_module("fencepost.runtime.without_hypothesis")
     if sys.dont_write_bytecode:  # set in some shells; recompiling would dominate startup time
         launcher = importlib.import_module("fencepost.runtime.python_process")
         sys.pycache_prefix = sys.pycache_prefix or str(launcher.compiled_code_directory())

@@ -1,6 +1,9 @@
 """The entry point of a `Worker` process."""
 
+from importlib import import_module
+
 from fencepost.runtime.worker import serve
 
 if __name__ == "__main__":
+    import_module("fencepost.runtime.without_hypothesis")
     serve()

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+from importlib.util import find_spec
 
 import pytest
 
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
 from fencepost.cli.scenarios import seed_table
+from fencepost.runtime.worker import Worker
 from fencepost.scenario import read_document
 from fencepost.scenario.explore import process_pool
 from fencepost.scenario.explore.seed_statistics import SeedFigures, figures_of, latencies_ms
@@ -58,3 +60,11 @@ def test_workers_are_replaced_without_losing_runs(monkeypatch: pytest.MonkeyPatc
     with process_pool.ProcessPool(1) as pool:
         workers = list(pool.map_unordered(os.getpid, [()] * 7))
     assert (len(workers), len(set(workers))) == (7, 3)
+
+
+@pytest.mark.live
+def test_workers_do_not_import_hypothesis() -> None:
+    with process_pool.ProcessPool(1) as pool, Worker() as worker:
+        (spec,) = pool.map_unordered(find_spec, [("hypothesis",)])
+        assert (spec, worker.submit(find_spec, "hypothesis").result()) == (None, None)
+    assert find_spec("hypothesis") is not None

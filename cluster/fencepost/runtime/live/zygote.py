@@ -20,8 +20,7 @@ import sys
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from types import ModuleType
-from typing import Any, cast
+from typing import Any
 
 from fencepost.runtime.live.node_log import redirect_output
 from fencepost.runtime.live.process import die_with_parent, name_process, prepare_for_nodes
@@ -43,8 +42,7 @@ class Zygote:
         self._received = b""
         self._children: dict[int, _Child] = {}
         module, _, attribute = factory.partition(":")
-        # kio registers Hypothesis strategies if that is installed, which takes half of a cluster's startup time.
-        sys.modules.setdefault("hypothesis", cast(ModuleType, None))
+        importlib.import_module("fencepost.runtime.without_hypothesis")
         gc.disable()  # imports create many objects and little garbage
         self._factory = getattr(importlib.import_module(module), attribute)
         self._node_process = importlib.import_module("fencepost.runtime.live.node_process")

@@ -101,7 +101,9 @@ def _fork_server() -> BaseContext:
     from multiprocessing import forkserver, resource_tracker  # noqa: PLC0415 - the browser cannot import them
 
     context = get_context("forkserver")
-    context.set_forkserver_preload([try_document.__module__, "fencepost.server.node.node"])
+    context.set_forkserver_preload(
+        ["fencepost.runtime.without_hypothesis", try_document.__module__, "fencepost.server.node.node"]
+    )
     with inherited_by_children():
         resource_tracker.ensure_running()  # first, because it unblocks SIGINT
         # Workers inherit the signal mask. Without it, Ctrl-C during their startup would print tracebacks.
