@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from fencepost.base.trace.events import RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
+from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
+from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionResolved
 from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import runner
+from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
+from fencepost.scenario.workloads.transactional_copy import TransactionalCopy
 
 SCENARIO = """
 lab: v1
@@ -93,3 +96,63 @@ def test_failed_transactional_producer_is_replaced_with_same_transactional_id() 
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     assert run.result.verdict == "as-expected", run.result.checks
     assert run.result.unknown > 0, "the fault should interrupt a transaction"
+
+
+LATE_WRITER = """
+lab: v2
+name: late-writer
+duration: 12s
+cluster:
+  controllers: 1
+  profile: fast
+  network: {latency: LATENCY}
+  config: {offsets.topic.num.partitions: 1, transaction.state.log.num.partitions: 1}
+  topics: {orders: {replication-factor: 3}, copies: {replication-factor: 3}, archive: {replication-factor: 3}}
+clients:
+  p1: {produce: orders, rate: 2/s, transactional-id: shop, transaction: 500ms}
+  t1: {transact: orders, to: copies, rate: 10/s}
+  t2: {transact: copies, to: archive, rate: 10/s}
+steps:
+  - {id: cut-off, at: 5s, isolate: p1}
+expect:
+  - {id: exactly-once, finally: copied-exactly-once}
+"""
+
+
+def run_late_writer(latency: str = "1ms", seed: int = 1) -> runner.Run:
+    return run_in_simulation(make_plan(read_document(LATE_WRITER.replace("LATENCY", latency))), seed, "")
+
+
+def failed_checks(run: runner.Run) -> set[str]:
+    return {check.id for check in run.result.checks if check.violations}
+
+
+@pytest.mark.parametrize("seed", [1, 2])
+def test_chained_copiers_copy_what_a_writer_commits_after_the_faults_are_healed(seed: int) -> None:
+    run = run_late_writer(seed=seed)
+    healed_us = next(one.time_us for one in run.trace if one.event == PhaseBegan("heal"))
+    late = {one.node for one in select(run.trace, RecordAcknowledged) if one.time_us > healed_us}
+    assert late == {"p1", "t1", "t2"}
+    assert run.result.verdict == "as-expected", run.result.checks
+
+
+def test_copier_that_skips_the_last_records_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    copy_batch = TransactionalCopy._copy_batch
+
+    async def skip_at_the_end(self: TransactionalCopy, producer: object, consumer: JavaConsumer) -> bool:
+        if self.is_run_ending:
+            return bool(await consumer.getmany(timeout_ms=200))
+        return await copy_batch(self, producer, consumer)
+
+    monkeypatch.setattr(TransactionalCopy, "_copy_batch", skip_at_the_end)
+    assert failed_checks(run_late_writer()) == {"exactly-once"}
+
+
+def test_copier_that_is_stuck_fails(monkeypatch: pytest.MonkeyPatch) -> None:
+    copy_batch = TransactionalCopy._copy_batch
+
+    async def stop_at_the_end(self: TransactionalCopy, producer: object, consumer: JavaConsumer) -> bool:
+        return not self.is_run_ending and await copy_batch(self, producer, consumer)
+
+    monkeypatch.setattr(TransactionalCopy, "_copy_batch", stop_at_the_end)
+    assert failed_checks(run_late_writer()) == {"exactly-once", "clients-recover"}

@@ -36,8 +36,16 @@ class Workloads:
             workload.stop_sending()
 
     async def finish(self, timeout_s: float) -> None:
-        """Wait for the clients to recover and exit, and kill those that exceed the timeout."""
-        await asyncio.gather(*(workload.finish(timeout_s) for workload in self.controls.values()))
+        """Wait for the clients to recover and exit, and kill those that exceed the timeout.
+
+        A recovering client may still write, so a copier finishes after the clients that write its input.
+        """
+        waiting = list(self.controls.values())
+        while waiting:
+            written = {one.client.writes for one in waiting} - {None}
+            ready = [one for one in waiting if one.client.transact not in written] or waiting  # the latter in a cycle
+            await asyncio.gather(*(one.finish(timeout_s) for one in ready))
+            waiting = [one for one in waiting if one not in ready]
 
     def stalled(self) -> dict[str, str]:
         """After `finish`, return the clients that did not recover, each with its symptom."""

@@ -45,6 +45,7 @@ class TransactionalCopy(Workload):
         super().__init__(target, name, client, seed)
         self._log = TransactionLog(name, self.emit)
         self._committed: set[tuple[str, int]] = set()
+        self._is_input_final = False
         config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
         if client.library == "aiokafka":
             config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
@@ -79,6 +80,11 @@ class TransactionalCopy(Workload):
             await self.close_quietly(producer)
             await self.close_quietly(consumer)
 
+    async def finish(self, timeout_s: float) -> None:
+        """Copy the rest, now that the writers of the input have exited."""
+        self._is_input_final = True
+        await super().finish(timeout_s)
+
     def abandon_pending(self, reason: str) -> None:
         """Report the open transaction."""
         self._log.resolve("unknown", reason)
@@ -88,7 +94,7 @@ class TransactionalCopy(Workload):
         while self.should_run:
             idle_polls = 0 if await self._copy_batch(producer, consumer) else idle_polls + 1
             # A disconnected consumer receives nothing either, so the leaders must confirm the end offsets.
-            if self.is_run_ending and idle_polls >= IDLE_POLLS and await _is_at_the_end(consumer):
+            if self._is_input_final and idle_polls >= IDLE_POLLS and await _is_at_the_end(consumer):
                 self.problem = ""
                 return
             await self.idle(1.0 / self.client.rate)
