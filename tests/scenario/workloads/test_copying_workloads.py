@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
+from typing import Any
+
 import pytest
 
 from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, RecordFailed, RecordSent, RecordUnknown
@@ -11,6 +14,7 @@ from fencepost.scenario import make_plan, read_document, run_in_simulation
 from fencepost.scenario.run import runner
 from fencepost.scenario.workloads.libraries.java_consumer import JavaConsumer
 from fencepost.scenario.workloads.transactional_copy import TransactionalCopy
+from fencepost.server.broker.transaction_coordinator import TransactionCoordinator
 
 SCENARIO = """
 lab: v1
@@ -156,3 +160,17 @@ def test_copier_that_is_stuck_fails(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(TransactionalCopy, "_copy_batch", stop_at_the_end)
     assert failed_checks(run_late_writer()) == {"exactly-once", "clients-recover"}
+
+
+def test_copier_waits_for_the_marker_of_the_last_commit(monkeypatch: pytest.MonkeyPatch) -> None:
+    write_markers = TransactionCoordinator._write_markers_and_complete
+
+    async def write_late(self: TransactionCoordinator, hosted: Any, transaction: Any) -> None:
+        if transaction.transactional_id == "shop":
+            await asyncio.sleep(8)
+        await write_markers(self, hosted, transaction)
+
+    monkeypatch.setattr(TransactionCoordinator, "_write_markers_and_complete", write_late)
+    text = LATE_WRITER.replace("LATENCY", "1ms").replace("isolate: p1", "pause: t2, for: 1s")
+    run = run_in_simulation(make_plan(read_document(text)), 1, "")
+    assert run.result.verdict == "as-expected", run.result.checks

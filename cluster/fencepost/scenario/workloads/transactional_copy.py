@@ -11,10 +11,16 @@ after an abort.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import PROBE
+from fencepost.base.units import US_PER_SECOND
+from fencepost.client.consumer.config import ConsumerConfig
+from fencepost.client.consumer.consumer import Consumer
+from fencepost.client.errors import ClientError
 from fencepost.lab import Target
 from fencepost.lab.operations.produce import REQUEST_TIMEOUT_MS
 from fencepost.scenario.language.client_schema import Client
@@ -22,6 +28,7 @@ from fencepost.scenario.language.keyed_records import consumed
 from fencepost.scenario.workloads.base import Workload
 from fencepost.scenario.workloads.consumers import partitions_to_read
 from fencepost.scenario.workloads.libraries import error_name
+from fencepost.scenario.workloads.libraries.java_consumer import connection_of
 from fencepost.scenario.workloads.records import Outgoing, outgoing
 from fencepost.scenario.workloads.transaction_log import TransactionLog
 
@@ -37,6 +44,9 @@ RETRY_S = 0.2
 IDLE_POLLS = 10
 """How many empty polls at the end of a run suggest that everything is copied."""
 
+MARKER_TIMEOUT_US = 20 * US_PER_SECOND
+"""How long to wait for the input's last transactions to end. One that hangs is not the copier's stall."""
+
 
 class TransactionalCopy(Workload):
     """Copies partition by partition. Its name is also its group and its transactional ID."""
@@ -45,7 +55,7 @@ class TransactionalCopy(Workload):
         super().__init__(target, name, client, seed)
         self._log = TransactionLog(name, self.emit)
         self._committed: set[tuple[str, int]] = set()
-        self._is_input_final = False
+        self._markers_due_us: int | None = None  # set once the writers of the input have exited
         config = {"transaction.timeout.ms": "10000", "isolation.level": client.isolation, **client.config}
         if client.library == "aiokafka":
             config.setdefault("request.timeout.ms", str(REQUEST_TIMEOUT_MS[target.spec.profile]))
@@ -82,7 +92,7 @@ class TransactionalCopy(Workload):
 
     async def finish(self, timeout_s: float) -> None:
         """Copy the rest, now that the writers of the input have exited."""
-        self._is_input_final = True
+        self._markers_due_us = self.target.now_us() + MARKER_TIMEOUT_US
         await super().finish(timeout_s)
 
     def abandon_pending(self, reason: str) -> None:
@@ -93,8 +103,7 @@ class TransactionalCopy(Workload):
         idle_polls = 0
         while self.should_run:
             idle_polls = 0 if await self._copy_batch(producer, consumer) else idle_polls + 1
-            # A disconnected consumer receives nothing either, so the leaders must confirm the end offsets.
-            if self._is_input_final and idle_polls >= IDLE_POLLS and await _is_at_the_end(consumer):
+            if idle_polls >= IDLE_POLLS and await self._is_at_the_end(consumer):
                 self.problem = ""
                 return
             await self.idle(1.0 / self.client.rate)
@@ -134,9 +143,24 @@ class TransactionalCopy(Workload):
             value = None if original.tombstone else name.encode().ljust(len(record.value or b""), b".")
             yield outgoing(self.client.to, original.partition, name, original.key, value)
 
+    async def _is_at_the_end(self, consumer: Any) -> bool:
+        """Return whether the input is final and all read. A disconnected consumer is idle too, so ask the leaders."""
+        if self._markers_due_us is None:
+            return False
+        async with asyncio.timeout(CALL_TIMEOUT_S):
+            partitions = sorted(consumer.assignment())
+            ends = await consumer.end_offsets(partitions)
+            if not all([await consumer.position(partition) >= ends[partition] for partition in partitions]):
+                return False
+            return self.target.now_us() >= self._markers_due_us or not await self._has_records_beyond(ends)
 
-async def _is_at_the_end(consumer: Any) -> bool:
-    async with asyncio.timeout(CALL_TIMEOUT_S):
-        partitions = sorted(consumer.assignment())
-        ends = await consumer.end_offsets(partitions)
-        return all([await consumer.position(partition) >= ends[partition] for partition in partitions])
+    async def _has_records_beyond(self, ends: Mapping[Any, int]) -> bool:
+        """Compare with the high watermarks, because a commit is acknowledged before its markers make it visible."""
+        offsets = {TopicPartition(one.topic, one.partition): end for one, end in ends.items()}
+        probe = Consumer(*connection_of(ConsumerConfig, self.target, PROBE, {}))
+        try:
+            return any(end > offsets[partition] for partition, end in (await probe.end_offsets(offsets)).items())
+        except ClientError:
+            return True
+        finally:
+            await probe.close(0)
