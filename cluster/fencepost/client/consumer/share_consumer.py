@@ -34,6 +34,8 @@ from fencepost.client.security import UNSECURED, Security
 from fencepost.client.timing import NEVER, now_ms
 from fencepost.protocol.wire import ApiKey, Fields, Message
 
+_RecordId = tuple[str, int, int]  # topic, partition and offset
+
 
 class ShareConsumer:
     """Create it in a running event loop, and close it. Its calls raise ClientError."""
@@ -61,7 +63,8 @@ class ShareConsumer:
         self._routed_version = -1
         self._sessions: dict[int, ShareSessionHandler] = {}
         self._buffer: deque[tuple[ShareSessionHandler, SharePartitionId, Message]] = deque()
-        self._unacknowledged: dict[tuple[str, int, int], tuple[ShareSessionHandler, SharePartitionId]] = {}
+        self._in_flight: dict[_RecordId, tuple[ShareSessionHandler, SharePartitionId]] = {}
+        self._decisions: dict[_RecordId, AcknowledgeType] = {}
         self._errors: dict[TopicPartition, ErrorCode] = {}
         self._wants_records = False
         self._sender = background.spawn(self._run())
@@ -78,8 +81,9 @@ class ShareConsumer:
     async def poll(self, timeout_ms: int) -> list[ConsumerRecord]:
         """Return the next records, or none after the timeout. Whole batches can exceed `max.poll.records`."""
         self._accept_implicitly()
-        if self._unacknowledged:
+        if len(self._decisions) < len(self._in_flight):
             raise IllegalState("acknowledge all records before the next poll")
+        self._queue_decisions()
         deadline_ms, background = now_ms() + timeout_ms, self._background
         with background.polling():
             if self._member.state is EpochMemberState.STALE:
@@ -100,16 +104,19 @@ class ShareConsumer:
                 await background.changed.wait(deadline_ms)
 
     def acknowledge(self, record: ConsumerRecord, kind: AcknowledgeType = AcknowledgeType.ACCEPT) -> None:
-        """Accept, release or reject a record of the last `poll`. The next `poll` or `commit` sends the decision."""
+        """Accept, release or reject a record of the last `poll`. The next `poll` or `commit` sends the decision.
+
+        Until then, another call replaces it (Java: `ShareInFlightBatch`).
+        """
         key = record.topic, record.partition, record.offset
-        if key not in self._unacknowledged or self._config.share_acknowledgement_mode != "explicit":
+        if key not in self._in_flight or self._config.share_acknowledgement_mode != "explicit":
             raise IllegalState("only a record of the last poll can be acknowledged, and only in explicit mode")
-        session, partition = self._unacknowledged.pop(key)
-        session.unsent.setdefault(partition, {})[record.offset] = kind
+        self._decisions[key] = kind
 
     async def commit(self) -> dict[TopicPartition, ErrorCode]:
         """Send the acknowledgements, and return the errors of the partitions where they failed."""
         self._accept_implicitly()
+        self._queue_decisions()
         self._errors, sessions = {}, self._sessions.values()
         self._start_commit()
         await self._background.changed.wait_for(lambda: not any(one.is_committing for one in sessions))
@@ -132,6 +139,7 @@ class ShareConsumer:
     async def close(self, timeout_ms: int = CLOSE_TIMEOUT_MS) -> None:
         """Send the acknowledgements, release all other records, and leave the group."""
         self._sender.cancel()
+        self._queue_decisions()
         try:
             with suppress(ClientError):
                 async with self._background.time_limit("close", min(timeout_ms, self._config.request_timeout_ms)):
@@ -142,9 +150,14 @@ class ShareConsumer:
 
     def _accept_implicitly(self) -> None:
         if self._config.share_acknowledgement_mode == "implicit":
-            for (_, _, offset), (session, partition) in self._unacknowledged.items():
-                session.unsent.setdefault(partition, {})[offset] = AcknowledgeType.ACCEPT
-            self._unacknowledged = {}
+            self._decisions = dict.fromkeys(self._in_flight, AcknowledgeType.ACCEPT)
+
+    def _queue_decisions(self) -> None:
+        """Hand the decisions to the sessions, which may send them at any time."""
+        for key, kind in self._decisions.items():
+            session, partition = self._in_flight.pop(key)
+            session.unsent.setdefault(partition, {})[key[2]] = kind
+        self._decisions = {}
 
     def _start_commit(self) -> None:
         for session in self._sessions.values():
@@ -176,7 +189,7 @@ class ShareConsumer:
         }
         reader = RecordReader(partition.name, data.records or b"", min(counts), check_crcs=self._config.check_crcs)
         records = [replace(one, delivery_count=counts.pop(one.offset)) for one in reader if one.offset in counts]
-        self._unacknowledged |= {(*partition.name, one.offset): (session, partition) for one in records}
+        self._in_flight |= {(*partition.name, one.offset): (session, partition) for one in records}
         if counts:
             session.unsent.setdefault(partition, {}).update(dict.fromkeys(counts, AcknowledgeType.GAP))
         return records
