@@ -23,7 +23,7 @@ PARTITIONS_MAX = 4
 PLAYED_EVENTS_MAX = 200_000
 """The maximum trace length that is embedded in the report's player. `fencepost ui` plays longer ones."""
 
-_NEEDED_WITHOUT_FRAMES = frozenset(event_classes()) - {RecordSent, RecordConsumed, FollowerProgressed}
+NEEDED_WITHOUT_FRAMES = frozenset(event_classes()) - {RecordSent, RecordConsumed, FollowerProgressed}
 """All but the frequent events that no metric or snapshot depends on."""
 
 _NEVER = 2**63
@@ -52,6 +52,7 @@ class ReplayBuilder:
         self._frames = Frames(head["clients"])
         self._snapshots = Snapshots(self._frames.cluster, _NEVER, partitions)
         self._count = 0
+        self._has_frames = True
         self._compressor = zlib.compressobj(5, wbits=zlib.MAX_WBITS | 16)
         self._chunks: list[bytes] = []
         self._pack({"head": head})
@@ -63,11 +64,17 @@ class ReplayBuilder:
             if traced.event == PhaseBegan("faults"):
                 self._snapshots.start_us = traced.time_us
         if self._count > PLAYED_EVENTS_MAX:
-            self._chunks.clear()
-            self._add_without_frames(select(events, *_NEEDED_WITHOUT_FRAMES))
+            self.drop_frames()
+        if not self._has_frames:
+            self._add_without_frames(select(events, *NEEDED_WITHOUT_FRAMES))
             return
         for message in frame_messages(self._frames.steps(self._snapshots.observe(merged(events, messages)))):
             self._pack(message)
+
+    def drop_frames(self) -> None:
+        """Go on without frames. From now on, `add` needs only the events in NEEDED_WITHOUT_FRAMES."""
+        self._has_frames = False
+        self._chunks.clear()
 
     def _add_without_frames(self, events: Iterable[Traced]) -> None:
         cluster, metrics = self._frames.cluster, self._frames.metrics
@@ -81,7 +88,7 @@ class ReplayBuilder:
         """Return the replay of a run that ended with this result."""
         self._snapshots.finish(end_us)
         packed = b""
-        if self._count <= PLAYED_EVENTS_MAX:
+        if self._has_frames:
             self._pack({"end": result})
             packed = base64.b64encode(b"".join(self._chunks) + self._compressor.flush())
         frames = self._frames
