@@ -14,6 +14,7 @@ from typing import NamedTuple
 from tests.oracle import experiment
 from tests.oracle.comparison import Disagreement, disagreements, is_inconclusive
 from tests.oracle.designs import draw
+from tests.oracle.running_counts import running_counts
 from tests.oracle.truth import truth_of
 
 from fencepost.analysis.report import terminal_text
@@ -37,7 +38,7 @@ def try_design(design):
     should_pass = design.is_correct and design.consumer.reports and not truth.lost and not truth.records("skipped")
     return Trial(
         design.seed,
-        list(disagreements(design, facts, truth, result)),
+        [*disagreements(design, facts, truth, result), *running_counts(run.trace, result)],
         is_inconclusive(result) if should_pass else None,
         tuple((check.id, check.outcome) for check in run.result.checks if check.id in experiment.CHECKS),
         f"{design}\n{terminal_text(run.result)}",

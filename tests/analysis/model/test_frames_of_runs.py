@@ -9,7 +9,6 @@ from fencepost.analysis.model import Frames
 from fencepost.base.trace.events import RecordConsumed
 from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
-from fencepost.scenario.language.values import lost
 from fencepost.server.storage import KeptOffsets
 
 ONE_BROKER = """
@@ -186,23 +185,23 @@ clients: {p1: {produce: t, rate: 20/s, acks: 1}}
 steps:
   - {id: lag, at: 1s, hold: followers(t-0) -> leader(t-0), for: 1s}
   - {id: deaf, at: 1500ms, hold: leader(t-0) -> p1, for: 3s}
-  - {id: crash, at: 1900ms, kill: leader(t-0), for: 2s}
+  - {id: crash, at: 1900ms, power-off: leader(t-0), for: 2s}
 """
     )
     *_, (_, state) = states
-    (partition,) = frames.cluster.partitions.values()
-    assert lost_on_page(state) == lost(frames.cluster) == run.result.lost > 0
-    assert list(partition.responded) != list(partition.acknowledged)
+    assert lost_on_page(state) == frames.ledger.losses.total() == run.result.lost > 0
+    assert frames.cluster.observed["p1"].acks.count > frames.cluster.client("p1").acked
 
 
 @pytest.mark.parametrize(
-    "seed", [12, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (35, 155, 163, 176, 228, 742, 812))]
+    "seed",
+    [12, *(pytest.param(seed, marks=pytest.mark.thorough) for seed in (35, 155, 163, 176, 228, 742, 812, 1591, 1814))],
 )
 def test_page_condition_and_result_count_the_same_losses_of_an_application(seed):
     run, _ = experiment.run(draw(seed))
     frames = Frames()
     frames.take(run.trace)
-    assert lost_on_page(frames.state) == lost(frames.cluster) == run.result.lost > 0
+    assert lost_on_page(frames.state) == frames.ledger.losses.total() == run.result.lost > 0
 
 
 @pytest.mark.parametrize(("strategy", "owners"), [("range", [None, None]), ("cooperative-sticky", ["w1", "w1"])])

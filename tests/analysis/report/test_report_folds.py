@@ -123,7 +123,7 @@ def test_latency_is_from_sending_to_acknowledgement() -> None:
 def snapshots_of(history: list[Traced]) -> dict[str, PartitionSnapshot]:
     """Return the snapshots by caption. A trace that is too long to replay must give the same ones."""
     frames = Frames()
-    snapshots = Snapshots(frames.cluster, CLOCK.start_us, [ORDERS])
+    snapshots = Snapshots(frames.ledger, CLOCK.start_us, [ORDERS])
     frames.take(snapshots.observe(history))
     snapshots.finish(CLOCK.end_us)
     with patch("fencepost.analysis.report.html.replay.PLAYED_EVENTS_MAX", 0):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from dataclasses import replace
 from random import Random
 from typing import Any
@@ -9,12 +10,12 @@ from typing import Any
 import pytest
 
 from fencepost.analysis.model import ClusterState
-from fencepost.analysis.model.acked_ranges import AckedRanges
-from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.analysis.model.metrics.prometheus import prometheus_text
-from fencepost.base.histogram import Histogram
+from fencepost.base.ids import TopicPartition
 from fencepost.base.trace import clients, events, groups
-from fencepost.base.trace.transactions import TransactionEnded
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.lab.selectors import SelectorError
 from fencepost.scenario.language.expressions import Scope, Vocabulary, parse_expression
 
@@ -27,13 +28,16 @@ class History:
 
     def __init__(self) -> None:
         self.state = ClusterState(clients=["p1"])
+        self.ledger = Ledger(Timeline(self.state.setting, self.state), keeps_history=False)
         for number in (1, 2):
             self.add(f"b{number}", events.NodeStarted(number, ("broker",)), events.NodeConfigured(()))
         self.elect(1, epoch=0, end=0)
 
     def add(self, node: str, *happened: events.TraceEvent) -> None:
         for event in happened:
-            self.state.apply(events.Traced(self.state.now_us + 1000, node, event))
+            traced = events.Traced(self.state.now_us + 1000, node, event)
+            self.state.apply(traced)
+            self.ledger.apply_to_writes(traced)
 
     def elect(self, leader: int, epoch: int, end: int) -> None:
         metadata = events.PartitionMetadataApplied(*ORDERS, leader, epoch, epoch, (1, 2), (leader,), (), epoch)
@@ -56,7 +60,7 @@ class History:
         self.add("b1", replace(batch, first_timestamp=first_timestamp), failed)
 
     def read(self, *texts: str) -> list[Any]:
-        scope = Scope(self.state, {}, self.state.now_us)
+        scope = Scope(self.state, {}, self.state.now_us, losses=self.ledger.losses)
         return [parse_expression(text, WORDS).values[0][1](scope) for text in texts]
 
 
@@ -244,25 +248,49 @@ def test_misleading_condition_is_rejected(text: str, message: str) -> None:
         parse_expression(text, WORDS)
 
 
-def test_acked_ranges_match_set_based_model() -> None:
+def test_lost_records_match_set_based_model() -> None:
     rng = Random(1)
     for _ in range(300):
-        ranges, acked, log = AckedRanges(), set[tuple[int, int]](), EpochRuns(rng.randrange(4))
-        for epoch in sorted(rng.sample(range(3), 2)):
-            log.append(log.end, log.end + rng.randrange(8), epoch)
-        for _ in range(20):
-            epoch, first = rng.randrange(3), 2 * rng.randrange(10)
-            assert ranges.add(epoch, first, first + 2) == ((epoch, first) not in acked)
-            acked |= {(epoch, first), (epoch, first + 1)}
-        lost_ranges = ranges.lost(lambda _, log=log: [log])
-        missing = [(epoch, offset) for epoch, first, end in lost_ranges for offset in range(first, end)]
-        assert sorted(missing) == sorted(one for one in acked if one[1] >= log.start and log.epoch_at(one[1]) != one[0])
+        history, acked = History(), set[tuple[int, int]]()
+        inherited = 2 * rng.randrange(11)
+        for first in range(0, 20, 2):
+            is_acknowledged = rng.random() < 0.7
+            (history.produce if is_acknowledged else history.append)(first, 2)
+            acked |= {(0, first), (0, first + 1)} if is_acknowledged else set()
+        start = min(rng.randrange(4), inherited)
+        if inherited:
+            history.add("b2", events.BatchAppended(*ORDERS, "follower", 0, inherited - 1, 0))
+        history.add("b2", events.LogStartMoved(*ORDERS, "follower", start))
+        history.elect(2, epoch=1, end=inherited)
+        history.produce(inherited, 4, epoch=1, client="other")
+        for _, first in rng.sample(sorted(one for one in acked if one[1] % 2 == 0), len(acked) // 4):
+            history.add("b1", clients.ProduceCompleted("app", *ORDERS, first, 2, 0, 1, first + 1, duplicate=True))
+        lost = history.ledger.losses.lost(TopicPartition(*ORDERS))
+        missing = [(epoch, offset) for epoch, first, end in lost for offset in range(first, end)]
+        assert missing == sorted(one for one in acked if one[1] >= inherited)
+        assert history.read("acked(app)") == [len(acked)]
 
 
-def test_a_percentile_is_never_understated() -> None:
-    rng, histogram = Random(1), Histogram()
-    values = sorted(int(rng.lognormvariate(8, 3)) for _ in range(100))
-    for value in values:
-        histogram.add(value)
-    for rank, value in enumerate(values, start=1):
-        assert value <= (histogram.quantile(rank / 100) or 0) <= value * 33 / 32
+def commit_transactions(history: History, first: int, count: int) -> None:
+    for offset in range(first, first + 2 * count, 2):
+        history.add("b2", TransactionStateChanged("t", "Ongoing", 7, 0))
+        history.produce(offset, 1, producer_id=7, transactional_id="t")
+        history.add("b2", TransactionStateChanged("t", "PrepareCommit", 7, 0))
+        marker = TransactionEnded(*ORDERS, offset + 1, 7, 0, True, offset)
+        history.add("b1", events.BatchAppended(*ORDERS, "leader", offset + 1, offset + 1, 0), marker)
+        history.add("b1", events.HighWatermarkAdvanced(*ORDERS, "leader", offset + 2, 0))
+
+
+def test_compacted_ledger_stops_growing_and_still_counts_losses(history: History) -> None:
+    sizes = []
+    for first in range(0, 7680, 2560):
+        commit_transactions(history, first, 1280)
+        history.ledger.losses.compact()
+        gc.collect()
+        sizes.append(sum(type(one).__module__.startswith(Ledger.__module__) for one in gc.get_objects()))
+    assert sizes[2] <= sizes[1]
+    history.add("b2", events.BatchAppended(*ORDERS, "follower", 0, 7670, 0))
+    history.elect(2, epoch=1, end=7671)
+    assert history.read("lost") == [4]
+    history.add("lab", events.PhaseBegan("read-back"))
+    assert history.read("lost") == [5], "offset 7670 has lost its commit marker"

@@ -5,9 +5,10 @@ from __future__ import annotations
 import yaml
 
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.base.trace.clients import RecordsFetched
 from fencepost.scenario import make_plan, run_in_simulation
-from fencepost.scenario.language.values import lost
 
 SCENARIO = """
 lab: v1
@@ -36,8 +37,10 @@ def test_brokers_and_workloads_agree_under_faults() -> None:
     document = yaml.safe_load(SCENARIO)
     run = run_in_simulation(make_plan(document), 1, "", is_hashing=False)
     state = ClusterState(clients=list(document["clients"]))
+    ledger = Ledger(Timeline(state.setting, state), keeps_history=False)
     for traced in run.trace:
         state.apply(traced)
+        ledger.apply_to_writes(traced)
         if isinstance(traced.event, RecordsFetched):
             partition = state.partition(traced.event.topic, traced.event.partition)
             assert partition.stable_offset(partition.replicas[traced.node]) == traced.event.last_stable_offset
@@ -47,4 +50,4 @@ def test_brokers_and_workloads_agree_under_faults() -> None:
         )
         assert ours == theirs, name
     assert state.observed["p1"].failed >= 2
-    assert lost(state) == run.result.lost > 0
+    assert ledger.losses.total() == run.result.lost > 0

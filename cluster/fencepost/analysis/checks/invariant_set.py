@@ -47,7 +47,9 @@ class InvariantSet:
         self.evidence = Evidence(0)
         self.judgements: tuple[Judgement, ...] = ()
         """The anomalies that clients saw, with their causes. `at_end` sets this, `history` and `evidence`."""
-        for kind, handler in (*self.ledger.handlers, *self.availability.handlers.items()):
+        for kind, handlers in self.ledger.handlers.items():
+            self.listeners[kind] = [partial(_dispatch, handler) for handler in handlers]
+        for kind, handler in self.availability.handlers.items():
             self.listeners.setdefault(kind, []).append(partial(_dispatch, handler))
         for invariant in self.by_name.values():
             invariant.begin(setting, self.model)

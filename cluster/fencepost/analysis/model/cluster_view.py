@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any
 
-from fencepost.analysis.model.acked_ranges import AckedRange
 from fencepost.analysis.model.entities import (
     ObservedGroup,
     ObservedNode,
@@ -306,17 +305,6 @@ class ClusterView:
         """Whether this is a built-in workload, whose records appear in its own events as well as in the brokers'."""
         own = self.workloads.get(client_id) or self.visitors.get(client_id)
         return own is not None and bool(own.sent or own.acked or own.failed or own.consumed or own.owned is not None)
-
-    def lost_batches(self) -> dict[TopicPartition, list[AckedRange]] | None:
-        """Acknowledged records missing from the leaders' logs. None if nothing was acknowledged or a leader is down."""
-        lost = {}
-        for key, partition in self.partitions.items():
-            if partition.acknowledged:
-                leader = self.acting_leader(key)
-                if leader is None:
-                    return None
-                lost[key] = partition.lost(leader)
-        return lost or None
 
     def consumer_lag(self, client: str) -> int | None:
         """The number of committed records that a consumer has not yet received, or None before its first record."""

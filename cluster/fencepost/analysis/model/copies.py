@@ -8,29 +8,27 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fencepost.analysis.model.acked_ranges import AckedRanges
 from fencepost.analysis.model.entities import ObservedPartition, ObservedReplica
 from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ledger.losses import Losses
 
 
-def alone_ranges(partition: ObservedPartition) -> dict[str, list[int]]:
+def alone_ranges(partition: ObservedPartition, losses: Losses) -> dict[str, list[int]]:
     """Return [first offset, end offset, acknowledged count] for each replica with records that no other has."""
     replicas = list(partition.replicas.values())
-    # A running cluster reports its followers' appends late, so an external client's records would seem to be at risk.
-    acknowledged = partition.acknowledged if partition.has_workload else AckedRanges()
     found: dict[str, list[int]] = {}
     if all_in_one_run([replica.log for replica in replicas]):
         replicas.sort(key=lambda replica: replica.log.end)
         longest = replicas[-1]
         first = replicas[-2].log.end if len(replicas) > 1 else longest.log.end
         if first < longest.log.end:
-            found[longest.node] = [first, longest.log.end, acknowledged.held_by(longest.log, first)]
+            found[longest.node] = [first, longest.log.end, losses.held_by(partition.key, longest.log, first)]
         return found
     for replica in replicas:
         log = replica.log
         first = max((shared_end(log, other.log) for other in replicas if other is not replica), default=log.end)
         if first < log.end:
-            found[replica.node] = [first, log.end, acknowledged.held_by(log, first)]
+            found[replica.node] = [first, log.end, losses.held_by(partition.key, log, first)]
     return found
 
 

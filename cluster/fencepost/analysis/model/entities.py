@@ -6,8 +6,7 @@ from array import array
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from fencepost.analysis.model.acked_ranges import AckedRange, AckedRanges
-from fencepost.analysis.model.epoch_runs import EpochRuns, holdings
+from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.meters import Timer
 from fencepost.analysis.model.open_transactions import OpenTransactions
 from fencepost.analysis.model.ranges import Ranges
@@ -115,7 +114,7 @@ class ObservedReplica:
 
 @dataclass(slots=True)
 class ObservedPartition:
-    """One partition: its replicas by node, its newest metadata, and its committed and acknowledged records."""
+    """One partition: its replicas by node, its newest metadata, and its committed records."""
 
     key: TopicPartition
     replicas: dict[str, ObservedReplica] = field(default_factory=dict)
@@ -130,17 +129,8 @@ class ObservedPartition:
     led: EpochRuns = field(default_factory=EpochRuns)
     """The leader epoch of the latest leader append at each offset. It maps an acknowledged offset to a record."""
 
-    responded: AckedRanges = field(default_factory=AckedRanges)
-    """The records for which brokers sent a successful response since the last mark, which may not have arrived."""
-
-    acknowledged: AckedRanges = field(default_factory=AckedRanges)
-    """The records that can be lost. As in the ledger, workloads report their own, and brokers all others."""
-
-    has_workload: bool = False
-    """Whether a built-in workload has written to it."""
-
-    inherited: dict[int, EpochRuns] = field(default_factory=dict)
-    """The log with which each leader epoch began, in order."""
+    responded: dict[int, Ranges] = field(default_factory=dict)
+    """By leader epoch: the records with a successful response since the last mark. A retry's is not counted again."""
 
     transactions: OpenTransactions = field(default_factory=OpenTransactions)
     acting_epoch: int = NO_EPOCH
@@ -150,19 +140,6 @@ class ObservedPartition:
 
     markers: list[int] = field(default_factory=list)
     """The sorted offsets of transaction markers, which consumers never receive."""
-
-    def lost(self, leader: ObservedReplica) -> list[AckedRange]:
-        """The acknowledged records that are lost if a replica is the leader."""
-        revoked, undecided = self.transactions.revoked, list(self.transactions.undecided())
-        return self.acknowledged.lost(lambda epoch: [*self._inherited_after(epoch), leader.log], revoked, undecided)
-
-    def survives(self, epoch: int, offset: int) -> bool:
-        """Whether every election has kept a record, or the last one brought it back."""
-        *_, held = holdings(epoch, Ranges(range(offset, offset + 1)), self._inherited_after(epoch))
-        return bool(held)
-
-    def _inherited_after(self, epoch: int) -> list[EpochRuns]:
-        return [log for later, log in self.inherited.items() if later > epoch]
 
     def stable_offset(self, replica: ObservedReplica) -> int:
         """A replica's last stable offset, where read_committed consumers stop."""

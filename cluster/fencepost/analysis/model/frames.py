@@ -50,23 +50,20 @@ class Frames:
 
     def __init__(self, workloads: Collection[str] = ()) -> None:
         out = self._out = FrameBuilder(workloads)
-        self.cluster, self.state = out.cluster, out.state
+        self.cluster, self.ledger, self.state = out.cluster, out.ledger, out.state
         self.metrics = MetricFold(out)
         self._partitions = PartitionFold(out)
         self._implied: ImpliedMessages | None = ImpliedMessages(self.cluster)
         self._messages: list[ObservedMessage] = []
         self._handlers: dict[str, list[Handler]] = {}
-        transactions, progress = TransactionFold(out), ProgressFold(out)
-        self._ledger_handlers: dict[str, list[Handler]] = {}
-        for kind, handler in progress.ledger.handlers:
-            self._ledger_handlers.setdefault(kind, []).append(handler)
+        transactions = TransactionFold(out)
         folds = (
             NodeFold(out),
             self._partitions,
             transactions,
             ClientFold(out, transactions),
             GroupFold(out),
-            progress,
+            ProgressFold(out),
             ShareFold(out),
         )
         for fold in folds:
@@ -89,8 +86,7 @@ class Frames:
                 event = traced.event
                 cluster.apply(traced)
                 metrics.on_event(traced)
-                for handler in self._ledger_handlers.get(event.kind, ()):
-                    handler(traced, event)
+                self.ledger.apply(traced)
                 if cluster.is_ignored(node, getattr(event, "topic", "")):
                     continue
                 for handler in handlers.get(event.kind, ()):

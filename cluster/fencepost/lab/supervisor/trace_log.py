@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.base.trace.events import PhaseBegan, Traced
 from fencepost.base.trace_lines import encode_lines
 from fencepost.lab.errors import LabError
@@ -44,6 +46,8 @@ class TraceLog:
     def __init__(self, spec: ClusterSpec, directory: Path, limit_bytes: int) -> None:
         brokers = [broker.name for broker in spec.brokers]
         self.state = ClusterState(spec.node_ids, brokers, spec.controllers, racks=spec.racks)
+        self.ledger = Ledger(Timeline(self.state.setting, self.state), keeps_history=False)
+        """It follows only writes, for the condition `lost`."""
         self.mark = TraceCheckpoint()
         """The point just after the latest `MARK`."""
         self._directory = directory
@@ -54,6 +58,7 @@ class TraceLog:
     def on_event(self, traced: Traced) -> None:
         """Apply an event and store it."""
         self.state.apply(traced)
+        self.ledger.apply_to_writes(traced)
         self._compactor.on_event(traced)
         if not self._batch:
             asyncio.get_running_loop().call_soon(self._flush)  # events arrive in batches
@@ -99,4 +104,5 @@ class TraceLog:
                     self._roll()
 
     def _roll(self) -> int:
+        self.ledger.losses.compact()
         return self._segments.roll(encode_lines(self._compactor.snapshot()))

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.model import ClusterState, client_values
+from fencepost.analysis.model.ledger.losses import Losses
 from fencepost.analysis.model.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.base.units import US_PER_SECOND
@@ -28,7 +29,15 @@ from fencepost.lab.selectors import (
 from fencepost.scenario.language.comparisons import COMPARISONS, Value, is_missing, size_of
 from fencepost.scenario.language.metric_arguments import ERROR_NAMES, parse_metric, parse_quantile
 from fencepost.scenario.language.program import PROGRAM_VALUES
-from fencepost.scenario.language.values import COUNTERS, STATES, TOTALS, VALUES_OF, Argument, ValueDefinition
+from fencepost.scenario.language.values import (
+    COUNTERS,
+    LOST_CHANGES,
+    STATES,
+    TOTALS,
+    VALUES_OF,
+    Argument,
+    ValueDefinition,
+)
 
 __all__ = ["RATE_WINDOW_US", "Expression", "Scope", "Vocabulary", "parse_expression"]
 
@@ -47,6 +56,8 @@ class Scope:
     totals: Mapping[str, int] = field(default_factory=dict)
     program_value: Callable[[str, str], int] | None = None
     """Reads one of `PROGRAM_VALUES`, given its name and the program's."""
+    losses: Losses | None = None
+    """The source of `lost` until the run ends."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,6 +129,7 @@ class _Operand:
     needs_insight: bool = False
     is_rate: bool = False
     in_ms: bool = False
+    counts_losses: bool = False
     per_second: Callable[[Scope], Value] | None = None  # the getter for rate() of this value
     text: str = ""
     definition: ValueDefinition | None = None
@@ -194,8 +206,13 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
     )
 
 
+def _lost(scope: Scope) -> Value:
+    if "lost" in scope.totals:
+        return scope.totals["lost"]
+    return None if scope.losses is None else scope.losses.total()
+
+
 def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], bool]) -> Expression:
-    defined = [part.definition for part in parts if part.definition is not None]
     return Expression(
         text=text,
         is_true=is_true,
@@ -212,7 +229,7 @@ def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], boo
             part.value for part in parts if part.variables or part.definition in VALUES_OF[Argument.KEY].values()
         ),
         basis=_basis(parts),
-        counts_losses=any(each.name == "lost" for each in defined),
+        counts_losses=any(part.counts_losses for part in parts),
     )
 
 
@@ -284,13 +301,13 @@ class _Parser:
         if word in _CONSTANTS:
             constant = _CONSTANTS[word]
             return _Operand(lambda scope: constant, is_none=constant is None, is_number=constant is not None)
-        definition = VALUES_OF[Argument.NONE].get(word)
-        if word in TOTALS and (definition is None or not self.vocabulary.any_client):
+        if word == "lost" and self.vocabulary.any_client:
+            return _Operand(_lost, LOST_CHANGES, is_number=True, counts_losses=True)
+        if word in TOTALS:
             return _Operand(lambda scope: scope.totals.get(word), at_end_only=True, is_number=True)
+        definition = VALUES_OF[Argument.NONE].get(word)
         if definition is not None:
             part = _defined(definition)
-            if word in TOTALS:
-                part.value = lambda scope: scope.totals.get(word, definition.read(scope.view))
             if word in COUNTERS:
                 part.sent = lambda scope: client_values.total(scope.view, "sent")
             return part

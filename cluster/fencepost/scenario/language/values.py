@@ -1,7 +1,8 @@
 """The values that a condition can read, each with the events that can change it.
 
 `always` and `never` are evaluated only after a value's listed events, so an omitted event could hide a violation.
-`latency`, `metric`, `rate` and the values of programs have arguments of their own, and are built by the parser.
+`latency`, `metric`, `rate`, `lost` and the values of programs need more than the cluster's state, so the parser builds
+them.
 """
 
 from __future__ import annotations
@@ -25,7 +26,13 @@ from fencepost.analysis.model.changes import (
     WATERMARK_CHANGES,
 )
 from fencepost.base.ids import TopicPartition
-from fencepost.base.trace.clients import ProduceCompleted, RecordsFetched, RequestFailed, ShareRecordsFetched
+from fencepost.base.trace.clients import (
+    ProduceAppended,
+    ProduceCompleted,
+    RecordsFetched,
+    RequestFailed,
+    ShareRecordsFetched,
+)
 from fencepost.base.trace.events import (
     ConsumerPlaced,
     LogTruncated,
@@ -83,7 +90,7 @@ STATES = (
 """The states of groups and transactions, and the roles of replicas, in Kafka's spelling."""
 
 TOTALS = ("lost", "duplicates")
-"""A scenario counts these when it reads everything back. A running cluster knows `lost` from its leaders' logs."""
+"""A scenario counts these when it reads everything back. While a cluster runs, the ledger knows `lost`."""
 
 
 def _leaders_replica(view: ClusterState, partition: TopicPartition, field: str) -> Value:
@@ -124,14 +131,9 @@ def _brokers_in_rack(view: ClusterState, rack: str) -> Value:
     return tuple(name for name in view.brokers if name in members)
 
 
-def lost(view: ClusterState) -> Value:
-    """Count the acknowledged records that are currently missing from the leaders' logs."""
-    batches = view.lost_batches()
-    return None if batches is None else sum(each.end - each.first for ranges in batches.values() for each in ranges)
-
-
-_LOST_CHANGES = (
+LOST_CHANGES = (
     *STATE_CHANGES,
+    ProduceAppended.kind,
     ProduceCompleted.kind,
     RecordAcknowledged.kind,
     TransactionStateChanged.kind,
@@ -168,7 +170,6 @@ VALUES = (
     _names("controllers", _NONE, lambda view: view.controllers, ()),
     _number("all-partitions-led", _NONE, lambda view: int(view.all_partitions_led()), STATE_CHANGES),
     _number("isr-full", _NONE, lambda view: int(view.isr_full()), STATE_CHANGES),
-    _number("lost", _NONE, lost, _LOST_CHANGES),
     *(_number(name, _NONE, partial(client_values.total, counter=name), kinds) for name, kinds in COUNTERS.items()),
 
     *(_names(name, _PARTITION, read, STATE_CHANGES) for name, read in PARTITION_ROLES.items()),

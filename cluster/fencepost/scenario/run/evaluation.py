@@ -136,7 +136,8 @@ class Evaluation:
         built_in = [INVARIANTS[name] for name in (*WHITE_BOX, *_TOTALS.values(), _CLIENTS_RECOVER)]
         self._invariants = InvariantSet((one() for one in built_in if self._sees(one)), setting)
         self.bindings: dict[str, tuple[str, ...]] = {}
-        self.observer = Observer(view, self._invariants, (), Scope(view, self.bindings))
+        scope = Scope(view, self.bindings, losses=self._invariants.ledger.losses)
+        self.observer = Observer(view, self._invariants, (), scope)
         self._checks: list[PlannedCheck] = []
         self._watches: dict[str, Watch] = {}
         for check in checks:

@@ -196,11 +196,12 @@ class Activity:
         return LossCauses(timeline, timeline.model.setting, start_us)
 
     def lost_batches(self) -> list[LedgerBatch]:
-        """Return the batches that an election dropped, although the program had no reason to send them again."""
+        """Return the batches that the brokers dropped, although the program had no reason to send them again."""
         accounts = LogAccounts(Evidence(self.ledger.timeline.model.now_us, ledger=self.ledger), {}, self.loss_causes())
+        discarded = (one for one in self.ledger.writes.discarded if self.owns(one.event.client))
         return [
             batch
-            for batch in self.batches
+            for batch in (*self.batches, *discarded)
             if not batch.survives
             for outcome, _ in accounts.outcomes(batch)
             if outcome == "lost" or (outcome == "dropped" and batch.event.acks == 0)

@@ -101,17 +101,10 @@ class LogAccounts:
         """Split a batch's offsets by outcome."""
         writes, offsets = self._writes, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
+        if absence := writes.absence(batch, is_final=self._evidence.read_back):
+            yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", offsets
+            return
         is_visible = writes.is_visible(batch)
-        if is_visible is False and writes.decision(batch) is False:
-            yield "aborted", offsets
-            return
-        if is_visible is False and writes.is_undecided(batch):
-            # Only a commit would make them lost. Once the clients have stopped, none can follow.
-            yield "aborted" if self._evidence.read_back else "unknown", offsets
-            return
-        if is_visible is False:
-            yield gone, offsets
-            return
         log = batch.log
         rest = Ranges(offsets)
         if log.deletions or log.removal or log.compacted_below:
@@ -143,8 +136,7 @@ class LogAccounts:
     def _state(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
         """Return the outcome of records that are in the log according to the trace."""
         if is_visible is None:
-            # After healing, no coordinator will write a lost commit marker again.
-            has_lost_marker = self._evidence.read_back and self._writes.decision(batch)
+            has_lost_marker = self._evidence.read_back and self._writes.has_lost_marker(batch)
             return "lost" if has_lost_marker and batch.acknowledged_us is not None else "blocked"
         if not self._has_leader(batch.log.key):
             return "blocked"

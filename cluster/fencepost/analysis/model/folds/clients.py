@@ -186,8 +186,9 @@ class ClientFold:
         """Whether a batch is in its leader's log, and was not aborted."""
         event = batch.event
         span = self._out.state.get(f"span/{event.topic}-{event.partition}/{batch.span}") or {}
-        partition = self._cluster.partitions.get(TopicPartition(event.topic, event.partition))
-        is_held = partition is not None and partition.survives(event.leader_epoch, event.base_offset)
+        log = self._out.ledger.timeline.current(TopicPartition(event.topic, event.partition))
+        origins = () if log is None else (one for one in log.leaders if one.epoch == event.leader_epoch)
+        is_held = log is not None and any(log.survives(origin, event.base_offset) for origin in origins)
         return is_held and span.get("outcome") != "aborted"
 
     def _on_completed(self, traced: Traced, event: clients.ProduceCompleted) -> None:

@@ -7,7 +7,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fencepost.analysis.model.cluster import ClusterState
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.analysis.model.messages import ObservedMessage
+from fencepost.analysis.model.setting import ClientSetting, Setting
 from fencepost.base.own_clients import UI_CLIENT
 from fencepost.base.trace.event import Traced, TraceEvent
 
@@ -76,8 +79,11 @@ class Frame:
 class FrameBuilder:
     """State shared by the folds. `workloads` are the built-in clients, which report their own records."""
 
-    def __init__(self, workloads: Collection[str], cluster: ClusterState | None = None) -> None:
-        self.cluster = cluster or ClusterState()
+    def __init__(self, workloads: Collection[str]) -> None:
+        self.cluster = ClusterState()
+        self.members: dict[str, ClientSetting] = {}
+        """The workloads that have joined a group."""
+        self.ledger = Ledger(Timeline(Setting(clients=self.members), self.cluster), keeps_history=False)
         self.state: dict[str, Any] = {}
         self.frame = Frame(0, "")
         self._workloads = workloads

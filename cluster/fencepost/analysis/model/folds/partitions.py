@@ -34,9 +34,7 @@ from fencepost.analysis.model.headline import LossCause, PartitionStatus, headli
 from fencepost.analysis.model.wording import count, span
 from fencepost.base.ids import NO_NODE
 from fencepost.base.trace import events
-from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.base.trace.events import Traced
-from fencepost.base.trace.transactions import TransactionEnded
 
 _ALONE_US = 100_000
 """An acknowledged record that has a single copy for longer than this makes the headline."""
@@ -99,10 +97,6 @@ class _Tracked:
     at_risk_us: int = -_RISK_SHOWN_US
     lost: int = 0
     lost_marked: int = 0
-    resent: dict[str, int] = field(default_factory=dict)
-    """By client: its count of resent records when `lost` was computed."""
-    is_interrupted: bool = False
-    """Whether a transaction that has outlasted a leader may still change `lost`."""
     loss_cause: LossCause = "unreplicated"
     status: PartitionStatus | None = None
 
@@ -114,6 +108,7 @@ class PartitionFold:
         self._out = out
         self._put = out.put
         self._cluster = out.cluster
+        self._losses = out.ledger.losses
         self._tracked: dict[tuple[str, int], _Tracked] = {}
         self._grown: dict[_Tracked, None] = {}  # their logs or acknowledgements changed in this frame
         self._changed: dict[_Tracked, None] = {}  # their leader, ISR or nodes changed
@@ -139,9 +134,6 @@ class PartitionFold:
             events.TopicDeleted: self._on_topic_deleted,
             events.RecordSent: self._on_sent,
             events.RecordAcknowledged: self._on_acknowledged,
-            ProduceCompleted: self._on_produce_completed,
-            TransactionEnded: self._on_marker,
-            events.PhaseBegan: self._on_phase,
             **dict.fromkeys((*nodes, events.ControllerActivated, events.ControllerResigned), self._on_node),
         }
 
@@ -267,39 +259,12 @@ class PartitionFold:
             self._changed[tracked] = None
 
     def _on_acknowledged(self, traced: Traced, event: events.RecordAcknowledged) -> None:
-        if event.offset >= 0:
-            tracked = self._track(event)
-            self._acknowledged(tracked, event.offset)
-
-    def _on_produce_completed(self, traced: Traced, event: ProduceCompleted) -> None:
-        if self._out.is_external(event.client) and event.is_acknowledged and event.leader_epoch >= 0:
-            tracked = self._track(event)
-            if tracked.leader is not None and tracked.leader.node != traced.node:
-                self._acknowledged(tracked, event.base_offset)
-            resent = self._cluster.observed_client(event.client).resent
-            if tracked.lost and tracked.leader is not None and resent != tracked.resent.get(event.client, 0):
-                tracked.resent[event.client] = resent
-                self._count_lost(tracked, tracked.leader)
-
-    def _acknowledged(self, tracked: _Tracked, offset: int) -> None:
-        if tracked.only:
+        if event.offset >= 0 and (tracked := self._track(event)).only:
             self._grown[tracked] = None
-        epochs = tracked.partition.acknowledged.epochs_at(offset)
-        if tracked.leader is not None and epochs != [tracked.leader.log.epoch_at(offset)]:
-            self._count_lost(tracked, tracked.leader)  # a stale leader acknowledged the record
-
-    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        tracked = self._track(event)
-        if tracked.leader is not None and (tracked.is_interrupted or tracked.lost):
-            self._count_lost(tracked, tracked.leader)  # only the records of a committed transaction can be lost
-
-    def _on_phase(self, traced: Traced, event: events.PhaseBegan) -> None:
-        for tracked in self._tracked.values():
-            if tracked.leader is not None and (tracked.is_interrupted or tracked.lost):
-                self._count_lost(tracked, tracked.leader)  # a mark starts the count again, and recovery ends it
 
     def _count_lost(self, tracked: _Tracked, leader: ObservedReplica) -> None:
-        ranges = [[first, end, epoch, end - first] for epoch, first, end in tracked.partition.lost(leader)]
+        lost = self._losses.lost(tracked.partition.key, None if leader.role == "leader" else leader.log)
+        ranges = [[first, end, epoch, end - first] for epoch, first, end in lost]
         total = sum(records for *_, records in ranges)
         if leader.role == "leader":  # until then, an elected follower may still receive records
             if total > tracked.lost_marked:
@@ -308,7 +273,7 @@ class PartitionFold:
             tracked.lost_marked = total
         if total > tracked.lost:
             first, _, epoch, _ = max(ranges)
-            if leader.log.epoch_at(first) == epoch and tracked.partition.transactions.revoked:
+            if leader.log.epoch_at(first) == epoch:
                 tracked.loss_cause = "marker"
             elif any(log.epoch_at(first) == epoch for log in leader.lost):
                 tracked.loss_cause = "disk"
@@ -316,9 +281,10 @@ class PartitionFold:
                 tracked.loss_cause = (
                     "election" if tracked.partition.committed.epoch_at(first) == epoch else "unreplicated"
                 )
-        tracked.lost, tracked.is_interrupted = total, tracked.partition.transactions.is_interrupted
+        if total != tracked.lost:
+            self._changed[tracked] = None
+        tracked.lost = total
         self._put(f"partition/{tracked.name}/lost", ranges)
-        self._changed[tracked] = None
 
     # --- metadata and nodes -------------------------------------------------------------------------
 
@@ -380,6 +346,10 @@ class PartitionFold:
 
     def settle(self) -> None:
         """Update the derived keys, once for each partition that the frame touched."""
+        while self._losses.changed:
+            key, _ = self._losses.changed.popitem()
+            if key in self._tracked and (leader := self._cluster.acting_leader(key)) is not None:
+                self._count_lost(self._tracked[key], leader)
         if not (self._grown or self._changed):
             return
         for tracked in self._changed:
@@ -406,7 +376,7 @@ class PartitionFold:
                 self._put(f"replica/{tracked.name}/{name}/doomed", doomed.get(name))
             tracked.doomed = doomed
             self._changed[tracked] = None
-        only = alone_ranges(tracked.partition)
+        only = alone_ranges(tracked.partition, self._losses)
         if only == tracked.only:
             return
         for name in {**tracked.only, **only}:

@@ -17,12 +17,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from fencepost.analysis.model.folds.frame import FrameBuilder, Handlers
-from fencepost.analysis.model.ledger import Ledger
 from fencepost.analysis.model.ledger.cursor import ReadCursor, offsets_of
 from fencepost.analysis.model.ledger.progress import WHOLE_LOG, GroupProgress
-from fencepost.analysis.model.ledger.timeline import Leadership, Timeline
+from fencepost.analysis.model.ledger.timeline import Leadership
 from fencepost.analysis.model.ranges import END_OF_LOG, Ranges
-from fencepost.analysis.model.setting import ClientSetting, Setting
+from fencepost.analysis.model.setting import ClientSetting
 from fencepost.base.ids import partition_key
 from fencepost.base.trace import groups
 from fencepost.base.trace.clients import OffsetListed, RecordProcessed, RecordsFetched
@@ -46,13 +45,13 @@ class _Shown:
 
 
 class ProgressFold:
-    """Queries the ledger for the offsets around each jump. Pass every event to the handlers of `ledger` first."""
+    """Queries the ledger for the offsets around each jump."""
 
     def __init__(self, out: FrameBuilder) -> None:
         self._out = out
-        self._workloads: dict[str, ClientSetting] = {}
-        self.ledger = Ledger(Timeline(Setting(clients=self._workloads), out.cluster), keeps_history=False)
-        self._reads = self.ledger.reads
+        self._workloads = out.members
+        self._ledger = out.ledger
+        self._reads = out.ledger.reads
         self._shown: dict[ReadCursor, _Shown] = {}
         self._since_us = 1  # the snapshot of a running cluster has time zero
 
@@ -117,7 +116,7 @@ class ProgressFold:
         return cursor.group in self._reads.reporting or not self._workloads.keys().isdisjoint(cursor.clients)
 
     def _read(self, cursor: ReadCursor, first: int, end: int, is_reported: bool) -> None:
-        logs = self.ledger.timeline.logs.get(cursor.key)
+        logs = self._ledger.timeline.logs.get(cursor.key)
         basis = logs[-1].leaders[-1] if logs and logs[-1].leaders else None, is_reported
         shown = self._shown.get(cursor)
         if shown is None or shown.basis != basis:
@@ -131,7 +130,7 @@ class ProgressFold:
         self._out.put(f"cursor/{cursor.key}/{cursor.group}", end)
 
     def _update(self, cursor: ReadCursor, shown: _Shown, offsets: range) -> None:
-        progress = GroupProgress(self.ledger, cursor, self._since_us)
+        progress = GroupProgress(self._ledger, cursor, self._since_us)
         if offsets.start <= shown.undecided and offsets.stop >= shown.highest:
             shown.undecided = END_OF_LOG
         for log, origin in progress.origins():

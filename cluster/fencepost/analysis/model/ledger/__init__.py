@@ -2,7 +2,8 @@
 
 Every record has exactly one outcome in its log, and one for each group that consumes it. The outcomes add up, and a
 record without evidence is `unknown`. This package collects the evidence. `progress` derives the outcomes for groups,
-and `checks.accounts` those in logs. Checks, counts and reports are queries on them.
+`losses` the records lost so far, and `checks.accounts` all outcomes in logs. Checks,
+conditions, counts and reports are queries on them.
 
 A record is identified by its offset and the leader that appended it, because an offset is reused after a truncation.
 Sets of records are ranges of offsets per leader. An example, in one partition:
@@ -24,6 +25,7 @@ from collections.abc import Callable
 from typing import Any
 
 from fencepost.analysis.model.ledger.connections import Connections
+from fencepost.analysis.model.ledger.losses import Losses
 from fencepost.analysis.model.ledger.reads import LedgerReads
 from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
@@ -31,21 +33,37 @@ from fencepost.base.trace.event import Traced
 
 __all__ = ["Ledger", "LedgerBatch"]
 
+_Handler = Callable[[Traced, Any], None]
+
 
 class Ledger:
-    """Call `handlers` in order, after the timeline's model has applied the event.
+    """Pass it every event after the timeline's model has applied it: call `apply`, or the `handlers` of its kind.
 
-    Without `keeps_history`, it omits the individual batches and commits. That suffices for the outcomes of groups,
-    but not for those of logs or for causes.
+    Without `keeps_history`, it omits the individual batches and commits. That suffices for `losses` and the outcomes of
+    groups, but not for the other outcomes of logs or for causes.
     """
 
     def __init__(self, timeline: Timeline, *, keeps_history: bool = True) -> None:
         self.timeline = timeline
         self.connections = Connections()
         self.writes = Writes(timeline, self.connections, keeps_history=keeps_history)
+        self.losses = Losses(timeline, self.writes)
         self.reads = LedgerReads(timeline, self.connections, keeps_history=keeps_history)
-        self.handlers: list[tuple[str, Callable[[Traced, Any], None]]] = [
-            handler
-            for part in (timeline, self.connections, self.writes, self.reads)
-            for handler in part.handlers.items()
-        ]
+        parts = [timeline.handlers, self.connections.handlers, self.writes.handlers, self.losses.handlers]
+        self._write_handlers = _by_kind(parts)
+        self.handlers = _by_kind([*parts, self.reads.handlers])
+
+    def apply(self, traced: Traced) -> None:
+        """Record an event."""
+        for handler in self.handlers.get(traced.event.kind, ()):
+            handler(traced, traced.event)
+
+    def apply_to_writes(self, traced: Traced) -> None:
+        """Record an event for a caller that never queries `reads`."""
+        for handler in self._write_handlers.get(traced.event.kind, ()):
+            handler(traced, traced.event)
+
+
+def _by_kind(parts: list[dict[str, _Handler]]) -> dict[str, list[_Handler]]:
+    kinds = dict.fromkeys(kind for handlers in parts for kind in handlers)
+    return {kind: [handlers[kind] for handlers in parts if kind in handlers] for kind in kinds}

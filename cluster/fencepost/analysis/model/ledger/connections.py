@@ -64,6 +64,10 @@ class Connections:
         """Return the names by which a fault or a check can refer to a connection's client."""
         return connection.client, connection.host, *self._aliases.get(connection.client, ())
 
+    def compact(self) -> None:
+        """Release the closed connections."""
+        self._latest = {key: one for key, one in self._latest.items() if one.closed_us is None}
+
     def _on_connected(self, traced: Traced, event: ClientConnected) -> None:
         key = traced.node, event.connection, event.client
         earlier = self._latest.get(key)

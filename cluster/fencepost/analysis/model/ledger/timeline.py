@@ -154,12 +154,19 @@ class PartitionLog:
         leaders = self.leaders[self.leaders.index(origin) :]
         return zip(leaders, holdings(origin.epoch, offsets, (one.inherited for one in leaders[1:])), strict=True)
 
-    def surviving(self, origin: Leadership) -> Ranges:
-        """Return the offsets at which every election has kept a leader's record, or the last one brought it back."""
+    def surviving(self, origin: Leadership, elected: EpochRuns | None = None) -> Ranges:
+        """Return the offsets at which every election has kept a leader's record, or the last one brought it back.
+
+        `elected` is the log of a replica that is about to lead.
+        """
         key = origin, len(self.leaders)
-        if key not in self._surviving:
-            self._surviving[key] = list(self.holdings(origin, Ranges(range(END_OF_LOG))))[-1][1]
-        return self._surviving[key]
+        if key in self._surviving and elected is None:
+            return self._surviving[key]
+        logs = [one.inherited for one in self.leaders[self.leaders.index(origin) + 1 :]]
+        *_, held = holdings(origin.epoch, Ranges(range(END_OF_LOG)), logs if elected is None else [*logs, elected])
+        if elected is None:
+            self._surviving[key] = held
+        return held
 
     def possession(self, origin: Leadership, offset: int) -> Iterator[tuple[Leadership, bool]]:
         """Yield the leader that appended a record and every later one, each with whether it has the record."""
@@ -240,9 +247,19 @@ class Timeline:
             **dict.fromkeys(ConfigHistory.kinds, lambda traced, _: self.configs.on_event(traced)),
         }
 
+    def current(self, key: TopicPartition) -> PartitionLog | None:
+        """Return a partition's log, unless its topic was deleted."""
+        logs = self.logs.get(key)
+        return logs[-1] if logs and logs[-1].removal is None else None
+
     def leading(self, node: str, topic: str, partition: int) -> tuple[PartitionLog, Leadership] | None:
         """Return the most recent leadership of a node, which it may since have lost."""
         return self._leading.get((node, topic, partition))
+
+    def compact(self) -> None:
+        """Release the times of appends, which only reads and causes need."""
+        for leader in (one for logs in self.logs.values() for log in logs for one in log.leaders):
+            del leader.batch_ends[:-1], leader.batch_times_us[:-1]
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""

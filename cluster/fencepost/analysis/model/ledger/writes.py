@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from msgspec.structs import replace
 
@@ -39,6 +39,11 @@ class LedgerBatch:
     def offsets(self) -> range:
         """The offsets of the batch's records."""
         return range(self.event.base_offset, self.event.base_offset + self.event.count)
+
+    @property
+    def is_pending(self) -> bool:
+        """Whether the batch has no acknowledgement, and its client may still wait for one."""
+        return self.acknowledged_us is None and self.event.acks != 0
 
     @property
     def host(self) -> str:
@@ -75,7 +80,7 @@ class Rejection:
     connection: ObservedConnection
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, eq=False)
 class Marker:
     """The end of a transaction in one partition.
 
@@ -110,24 +115,32 @@ class Writes:
         self._plain: defaultdict[Leadership, Ranges] = defaultdict(Ranges)
         self._transactional: defaultdict[Leadership, list[LedgerBatch]] = defaultdict(list)
         self._markers: defaultdict[tuple[PartitionLog, int], list[Marker]] = defaultdict(list)
-        self._prepared: defaultdict[int, list[bool]] = defaultdict(list)
+        self._decided: Counter[int] = Counter()
+        """By producer ID: the number of transactions that a coordinator has begun to commit or abort."""
+        self._prepared: dict[tuple[int, int], bool] = {}
         """By producer ID and transaction number: whether the coordinator began to commit it, or else to abort it."""
         self._commit_epochs: dict[tuple[int, int], int] = {}
         """By producer ID and transaction number: the epoch of its commit markers."""
         self._ongoing: set[int] = set()
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         self._self_reported: set[tuple[str, str]] = set()
+        self.on_acknowledgement: Callable[[LedgerBatch], None] = lambda _: None
+        """Called when a batch is first acknowledged, and when that turns out not to have reached its client."""
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             ProduceAppended.kind: self._on_appended,
-            **({ProduceCompleted.kind: self._on_completed} if keeps_history else {}),
+            ProduceCompleted.kind: self._on_completed,
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
-            RecordSent.kind: self._on_sent,
+            RecordSent.kind: self.on_workload_record,
         }
 
     def is_observed(self, client: str, topic: str) -> bool:
         """Whether only the brokers report a client's writes. Built-in workloads report each record themselves."""
         return client not in OWN_CLIENTS and (client, topic) not in self._self_reported
+
+    def on_workload_record(self, traced: Traced, event: RecordSent | RecordAcknowledged) -> None:
+        """Record that a client reports its own writes to a topic."""
+        self._self_reported.add((traced.node, event.topic))
 
     def observed(self, since_us: int = 0) -> list[LedgerBatch]:
         """Return the batches that only the brokers report."""
@@ -188,13 +201,47 @@ class Writes:
         return self.decision(batch) is None and self._prepared_as(batch) is None
 
     def _prepared_as(self, batch: LedgerBatch) -> bool | None:
-        prepared = self._prepared[batch.event.producer_id]
-        return prepared[batch.transaction] if batch.transaction < len(prepared) else None
+        return self._prepared.get((batch.event.producer_id, batch.transaction))
+
+    def absence(self, batch: LedgerBatch, *, is_final: bool) -> Literal["aborted", "undecided", "gone"] | None:
+        """Return why no read_committed consumer will get a batch, or None if one may. Only `gone` can be a loss.
+
+        `is_final`: the clients have stopped, so that an open transaction can no longer commit.
+        """
+        if self.is_visible(batch) is not False:
+            return None
+        if self.decision(batch) is False:
+            return "aborted"
+        if self.is_undecided(batch):
+            return "aborted" if is_final else "undecided"
+        return "gone"
+
+    def has_lost_marker(self, batch: LedgerBatch) -> bool:
+        """Whether a batch is in the log without the marker that committed it. After healing, none is written again."""
+        return self.is_visible(batch) is None and bool(self.decision(batch))
+
+    def compact(self, kept: Iterable[LedgerBatch]) -> None:
+        """Release what is known only about other batches than `kept` and the recent ones. Reads need all of them."""
+        recent = {leader for logs in self._timeline.logs.values() for leader in logs[-1].leaders[-2:]}
+        for leader in self._by_leader.keys() - recent:
+            self._by_leader[leader] = [one for one in self._by_leader[leader] if one.is_pending]
+        batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
+        transactions = {(one.event.producer_id, one.transaction) for one in batches}
+        self._prepared = {key: value for key, value in self._prepared.items() if key in transactions}
+        self._commit_epochs = {key: value for key, value in self._commit_epochs.items() if key in transactions}
+        needed: defaultdict[tuple[PartitionLog, int], set[Marker]] = defaultdict(set)
+        for batch in batches:
+            markers = filter(None, (self.marker(batch), self._surviving_marker(batch)))
+            needed[batch.log, batch.event.producer_id].update(markers)
+        self._markers = defaultdict(list, {key: sorted(own, key=_time_us) for key, own in needed.items()})
+        self._transactional.clear()
+        self._plain.clear()
+        self._connections.compact()
 
     def marker(self, batch: LedgerBatch) -> Marker | None:
         """Return the first marker that any leader wrote for a batch's producer after the batch."""
         markers = self._markers[batch.log, batch.event.producer_id]
-        index = bisect_right(markers, batch.appended_us - 1, key=lambda one: one.time_us)
+        index = bisect_left(markers, batch.appended_us, key=_time_us)
         while index < len(markers) and markers[index].is_replayed and not batch.survives:
             index += 1
         return markers[index] if index < len(markers) else None
@@ -205,11 +252,16 @@ class Writes:
             return batch.survives
         if not batch.survives:
             return False
+        marker = self._surviving_marker(batch)
+        return None if marker is None else marker.event.is_commit
+
+    def _surviving_marker(self, batch: LedgerBatch) -> Marker | None:
+        """Return the marker that follows a batch in the current log."""
         markers = self._markers[batch.log, batch.event.producer_id]
-        for index in range(bisect_right(markers, batch.appended_us - 1, key=lambda one: one.time_us), len(markers)):
+        for index in range(bisect_left(markers, batch.appended_us, key=_time_us), len(markers)):
             marker = markers[index]
             if marker.event.offset > batch.event.base_offset and batch.log.survives(marker.leader, marker.event.offset):
-                return marker.event.is_commit
+                return marker
         return None
 
     def _on_appended(self, traced: Traced, event: ProduceAppended) -> None:
@@ -217,16 +269,24 @@ class Writes:
         if leading is None:
             return
         connection = self._connections.get(traced.node, event.connection, event.client)
-        batch = LedgerBatch(event, traced.time_us, *leading, connection, len(self._prepared[event.producer_id]))
+        batch = LedgerBatch(event, traced.time_us, *leading, connection, self._decided[event.producer_id])
         self.is_traced = True
+        own = self._by_leader[batch.leader]
+        own.append(batch)
         if self._keeps_history:
             self.batches.append(batch)
-            self._by_leader[batch.leader].append(batch)
-            self._withdraw_acknowledgement(batch)
+        elif len(own) % (4 * RETRYABLE_BATCHES_MAX) == 0:
+            self._trim(own)
+        self._withdraw_acknowledgement(batch)
         if event.transactional_id:
             self._transactional[batch.leader].append(batch)
         elif event.client != PROBE:
             self._plain[batch.leader].add(event.base_offset, event.base_offset + event.count)
+
+    def _trim(self, batches: list[LedgerBatch]) -> None:
+        """Keep a leader's first batches, which may be retries, and those that may still get a response or a retry."""
+        middle = slice(RETRYABLE_BATCHES_MAX, -RETRYABLE_BATCHES_MAX)
+        batches[middle] = [one for one in batches[middle] if one.is_pending]
 
     def _withdraw_acknowledgement(self, batch: LedgerBatch) -> None:
         """A client that resends a former leader's batch did not get that leader's response.
@@ -242,21 +302,28 @@ class Writes:
             for earlier in equal:
                 if copies[earlier.route] == 1 and not earlier.survives:
                     earlier.acknowledged_us = None
+                    self.on_acknowledgement(earlier)
         recent.append(batch)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         if event.base_offset < 0:
-            connection = self._connections.get(traced.node, event.connection, event.client)
-            self.rejections.append(Rejection(event, traced.time_us - event.latency_us, connection))
-        elif event.is_acknowledged:
-            for batch in reversed(self.at(partition_key(event.topic, event.partition), event.base_offset)):
-                if batch.event.leader_epoch == event.leader_epoch:
-                    if event.duplicate and self._is_mistaken_for_retry(batch, event):
-                        self._discard(traced, event, batch)
-                    elif event.duplicate or not self._was_resent(batch):
-                        batch.acknowledged_us = batch.acknowledged_us or traced.time_us
-                    return
-            self.unmatched.append((traced.time_us, event))
+            if self._keeps_history:
+                connection = self._connections.get(traced.node, event.connection, event.client)
+                self.rejections.append(Rejection(event, traced.time_us - event.latency_us, connection))
+            return
+        batches = reversed(self.at(partition_key(event.topic, event.partition), event.base_offset))
+        batch = next((one for one in batches if one.event.leader_epoch == event.leader_epoch), None)
+        if batch is None:
+            if event.is_acknowledged and self._keeps_history:
+                self.unmatched.append((traced.time_us, event))
+            return
+        if not event.is_acknowledged:
+            return
+        if event.duplicate and self._is_mistaken_for_retry(batch, event):
+            self._discard(traced, event, batch)
+        elif batch.acknowledged_us is None and (event.duplicate or not self._was_resent(batch)):
+            batch.acknowledged_us = traced.time_us
+            self.on_acknowledgement(batch)
 
     def _is_mistaken_for_retry(self, original: LedgerBatch, event: ProduceCompleted) -> bool:
         """Whether a new producer reused a batch's sequence, because a coordinator that lost state repeated an epoch."""
@@ -268,10 +335,11 @@ class Writes:
             return  # its own retry
         sent = replace(original.event, client=event.client, checksum=event.checksum, key="", value="", first_record=-1)
         connection = self._connections.get(traced.node, event.connection, event.client)
-        transaction, now_us = len(self._prepared[event.producer_id]), traced.time_us
+        transaction, now_us = self._decided[event.producer_id], traced.time_us
         batch = LedgerBatch(sent, now_us, original.log, original.leader, connection, transaction, now_us, True)
-        self.batches.append(batch)
+        self.batches += [batch] if self._keeps_history else []
         self.discarded.append(batch)
+        self.on_acknowledgement(batch)
 
     def _was_resent(self, batch: LedgerBatch) -> bool:
         """Whether a later leader has appended a batch's retry, so that its client no longer awaits a response."""
@@ -287,18 +355,21 @@ class Writes:
             self._markers[leading[0], event.producer_id].append(marker)
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
-        if event.state == "PrepareCommit" and self._keeps_history:
-            self._commit_epochs[event.producer_id, len(self._prepared[event.producer_id])] = event.producer_epoch
+        transaction = event.producer_id, self._decided[event.producer_id]
+        if event.state == "PrepareCommit":
+            self._commit_epochs[transaction] = event.producer_epoch
         if event.state in ("PrepareCommit", "PrepareAbort"):
-            self._prepared[event.producer_id].append(event.state == "PrepareCommit")
+            self._prepared[transaction] = event.state == "PrepareCommit"
+            self._decided[event.producer_id] += 1
             self._ongoing.discard(event.producer_id)
         elif event.state == "Ongoing":
             self._ongoing.add(event.producer_id)
         elif event.state == "Empty":
             self._initialized_us[event.transactional_id].append(traced.time_us)
 
-    def _on_sent(self, traced: Traced, event: RecordSent) -> None:
-        self._self_reported.add((traced.node, event.topic))
+
+def _time_us(marker: Marker) -> int:
+    return marker.time_us
 
 
 def _is_retry(batch: LedgerBatch, again: LedgerBatch) -> bool:

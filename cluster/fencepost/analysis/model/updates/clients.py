@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.model.acked_ranges import AckedRange
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
 from fencepost.analysis.model.entities import (
     WorkloadReport,
     request_label,
 )
-from fencepost.analysis.model.epoch_runs import UNKNOWN_EPOCH
+from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
-from fencepost.base.own_clients import OWN_CLIENTS
 from fencepost.base.trace.clients import (
     ClientConnected,
     ClientDisconnected,
@@ -62,15 +60,6 @@ def _on_acknowledged(cluster: ClusterView, traced: Traced, event: RecordAcknowle
     client = _record_finished(cluster, traced, event.value)
     client.acked += 1
     client.ack_times_us.append(traced.time_us)
-    if event.offset < 0:
-        return
-    partition = cluster.partition(event.topic, event.partition)
-    partition.has_workload = True
-    # Two leaders may have acknowledged this offset. Traces of Apache Kafka have no responses at all.
-    unclaimed = set(partition.responded.epochs_at(event.offset)) - set(partition.acknowledged.epochs_at(event.offset))
-    epoch = max(unclaimed, default=partition.led.epoch_at(event.offset))
-    if epoch != UNKNOWN_EPOCH:
-        partition.acknowledged.add(epoch, event.offset, event.offset + 1)
 
 
 def _on_failed(cluster: ClusterView, traced: Traced, event: RecordFailed) -> None:
@@ -132,11 +121,8 @@ def _on_produce_appended(cluster: ClusterView, traced: Traced, event: ProduceApp
     client.size_bytes += event.size_bytes
     client.outcomes.appended(traced.node, event)
     if (resent := client.outcomes.take_resent(event)) is not None and not cluster.reports_itself(event.client):
-        partition = cluster.partitions.get(TopicPartition(event.topic, event.partition))
-        if partition is not None and not partition.survives(resent.leader_epoch, resent.base_offset):
-            partition.acknowledged.remove(
-                AckedRange(resent.leader_epoch, resent.base_offset, resent.base_offset + resent.count)
-            )
+        leader = cluster.replica(traced.node, TopicPartition(event.topic, event.partition))
+        if leader is not None and leader.log.lacks(resent.leader_epoch, Ranges.of([resent.base_offset])):
             client.resent += resent.count
     cluster.mark("MessagesInPerSec", traced.node, event.topic, amount=event.count)
     cluster.mark("BytesInPerSec", traced.node, event.topic, amount=event.size_bytes)
@@ -180,13 +166,14 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
     partition = cluster.partitions.get(TopicPartition(event.topic, event.partition))
     is_new = True
     if partition is not None and not cluster.is_ignored(traced.node, event.topic):
-        records = event.leader_epoch, event.base_offset, event.base_offset + event.count
-        is_new = partition.responded.add(*records)
-        if event.client not in OWN_CLIENTS and not cluster.reports_itself(event.client):
-            partition.acknowledged.add(*records)
+        responded = partition.responded.get(event.leader_epoch)
+        if responded is None:
+            responded = partition.responded[event.leader_epoch] = Ranges()
+        is_new = event.base_offset not in responded
+        responded.add(event.base_offset, event.base_offset + event.count)
         if is_new and event.producer_id >= 0 and (transaction := partition.transactions.of(event.producer_id)):
             transaction.client = event.client
-            transaction.acked.add(*records)
+            transaction.acked += event.count
     if is_new:
         client.acks.mark(traced.time_us, event.count)
 

@@ -47,7 +47,6 @@ def _on_role(cluster: ClusterView, traced: Traced, event: PartitionRoleChanged) 
     partition = cluster.partition(event.topic, event.partition)
     if event.role == "leader" and event.leader_epoch >= partition.acting_epoch:
         partition.acting_epoch = event.leader_epoch
-        partition.inherited.setdefault(event.leader_epoch, replica.log.copy())
         partition.inherited_end = min(partition.committed.end, event.log_end_offset)
         partition.transactions.truncated(event.log_end_offset)
         del partition.markers[bisect_left(partition.markers, event.log_end_offset) :]

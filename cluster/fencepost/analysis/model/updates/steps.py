@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fencepost.analysis.model.acked_ranges import AckedRanges
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
 from fencepost.analysis.model.faults import effect
 from fencepost.base.trace.events import (
@@ -17,15 +16,11 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
     cluster.is_verifying = event.phase in ("start", "recover", "read-back", "end")
     if event.phase == "faults":
         cluster.leader_gaps.count_from(traced.time_us)
-    elif event.phase == "read-back":
-        for partition in cluster.partitions.values():
-            partition.transactions.recovered()
     elif event.phase == "test":  # tests share a cluster, and one must not pass on the records of another
         for client in cluster.observed.values():
             client.reset_counts()
         for partition in cluster.partitions.values():
-            partition.responded, partition.acknowledged = AckedRanges(), AckedRanges()
-            partition.inherited.clear()
+            partition.responded.clear()
             partition.transactions.mark()
         for meters in cluster.meters.values():
             for meter in meters.values():

@@ -50,7 +50,7 @@ class ReplayBuilder:
 
     def __init__(self, head: Mapping[str, Any], partitions: Sequence[TopicPartition]) -> None:
         self._frames = Frames(head["clients"])
-        self._snapshots = Snapshots(self._frames.cluster, _NEVER, partitions)
+        self._snapshots = Snapshots(self._frames.ledger, _NEVER, partitions)
         self._count = 0
         self._has_frames = True
         self._compressor = zlib.compressobj(5, wbits=zlib.MAX_WBITS | 16)
@@ -77,12 +77,13 @@ class ReplayBuilder:
         self._chunks.clear()
 
     def _add_without_frames(self, events: Iterable[Traced]) -> None:
-        cluster, metrics = self._frames.cluster, self._frames.metrics
+        cluster, ledger, metrics = self._frames.cluster, self._frames.ledger, self._frames.metrics
         for traced in self._snapshots.observe(events):
             if traced.time_us > metrics.due_us:
                 metrics.advance(traced.time_us)
             cluster.apply(traced)
             metrics.on_event(traced)
+            ledger.apply_to_writes(traced)
 
     def finish(self, result: Mapping[str, Any], end_us: int) -> Replay:
         """Return the replay of a run that ended with this result."""

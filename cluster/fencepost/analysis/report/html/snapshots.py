@@ -6,9 +6,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from fencepost.analysis.model.cluster import ClusterState
 from fencepost.analysis.model.copies import alone_ranges, doomed_ranges
 from fencepost.analysis.model.folds.partitions import metadata_keys, replica_keys
+from fencepost.analysis.model.ledger import Ledger
 from fencepost.analysis.model.wording import span
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import (
@@ -39,10 +39,10 @@ class PartitionSnapshot:
 
 
 class Snapshots:
-    """Takes snapshots from a cluster state that another fold keeps up to date."""
+    """Takes snapshots from a ledger and its cluster state, which another fold keeps up to date."""
 
-    def __init__(self, cluster: ClusterState, start_us: int, partitions: Sequence[TopicPartition]) -> None:
-        self._cluster = cluster
+    def __init__(self, ledger: Ledger, start_us: int, partitions: Sequence[TopicPartition]) -> None:
+        self._cluster, self._losses = ledger.timeline.model, ledger.losses
         self.start_us = start_us
         self.taken: dict[TopicPartition, list[PartitionSnapshot]] = {partition: [] for partition in partitions}
 
@@ -105,9 +105,9 @@ class Snapshots:
         cluster, partition = self._cluster, self._cluster.partitions[key]
         state = {f"partition/{key}/{name}": value for name, value in metadata_keys(cluster, partition).items()}
         leader = cluster.acting_leader(key)
-        missing = partition.lost(leader) if leader else []
+        missing = self._losses.lost(key) if leader else []
         state[f"partition/{key}/lost"] = [[first, end, epoch, end - first] for epoch, first, end in missing]
-        only, doomed = alone_ranges(partition), doomed_ranges(partition, leader)
+        only, doomed = alone_ranges(partition, self._losses), doomed_ranges(partition, leader)
         for node, replica in partition.replicas.items():
             keys = {**replica_keys(replica), "only": only.get(node), "doomed": doomed.get(node)}
             state |= {f"replica/{key}/{node}/{name}": value for name, value in keys.items()}

@@ -1,0 +1,185 @@
+"""The acknowledged records that are lost so far, for conditions and views that ask while the cluster runs.
+
+Acknowledged offsets are ranges per leader, so the records that an election dropped are one subtraction. A batch in a
+transaction also depends on its marker. It is evaluated until that marker exists, and again after each election.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
+from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
+from fencepost.analysis.model.ranges import Ranges
+from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, Traced
+from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+
+_TRANSACTIONAL_BATCHES_KEPT = 1000
+"""Per partition. A new leader that lacks an older marker also lacks these batches, so the loss does not go unseen."""
+
+_ByLeader = defaultdict[Leadership, Ranges]
+
+
+class LostRange(NamedTuple):
+    """The records from `first` up to `end` that were sent to the leader of an epoch."""
+
+    leader_epoch: int
+    first: int
+    end: int
+
+
+@dataclass(slots=True)
+class _Account:
+    """One log's acknowledgements since the last mark."""
+
+    acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+    has_workload: bool = False
+    transactional: list[LedgerBatch] = field(default_factory=list)
+    unsettled: list[LedgerBatch] = field(default_factory=list)
+    """The part of `transactional` that was neither committed nor aborted when it was last evaluated."""
+    aborted: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+    leaders: int = 0
+    """The number of leaders that the log had when `unsettled` and `aborted` were last evaluated."""
+
+
+class Losses:
+    """Built-in workloads report their own acknowledgements, and brokers report those of all other clients."""
+
+    def __init__(self, timeline: Timeline, writes: Writes) -> None:
+        self._timeline = timeline
+        self._writes = writes
+        self._accounts: defaultdict[PartitionLog, _Account] = defaultdict(_Account)
+        self._is_final = False
+        self.changed: dict[TopicPartition, None] = {}
+        """The partitions whose losses may have changed without an election. The reader clears it."""
+        writes.on_acknowledgement = self._on_response
+        self.handlers: dict[str, Callable[[Traced, Any], None]] = {
+            RecordAcknowledged.kind: self._on_acknowledged,
+            TransactionEnded.kind: self._on_marker,
+            TransactionStateChanged.kind: self._on_transaction,
+            PhaseBegan.kind: self._on_phase,
+        }
+
+    def total(self) -> int | None:
+        """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
+        keys = [log.key for log in self._accounts if log.removal is None]
+        if not keys or any(self._timeline.model.acting_leader(key) is None for key in keys):
+            return None
+        return sum(one.end - one.first for key in keys for one in self.lost(key))
+
+    def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
+        """Return a partition's lost records. `elected` is the log of a replica that is about to lead."""
+        log = self._timeline.current(key)
+        if log is None or log not in self._accounts:
+            return []
+        account = self._accounts[log]
+        self._settle(log, account)
+        missing = {
+            leader: offsets - log.surviving(leader, elected) - account.aborted[leader]
+            for leader, offsets in account.acknowledged.items()
+        }
+        discarded = []
+        for batch in account.unsettled:
+            first, end = batch.offsets.start, batch.offsets.stop
+            is_lost = self._writes.absence(batch, is_final=self._is_final) == "gone"
+            if batch.is_discarded:
+                discarded += [LostRange(batch.leader.epoch, first, end)] * is_lost
+            elif batch.leader not in missing:
+                continue
+            elif is_lost or (self._is_final and self._writes.has_lost_marker(batch)):
+                missing[batch.leader] |= account.acknowledged[batch.leader].within(first, end)
+            elif self._writes.is_undecided(batch):
+                missing[batch.leader].remove(first, end)
+        found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
+        return found + discarded
+
+    def held_by(self, key: TopicPartition, replica: EpochRuns, first: int) -> int:
+        """Count the acknowledged records that a replica has from an offset on.
+
+        It is 0 without a built-in workload: a running cluster reports its followers' appends late, so an external
+        client's records would seem to have a single copy.
+        """
+        log = self._timeline.current(key)
+        account = None if log is None else self._accounts.get(log)
+        if account is None or not account.has_workload:
+            return 0
+        return sum(
+            len(offsets.within(max(first, start), end))
+            for start, end, epoch in replica.runs()
+            for leader, offsets in account.acknowledged.items()
+            if leader.epoch == epoch and end > first
+        )
+
+    def compact(self) -> None:
+        """Release the batches that no later query needs, so that memory does not grow with the number of records."""
+        for log, account in self._accounts.items():
+            self._settle(log, account)
+            for leader, offsets in account.aborted.items():
+                account.acknowledged[leader] -= offsets
+            account.aborted.clear()
+            recent = account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:]
+            account.transactional = list(dict.fromkeys([*account.unsettled, *recent]))
+        self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
+        self._timeline.compact()
+
+    def _settle(self, log: PartitionLog, account: _Account) -> None:
+        if account.leaders != len(log.leaders):
+            account.leaders, account.unsettled = len(log.leaders), account.transactional
+            account.aborted.clear()
+        unsettled = []
+        for batch in account.unsettled:
+            if self._writes.absence(batch, is_final=False) != "aborted":
+                unsettled += [] if self._writes.is_visible(batch) else [batch]
+            elif not batch.is_discarded:
+                account.aborted[batch.leader].add(batch.offsets.start, batch.offsets.stop)
+        account.unsettled = unsettled
+
+    def _on_response(self, batch: LedgerBatch) -> None:
+        event, log = batch.event, batch.log
+        is_observed = self._writes.is_observed(event.client, event.topic)
+        if not (is_observed or event.transactional_id):
+            return
+        account = self._accounts[log]
+        if batch.acknowledged_us is None:
+            if is_observed:
+                account.acknowledged[batch.leader].remove(event.base_offset, event.base_offset + event.count)
+        else:
+            if is_observed and not batch.is_discarded:
+                account.acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
+            if event.transactional_id and (is_observed or not batch.is_discarded):
+                account.transactional.append(batch)
+                account.unsettled.append(batch)
+        if batch.leader is not log.leaders[-1]:
+            self.changed[log.key] = None
+
+    def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
+        self._writes.on_workload_record(traced, event)
+        offset, log = event.offset, self._timeline.current(partition_key(event.topic, event.partition))
+        if log is None or not (appenders := log.appenders(offset)):
+            return
+        account, leader = self._accounts[log], appenders[-1]
+        if len(appenders) > 1:
+            unclaimed = [one for one in appenders if offset not in account.acknowledged[one]]
+            batches = filter(None, (self._writes.appended_by(one, offset) for one in reversed(unclaimed)))
+            leader = next((one.leader for one in batches if one.acknowledged_us is not None), leader)
+        account.has_workload = True
+        account.acknowledged[leader].add(offset, offset + 1)
+        if leader is not log.leaders[-1]:
+            self.changed[log.key] = None
+
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        self.changed[partition_key(event.topic, event.partition)] = None
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
+        self.changed |= {log.key: None for log, account in self._accounts.items() if account.unsettled}
+
+    def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
+        self._is_final = event.phase in ("read-back", "end")
+        self.changed |= {log.key: None for log in self._accounts}
+        if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another
+            self._accounts.clear()

@@ -1,0 +1,22 @@
+"""Compares a result, which the oracle checks, with the counts that conditions read while a cluster runs."""
+
+from tests.oracle.comparison import Disagreement
+
+from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
+
+
+def running_counts(trace, result):
+    """Yield the disagreements. The ledger is compacted as it grows, like that of a supervisor."""
+    state = ClusterState()
+    ledger = Ledger(Timeline(state.setting, state), keeps_history=False)
+    for number, traced in enumerate(trace):
+        state.apply(traced)
+        ledger.apply_to_writes(traced)
+        if number % 500 == 0:
+            ledger.losses.compact()
+    if (lost := ledger.losses.total()) not in (None, result["lost"]):
+        yield Disagreement("wrong-count", "condition lost", str(result["lost"]), str(lost))
+    if (acked := sum(topic["acked"] for topic in result["topics"])) != result["acked"]:
+        yield Disagreement("wrong-count", "condition acked", str(acked), str(result["acked"]))
