@@ -10,7 +10,7 @@ from math import ceil
 from typing import NamedTuple
 
 from fencepost.base.errors import ErrorCode
-from fencepost.client.errors import Authentication, Disconnect, UnsupportedVersion
+from fencepost.client.errors import ClientError, Disconnect, SslAuthentication, UnsupportedVersion
 from fencepost.client.security import Security, log_in
 from fencepost.client.timing import NEVER, Alarm, now_ms
 from fencepost.protocol.wire import (
@@ -31,6 +31,7 @@ NEWEST = 1 << 15
 
 _RESPONSE_BYTES_MAX = 1 << 28  # less than the first bytes of a TLS alert or an HTTP response, read as a size
 _RENEW_LOGIN_AT = 0.9  # the fraction of the login's lifetime; Java picks between 0.85 and 0.95
+_CONNECTION_ENDED = (ssl.SSLEOFError, ssl.SSLSyscallError)
 _SOFTWARE = {"client_software_name": "fencepost", "client_software_version": "4.2"}
 
 
@@ -59,6 +60,8 @@ class Connection(asyncio.Protocol):
         self._timeout_ms = timeout_ms
         self._max_idle_ms = max_idle_ms
         self._transport: asyncio.Transport | None = None
+        self._address = ""
+        self._is_handshake_unconfirmed = False
         self._closed_by: BaseException = EOFError()
         self._versions: dict[int, tuple[int, int]] = {}
         self._in_flight: deque[_InFlight] = deque()
@@ -79,13 +82,11 @@ class Connection(asyncio.Protocol):
 
     async def open(self, host: str, port: int, security: Security) -> None:
         """Connect the socket. Raises Disconnect or Authentication."""
+        self._address = f"{host}:{port}"
         try:
             await asyncio.get_running_loop().create_connection(lambda: self, host, port, ssl=security.tls)
-        except ssl.SSLCertVerificationError as error:
-            cause = f"Cannot verify the certificate of {host}:{port}: {getattr(error, 'verify_message', error)}."
-            raise Authentication(cause, "Set ssl.ca.location to the certificate of the CA that signed it.") from error
         except (OSError, UnicodeError) as error:  # the latter for an invalid host name
-            raise Disconnect(error) from error
+            raise _handshake_error(error, self._address) from error
 
     async def set_up(self, security: Security, api_versions_version: int = NEWEST) -> None:
         """Negotiate versions and log in. Raises Disconnect or Authentication."""
@@ -125,7 +126,7 @@ class Connection(asyncio.Protocol):
         """Write a request. The future gets the response, or None if there is none, or fails with Disconnect."""
         response: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         if self._transport is None:
-            response.set_exception(Disconnect(self._closed_by))
+            response.set_exception(self._error())
             return response
         self._correlation_id += 1
         request = encode_request(api, version, self._correlation_id, self._client_id, fields)
@@ -152,12 +153,14 @@ class Connection(asyncio.Protocol):
         self._closed_by = reason or ConnectionAbortedError("the client closed the connection")
         while self._in_flight:
             if not (response := self._in_flight.popleft().response).done():
-                response.set_exception(Disconnect(self._closed_by))
+                response.set_exception(self._error())
         self.on_change()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Store the transport for later writes."""
         self._transport = transport  # type: ignore[assignment]  # uvloop's transports do not inherit from asyncio's
+        tls = transport.get_extra_info("ssl_object")
+        self._is_handshake_unconfirmed = tls is not None and tls.version() == "TLSv1.3"
 
     def connection_lost(self, exc: Exception | None) -> None:
         """Fail the requests in flight."""
@@ -174,6 +177,7 @@ class Connection(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """Complete the requests whose responses have arrived in full."""
+        self._is_handshake_unconfirmed = False
         received = self._received
         received += data
         try:
@@ -188,6 +192,12 @@ class Connection(asyncio.Protocol):
                 self._complete(frame)
         except MalformedMessage as error:
             self.close(error)
+
+    def _error(self) -> ClientError:
+        """With TLS 1.3, the client's handshake ends before the broker has checked the client's certificate."""
+        if self._is_handshake_unconfirmed:
+            return _handshake_error(self._closed_by, self._address)
+        return Disconnect(self._closed_by)
 
     def _complete(self, frame: bytes) -> None:
         (correlation_id,) = INT32.unpack_from(frame)
@@ -214,3 +224,14 @@ class Connection(asyncio.Protocol):
             self.close(TimeoutError("timed out"))
         else:
             self._alarm.set(deadline_ms)
+
+
+def _handshake_error(error: BaseException, address: str) -> ClientError:
+    """A TLS error is fatal, unless it only says that the connection ended (Java: `SslTransportLayer`)."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        cause = f"Cannot verify the certificate of {address}: {getattr(error, 'verify_message', error)}."
+        return SslAuthentication(cause, "Set ssl.ca.location to the certificate of the CA that signed it.")
+    if isinstance(error, ssl.SSLError) and not isinstance(error, _CONNECTION_ENDED):
+        cause = f"The TLS handshake with {address} failed: {getattr(error, 'reason', None) or error}."
+        return SslAuthentication(cause, "Check security.protocol, and the client's certificate if one is required.")
+    return Disconnect(error)

@@ -144,6 +144,10 @@ class Authentication(ClientError):
         return f"{self.cause} {self.remedy}"
 
 
+class SslAuthentication(Authentication):
+    """The TLS handshake failed for a reason other than a lost connection."""
+
+
 class IllegalState(ClientError):
     """The application made a call that the client's state does not allow."""
 
