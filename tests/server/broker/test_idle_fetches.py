@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 from lone_broker import LoneBroker, on_broker
 from test_fetch import FETCH, append, fetch, parts, values
+from test_fetch_sessions import SessionClient, values_by_topic
 
 from fencepost.protocol.wire import MalformedMessage, decode_fetch_request
 from fencepost.server.broker.apis.fetch import _FetchAttempt
@@ -65,6 +66,48 @@ def test_cached_idle_result_is_invalidated_by_a_change(change: str, monkeypatch:
             _FetchAttempt, "_read_topic", lambda self, key, rows: [self._read(key, row) for row in rows]
         )
         assert before != after == await broker.client().request(FETCH, 12, request)
+
+    on_broker(run)
+
+
+SESSION_CHANGES = CHANGES | {"nothing": lambda _: None}
+
+
+@pytest.mark.parametrize("change", SESSION_CHANGES)
+@pytest.mark.parametrize("is_waiting", [False, True])
+def test_session_skips_only_unchanged_partitions(change: str, is_waiting: bool, monkeypatch: Any) -> None:
+    read: list[str] = []
+    read_topic = _FetchAttempt._read_topic
+    monkeypatch.setattr(
+        _FetchAttempt, "_read_topic", lambda self, key, rows: read.append(key) or read_topic(self, key, rows)
+    )
+
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        broker.add_topic("quiet")
+        append(broker, "orders", b"a", b"b")
+        reader = SessionClient(broker.client())
+        await reader.request(("orders", 2, {"current_leader_epoch": 0}), ("quiet", 0))
+        assert values_by_topic(await reader.request()) == {}
+        read.clear()
+        if is_waiting:
+            broker.loop.call_later(0.1, SESSION_CHANGES[change], broker)
+        else:
+            SESSION_CHANGES[change](broker)
+        response = await reader.request(max_wait_ms=500)
+        assert set(values_by_topic(response)) == set(read) == (set() if change == "nothing" else {"orders"})
+
+    on_broker(run)
+
+
+def test_session_reads_an_idle_partition_again_from_a_new_offset() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        append(broker, "orders", b"a", b"b")
+        reader = SessionClient(broker.client())
+        await reader.request(("orders", 2))
+        assert values_by_topic(await reader.request()) == {}
+        assert values_by_topic(await reader.request(("orders", 0))) == {"orders": [b"a", b"b"]}
 
     on_broker(run)
 

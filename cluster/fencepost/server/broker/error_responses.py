@@ -200,7 +200,7 @@ def _fetch_error(context: BrokerContext, version: int, body: memoryview, error: 
     session = context.fetch_sessions.find(message, version >= TOPIC_IDS_FROM, context.clock.monotonic_ms())
     if isinstance(session, ErrorCode) or error in _SESSION_ERRORS:
         return encode_fetch_response(version, session if isinstance(session, ErrorCode) else error, NO_SESSION, [])
-    requested = message.topics if session is None else session.topics
+    requested = message.topics if session is None else session.split(None)[0]
     topics = [(key, [FetchResult(part.partition, error) for part in parts]) for key, parts in requested]
     if session is None:
         return encode_fetch_response(version, NO_ERROR, NO_SESSION, topics)

@@ -16,10 +16,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from msgspec import Struct
+
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ports import Rng
 from fencepost.protocol.wire import FetchPartition, FetchRequest, FetchResult, TopicKey
+from fencepost.server.replication import Partition
 
 INITIAL_EPOCH = 0
 FINAL_EPOCH = -1
@@ -31,16 +34,33 @@ PartitionKey = tuple[TopicKey, int]
 Results = Sequence[tuple[TopicKey, Sequence[FetchResult]]]
 RequestedTopics = list[tuple[TopicKey, list[FetchPartition]]]
 
+ReadTarget = tuple[Partition, FetchPartition]
+"""A partition that a delayed fetch watches, with its fetch position and limit."""
+
+FetchForm = tuple[int, bool]
+"""A request's version, and whether it is read_committed."""
+
+
+class IdleFetch(Struct, frozen=True):
+    """The cached result of a fetch at the log end. It is valid for as long as it is its partition's `idle_fetch`."""
+
+    partition: Partition
+    requested: FetchPartition
+    form: FetchForm
+    target: ReadTarget
+    result: FetchResult
+
 
 class _SessionPartition:
     """One partition of a session: its fetch position, and the offsets last sent to the client."""
 
-    __slots__ = ("high_watermark", "log_start_offset", "requested")
+    __slots__ = ("high_watermark", "idle", "log_start_offset", "requested")
 
     def __init__(self, requested: FetchPartition) -> None:
         self.requested = requested
         self.high_watermark = -1
         self.log_start_offset = -1
+        self.idle: IdleFetch | None = None  # the last result, if the client is at the log end
 
     def update_response_state(self, result: FetchResult) -> bool:
         """Record a result as sent, and return whether the response must include it."""
@@ -49,6 +69,7 @@ class _SessionPartition:
         # After an error, the next response includes the partition again: the client may have dropped its state.
         self.high_watermark = -1 if has_failed else result.high_watermark
         self.log_start_offset = result.log_start_offset
+        self.idle = None
         return has_failed or has_changed or len(result.records) > 0 or result.preferred_read_replica >= 0
 
 
@@ -62,22 +83,28 @@ class FetchSession:
         self.created_ms = now_ms
         self.used_ms = now_ms
         self._partitions: dict[PartitionKey, _SessionPartition] = {}
-        self._topics: RequestedTopics | None = None
         self._add_partitions(topics)
 
     def __len__(self) -> int:
         return len(self._partitions)
 
-    @property
-    def topics(self) -> RequestedTopics:
-        """The session's partitions, in the order in which they are read."""
-        if self._topics is None:
-            self._topics = []
-            for (key, _), cached in self._partitions.items():
-                if not self._topics or self._topics[-1][0] != key:
-                    self._topics.append((key, []))
-                self._topics[-1][1].append(cached.requested)
-        return self._topics
+    def split(self, form: FetchForm | None) -> tuple[RequestedTopics, list[ReadTarget]]:
+        """Return the partitions to read, in order, and those that are unchanged since an idle result of this form."""
+        topics: RequestedTopics = []
+        unchanged: list[ReadTarget] = []
+        for (key, _), cached in self._partitions.items():
+            idle = cached.idle
+            if idle is not None and idle.partition.idle_fetch is idle and idle.form == form:
+                unchanged.append(idle.target)
+            elif topics and topics[-1][0] == key:
+                topics[-1][1].append(cached.requested)
+            else:
+                topics.append((key, [cached.requested]))
+        return topics, unchanged
+
+    def mark_idle(self, key: TopicKey, idle: IdleFetch) -> None:
+        """Record that the result which `filter_changed` has just seen for a partition was this idle one."""
+        self._partitions[key, idle.requested.partition].idle = idle
 
     def update(self, message: FetchRequest, now_ms: int) -> None:
         """Apply the session's next request: add, update and remove partitions."""
@@ -86,8 +113,7 @@ class FetchSession:
         self._add_partitions(message.topics)
         for key, numbers in message.forgotten:
             for number in numbers:
-                if self._partitions.pop((key, number), None) is not None:
-                    self._topics = None
+                self._partitions.pop((key, number), None)
 
     def _add_partitions(self, topics: RequestedTopics) -> None:
         for key, parts in topics:
@@ -96,8 +122,7 @@ class FetchSession:
                 if cached is None:
                     self._partitions[key, requested.partition] = _SessionPartition(requested)
                 else:
-                    cached.requested = requested
-                self._topics = None
+                    cached.requested, cached.idle = requested, None
 
     def filter_changed(self, results: Results) -> list[tuple[TopicKey, list[FetchResult]]]:
         """Return the results that the client has not seen, and record them as sent."""
@@ -116,7 +141,6 @@ class FetchSession:
                 if cached is not None:
                     del self._partitions[key, row.partition]
                     self._partitions[key, row.partition] = cached
-                    self._topics = None
 
 
 class FetchSessions:

@@ -22,8 +22,6 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Sequence
 
-from msgspec import Struct
-
 from fencepost.base.errors import NO_ERROR, ErrorCode
 from fencepost.base.ids import NO_EPOCH, NO_NODE, NodeId
 from fencepost.base.ports import Buffer
@@ -42,7 +40,14 @@ from fencepost.protocol.wire.fetch import empty_result
 from fencepost.server.broker.client_trace import RequestTrace
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.deadlines import Deadline
-from fencepost.server.broker.fetch_sessions import INITIAL_EPOCH, NO_SESSION, FetchSession, RequestedTopics
+from fencepost.server.broker.fetch_sessions import (
+    INITIAL_EPOCH,
+    NO_SESSION,
+    FetchForm,
+    FetchSession,
+    IdleFetch,
+    ReadTarget,
+)
 from fencepost.server.broker.partitions import (
     LEADER_HINT_ERRORS,
     UNKNOWN_PARTITION_ERRORS,
@@ -60,9 +65,6 @@ TOPIC_IDS_FROM = 13
 DEBUGGING_CONSUMER = -2  # the replica ID with which kafka-replica-verification reads every replica
 
 READ_UNCOMMITTED, READ_COMMITTED = 0, 1
-
-ReadTarget = tuple[Partition, FetchPartition]
-"""A partition that a delayed fetch watches, with its fetch position and limit."""
 
 
 def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
@@ -104,7 +106,6 @@ class _DelayedFetch:
         "_session",
         "_slot",
         "_targets",
-        "_topics",
         "_version",
         "_watch",
     )
@@ -124,7 +125,6 @@ class _DelayedFetch:
         self._session = session
         self._version = version
         self._message = message
-        self._topics = message.topics if session is None else session.topics
         self._slot = slot
         self._deadline: Deadline | None = None
         self._watch: PartitionWatch | None = None
@@ -135,7 +135,7 @@ class _DelayedFetch:
 
     def start(self) -> None:
         """Read once, and either respond or start watching the partitions."""
-        attempt = _FetchAttempt(self._context, self._version, self._message, self._topics)
+        attempt = _FetchAttempt(self._context, self._version, self._message, self._session)
         if attempt.can_complete or self._message.max_wait_ms <= 0:
             self._complete(attempt)
             return
@@ -158,7 +158,7 @@ class _DelayedFetch:
         self._check_scheduled = False
         if self._is_completed or self._is_below_min_bytes():
             return
-        attempt = _FetchAttempt(self._context, self._version, self._message, self._topics)
+        attempt = _FetchAttempt(self._context, self._version, self._message, self._session)
         if attempt.can_complete:
             self._complete(attempt)
 
@@ -172,7 +172,7 @@ class _DelayedFetch:
         return _roles_of(self._targets) == self._roles and not _has_min_bytes(self._targets, self._message)
 
     def _on_timeout(self) -> None:
-        self._complete(_FetchAttempt(self._context, self._version, self._message, self._topics))
+        self._complete(_FetchAttempt(self._context, self._version, self._message, self._session))
 
     def _complete(self, attempt: _FetchAttempt) -> None:
         self._stop_waiting()
@@ -191,6 +191,8 @@ class _DelayedFetch:
         topics = attempt.topics
         if session is not None:
             topics = session.filter_changed(topics)
+            for key, idle in attempt.idle:
+                session.mark_idle(key, idle)
         elif self._message.session_epoch == INITIAL_EPOCH:
             session = self._create_session(attempt)
             session_id = NO_SESSION if session is None else session.session_id
@@ -249,16 +251,18 @@ class _DelayedFetch:
 
 
 class _FetchAttempt:
-    """One read of all partitions of a fetch."""
+    """One read of the partitions of a fetch, without those that its session knows to be idle and unchanged."""
 
     __slots__ = (
         "_bytes_left",
         "_context",
+        "_form",
         "_has_found_any",
         "_message",
         "_rack",
         "_version",
         "bytes_read",
+        "idle",
         "is_full",
         "must_complete",
         "targets",
@@ -266,23 +270,31 @@ class _FetchAttempt:
         "with_records",
     )
 
-    def __init__(self, context: BrokerContext, version: int, message: FetchRequest, topics: RequestedTopics) -> None:
+    def __init__(
+        self, context: BrokerContext, version: int, message: FetchRequest, session: FetchSession | None
+    ) -> None:
         self._context = context
         self._version = version
         self._message = message
         self._bytes_left = min(message.max_bytes, context.fetch_bytes_max)
         self._rack = message.rack_id if message.rack_id and selects_by_rack(context) else ""
+        may_be_idle = not self._rack and context.access is None
+        self._form = (version, message.isolation_level == READ_COMMITTED) if may_be_idle else None
+        topics, unchanged = (message.topics, []) if session is None else session.split(self._form)
         self.bytes_read = 0
         self.must_complete = False
         """Whether an error, a diverging epoch or a redirect makes waiting pointless."""
-        self._has_found_any = False
+        self._has_found_any = bool(unchanged)
         self.is_full = False
         """Whether `max_bytes` limited a partition's read, so that the session must rotate its partitions."""
-        self.targets: list[ReadTarget] = []
+        self.targets: list[ReadTarget] = unchanged.copy()
+        self.idle: list[tuple[TopicKey, IdleFetch]] = []
         self.with_records: list[tuple[Partition, int, FetchResult]] = []
         self.topics: list[tuple[TopicKey, list[FetchResult]]] = [
             (key, self._read_topic(key, parts)) for key, parts in topics
         ]
+        if unchanged:  # one stands for all, because clients use the same limit for every partition
+            self.is_full |= self._bytes_left < unchanged[0][1].max_bytes
 
     @property
     def can_complete(self) -> bool:
@@ -296,20 +308,20 @@ class _FetchAttempt:
 
     def _read_topic(self, key: TopicKey, parts: Sequence[FetchPartition]) -> list[FetchResult]:
         """Skip the read wherever the consumer is at the end of the leader's log, as it is for most partitions."""
-        if self._rack or self._context.access is not None:
+        if (form := self._form) is None:
             return [self._read(key, requested) for requested in parts]
         replicas, targets = self._context.replicas.of_topic(key), self.targets
-        form = self._version, self._message.isolation_level == READ_COMMITTED
         results = []
         for requested in parts:
             partition = replicas.get(requested[0])
-            idle: _IdleFetch | None = None if partition is None else partition.idle_fetch
+            idle: IdleFetch | None = None if partition is None else partition.idle_fetch
             if partition is not None and (idle is None or idle.requested is not requested or idle.form != form):
                 idle = _idle_fetch(partition, requested, form)
-            if idle is not None and idle.max_bytes <= self._bytes_left:
+            if idle is not None and requested.max_bytes <= self._bytes_left:
                 self._has_found_any = True
                 targets.append(idle.target)
                 results.append(idle.result)
+                self.idle.append((key, idle))
             else:
                 results.append(self._read(key, requested))
         return results
@@ -371,19 +383,9 @@ class _FetchAttempt:
         return result
 
 
-class _IdleFetch(Struct, frozen=True):
-    """The cached result of a fetch at the log end. `form` is the version, and whether it is read_committed."""
-
-    requested: FetchPartition
-    max_bytes: int
-    form: tuple[int, bool]
-    target: ReadTarget
-    result: FetchResult
-
-
-def _idle_fetch(partition: Partition, requested: FetchPartition, form: tuple[int, bool]) -> _IdleFetch | None:
+def _idle_fetch(partition: Partition, requested: FetchPartition, form: FetchForm) -> IdleFetch | None:
     """Return and cache the result if the consumer is at the end of a leader's log that is wholly stable."""
-    number, offset, max_bytes, leader_epoch, fetched_epoch, _ = requested
+    number, offset, _, leader_epoch, fetched_epoch, _ = requested
     log = partition.log
     if not (
         offset == partition.high_watermark == log.log_end_offset
@@ -394,7 +396,7 @@ def _idle_fetch(partition: Partition, requested: FetchPartition, form: tuple[int
     ):
         return None
     result = empty_result(form[0], number, offset, log.log_start_offset, form[1])
-    idle = partition.idle_fetch = _IdleFetch(requested, max_bytes, form, (partition, requested), result)
+    idle = partition.idle_fetch = IdleFetch(partition, requested, form, (partition, requested), result)
     return idle
 
 
