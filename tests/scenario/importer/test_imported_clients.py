@@ -55,3 +55,9 @@ def test_transactional_id_without_idempotence_is_reported(imported):
     document, notes = imported(TOPICS, "acks=1\ntransactional.id=billing")
     assert "transactional-id" not in document["clients"]["write-orders"]
     assert "transactional.id" in notes
+
+
+def test_producer_without_idempotence_keeps_more_than_five_requests_in_flight(imported):
+    document, _ = imported(TOPICS, "acks=1\nmax.in.flight.requests.per.connection=9")
+    expected = {"max.in.flight.requests.per.connection": "9", "enable.idempotence": "false"}
+    assert document["clients"]["write-orders"]["config"] == expected

@@ -36,6 +36,9 @@ class ProducerConfig(ClientConfig):
     @classmethod
     def resolve(cls, given: dict[str, Any]) -> dict[str, Any]:
         """Silently turn idempotence off if `acks` or `retries` rule it out, and extend the delivery timeout."""
+        in_flight = given.get("max_in_flight_requests_per_connection", cls.max_in_flight_requests_per_connection)
+        if in_flight > _IDEMPOTENT_IN_FLIGHT_MAX and given.get("enable_idempotence", True):  # even with acks=1
+            raise ValueError("max.in.flight.requests.per.connection: at most 5, unless enable.idempotence is false")
         attempt_ms = given.get("linger_ms", cls.linger_ms) + given.get("request_timeout_ms", cls.request_timeout_ms)
         implied = {
             "enable_idempotence": given.get("acks", cls.acks) in ("all", "-1") and given.get("retries") != 0,
@@ -47,13 +50,15 @@ class ProducerConfig(ClientConfig):
         attempt_ms = self.linger_ms + self.request_timeout_ms
         if self.delivery_timeout_ms < attempt_ms:
             raise ValueError(f"delivery.timeout.ms: must be at least linger.ms + request.timeout.ms, {attempt_ms}")
+        if self.compression_gzip_level == 0:
+            raise ValueError("compression.gzip.level: must be from 1 to 9, or -1 for the default")
+        if self.transactional_id == "":
+            raise ValueError("transactional.id: must not be empty")
         if self.enable_idempotence:
             if self.required_acks != -1:
                 raise ValueError("acks: an idempotent producer needs all")
             if self.retries == 0:
                 raise ValueError("retries: an idempotent producer needs at least 1")
-            if self.max_in_flight_requests_per_connection > _IDEMPOTENT_IN_FLIGHT_MAX:
-                raise ValueError("max.in.flight.requests.per.connection: an idempotent producer allows at most 5")
         elif self.transactional_id is not None:
             raise ValueError("enable.idempotence: transactions need idempotence, with acks=all and retries")
 

@@ -59,6 +59,8 @@ def client_settings(given: Mapping[str, str], role: str, notes: Notes) -> dict[s
         settings["acks"] = int(acks) if acks in ("0", "1") else "all"
         if settings["acks"] == "all" and "enable.idempotence" not in given:
             notes.add("Assumed the Java producer's defaults, such as enable.idempotence=true; librdkafka's differ")
+        if settings["acks"] != "all" and "max.in.flight.requests.per.connection" in given:
+            given.setdefault("enable.idempotence", "false")  # Kafka 4 needs it spelled out for more than 5
         if settings["acks"] == "all" and given.pop("transactional.id", ""):
             settings |= {"transactional-id": "imported", "transaction": "1s"}
             notes.add("Assumed that each transaction stays open for 1 s")
