@@ -81,3 +81,19 @@ def test_producer_renews_its_login_before_it_expires(acks):
     result = run_in_simulation(make_plan(read_document(SHORT_LOGINS.replace("ACKS", acks))), 1, "").result
     assert result.acked >= 39
     assert (result.failed, result.unknown, result.lost) == (0, 0, 0)
+
+
+@simulated
+async def test_producer_that_never_blocks_gets_metadata_in_the_background(sim):
+    producer = new_producer(sim, {"max.block.ms": "0"})
+    with pytest.raises(ClientError, match="not in the metadata"):
+        await producer.send("orders", b"first")
+    await asyncio.sleep(1)
+    assert (await (await producer.send("orders", b"second"))).offset == 0
+    await producer.close()
+
+
+def test_producer_workload_that_never_gets_metadata_is_stalled():
+    text = SHORT_LOGINS.replace("ACKS", "all").replace("retries: 0", "request.timeout.ms: 0")
+    result = run_in_simulation(make_plan(read_document(text)), 1, "").result
+    assert [check.id for check in result.checks if check.violations] == ["clients-recover"]

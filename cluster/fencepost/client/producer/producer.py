@@ -156,11 +156,11 @@ class Producer:
         while (count := metadata.partition_counts.get(topic, 0)) <= partition:
             self._check_usable()
             metadata.raise_errors([topic])
-            if now_ms() >= deadline_ms:
-                raise Timeout(f"{topic}-{partition} is not in the metadata after {self._config.max_block_ms} ms")
             metadata.add_topics([topic])
             if not metadata.is_update_requested:
                 metadata.request_update()
+            if now_ms() >= deadline_ms:
+                raise Timeout(f"{topic}-{partition} is not in the metadata after {self._config.max_block_ms} ms")
             await self._network.changed.wait(deadline_ms)
         return count
 

@@ -47,6 +47,8 @@ class ProducerWorkload(Workload):
         """Produce, and wait for the outcome of every record."""
         acks, producer = self.client.acks, self.new_producer(self.client)
         while await self.connect(producer):
+            if self.is_run_ending and self.client.library == "java":
+                await self._check_metadata(producer)
             await self._produce(producer, acks)
             if self.client.acks != acks:
                 with suppress(TimeoutError):  # the records that are left have an unknown outcome
@@ -61,6 +63,14 @@ class ProducerWorkload(Workload):
                     break
             break
         await producer.stop()
+
+    async def _check_metadata(self, producer: Any) -> None:
+        """Java's producer starts even if no broker responds. The first record would show that, but none is due."""
+        try:
+            await producer.partitions_for(self.client.topic)
+        except self.library.error as error:
+            if self.library.code_of(error) not in REJECTIONS:
+                self.problem = f"cannot find {self.client.topic}: {error_name(error)}"
 
     async def _produce(self, producer: Any, acks: int | str) -> None:
         loop = asyncio.get_running_loop()
