@@ -15,8 +15,8 @@ def running_counts(trace, result):
         state.apply(traced)
         ledger.apply_to_writes(traced)
         if number % 500 == 0:
-            ledger.losses.compact()
-    if (lost := ledger.losses.total()) not in (None, result["lost"]):
+            ledger.acknowledgements.compact()
+    if (lost := ledger.acknowledgements.lost_total()) not in (None, result["lost"]):
         yield Disagreement("wrong-count", "condition lost", str(result["lost"]), str(lost))
     if (acked := sum(topic["acked"] for topic in result["topics"])) != result["acked"]:
         yield Disagreement("wrong-count", "condition acked", str(acked), str(result["acked"]))

@@ -25,6 +25,9 @@ NO_OFFSET = -1
 METADATA_TOPIC = "__cluster_metadata"
 """The name of the controllers' metadata log. No topic may use it."""
 
+TRANSACTION_TOPIC = "__transaction_state"
+"""The transaction coordinators' log."""
+
 
 def id_text(uuid: UUID) -> str:
     """Format a topic or directory ID as Kafka's `Uuid` does: 22 characters of base64."""

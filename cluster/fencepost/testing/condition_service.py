@@ -107,7 +107,7 @@ class ConditionService:
         require_bound(expression.variables, bindings)
         if expression.at_end_only:
             raise LabError(f"{text!r} needs the whole log, so it cannot be waited for.", "Use it in a check.", USAGE)
-        scope = Scope(self.state, bindings, losses=self._log.ledger.losses)
+        scope = Scope(self.state, bindings, acknowledgements=self._log.ledger.acknowledgements)
         deadline_s = time.monotonic() + request["timeout_s"]
         while True:
             scope.now_us = self._target.now_us()

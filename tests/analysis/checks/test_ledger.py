@@ -8,7 +8,14 @@ from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.model import Frames
 from fencepost.analysis.report import terminal_text
 from fencepost.base.trace import clients, groups, transactions
-from fencepost.base.trace.events import DiskFailed, LogStartMoved, NodeStarted, PhaseBegan, Traced
+from fencepost.base.trace.events import (
+    DiskFailed,
+    LogStartMoved,
+    NodeStarted,
+    PartitionMetadataApplied,
+    PhaseBegan,
+    Traced,
+)
 from fencepost.base.trace.faults import OffsetsReset
 from fencepost.scenario import ScenarioError, make_plan
 from fencepost.scenario.explore.trial import Trial, missing_evidence
@@ -261,6 +268,36 @@ def test_dropped_transaction_is_lost_only_if_it_commits(steps, counts):
     assert str(result.records[0]) == f"orders: {counts}"
     assert result.checks[0].outcome == ("violated" if result.lost else "unknown")
     assert lost_on_page([*steps, ("lab", PhaseBegan("read-back"))]) == result.lost
+
+
+def coordinator(node):
+    number = int(node[1])
+    return node, PartitionMetadataApplied("__transaction_state", 0, number, 1, 1, (1, 2), (number,), (), 3)
+
+
+@pytest.mark.parametrize("is_kept", [False, True], ids=["records dropped", "records kept"])
+@pytest.mark.parametrize(("node", "lost"), [("b2", 2), ("b1", 0)], ids=["coordinator", "former coordinator"])
+def test_commit_that_a_coordinator_takes_for_a_retry_makes_records_lost(is_kept, node, lost):
+    end = 2 * is_kept
+    copied = [append("b2", "follower", 0, 1)] * is_kept
+    failover = [*copied, metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, end), coordinator("b2")]
+    confirmed = node, transactions.TransactionAcknowledged("shop", 0, True, 0)
+    aborted = [transaction("Ongoing"), transaction("PrepareAbort"), *marker(end, is_commit=False)]
+    steps = [*OPEN, *failover, confirmed, *aborted]
+    result = evaluate("no-lost-acks", steps)
+    assert (result.acked, result.lost, lost_on_page(steps), result.records[0].aborted) == (lost, lost, lost, 2 - lost)
+
+
+@pytest.mark.parametrize(("connection", "lost"), [(2, 1), (1, 2)], ids=["retry", "same connection"])
+def test_request_and_its_retry_at_a_deposed_leader_are_one_lost_record(connection, lost):
+    steps = [*FAILOVER, *write(0, 1, checksum=7, connection=1), *write(1, 2, checksum=7, connection=connection)]
+    result = evaluate("no-lost-acks", steps)
+    assert (result.acked, result.lost, lost_on_page(steps)) == (lost, lost, lost)
+
+
+def test_repeat_is_not_explained_by_a_move_before_the_first_delivery():
+    steps = [*STARTED, fetch(4, 6), *processed(4, 5), fetch(4, 6), *processed(4, 5)]
+    assert [one.cause for one in evaluate("worked-at-most-once", steps).anomalies] == ["seek"]
 
 
 def test_retry_of_an_aborted_batch_is_counted_once():

@@ -189,7 +189,7 @@ steps:
 """
     )
     *_, (_, state) = states
-    assert lost_on_page(state) == frames.ledger.losses.total() == run.result.lost > 0
+    assert lost_on_page(state) == frames.ledger.acknowledgements.lost_total() == run.result.lost > 0
     assert frames.cluster.observed["p1"].acks.count > frames.cluster.client("p1").acked
 
 
@@ -201,7 +201,7 @@ def test_page_condition_and_result_count_the_same_losses_of_an_application(seed)
     run, _ = experiment.run(draw(seed))
     frames = Frames()
     frames.take(run.trace)
-    assert lost_on_page(frames.state) == frames.ledger.losses.total() == run.result.lost > 0
+    assert lost_on_page(frames.state) == frames.ledger.acknowledgements.lost_total() == run.result.lost > 0
 
 
 @pytest.mark.parametrize(("strategy", "owners"), [("range", [None, None]), ("cooperative-sticky", ["w1", "w1"])])

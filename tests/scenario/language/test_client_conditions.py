@@ -60,7 +60,7 @@ class History:
         self.add("b1", replace(batch, first_timestamp=first_timestamp), failed)
 
     def read(self, *texts: str) -> list[Any]:
-        scope = Scope(self.state, {}, self.state.now_us, losses=self.ledger.losses)
+        scope = Scope(self.state, {}, self.state.now_us, acknowledgements=self.ledger.acknowledgements)
         return [parse_expression(text, WORDS).values[0][1](scope) for text in texts]
 
 
@@ -265,7 +265,7 @@ def test_lost_records_match_set_based_model() -> None:
         history.produce(inherited, 4, epoch=1, client="other")
         for _, first in rng.sample(sorted(one for one in acked if one[1] % 2 == 0), len(acked) // 4):
             history.add("b1", clients.ProduceCompleted("app", *ORDERS, first, 2, 0, 1, first + 1, duplicate=True))
-        lost = history.ledger.losses.lost(TopicPartition(*ORDERS))
+        lost = history.ledger.acknowledgements.lost(TopicPartition(*ORDERS))
         missing = [(epoch, offset) for epoch, first, end in lost for offset in range(first, end)]
         assert missing == sorted(one for one in acked if one[1] >= inherited)
         assert history.read("acked(app)") == [len(acked)]
@@ -285,7 +285,7 @@ def test_compacted_ledger_stops_growing_and_still_counts_losses(history: History
     sizes = []
     for first in range(0, 7680, 2560):
         commit_transactions(history, first, 1280)
-        history.ledger.losses.compact()
+        history.ledger.acknowledgements.compact()
         gc.collect()
         sizes.append(sum(type(one).__module__.startswith(Ledger.__module__) for one in gc.get_objects()))
     assert sizes[2] <= sizes[1]

@@ -50,4 +50,4 @@ def test_brokers_and_workloads_agree_under_faults() -> None:
         )
         assert ours == theirs, name
     assert state.observed["p1"].failed >= 2
-    assert ledger.losses.total() == run.result.lost > 0
+    assert ledger.acknowledgements.lost_total() == run.result.lost > 0

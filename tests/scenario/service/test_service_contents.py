@@ -67,9 +67,9 @@ def test_multiple_of_the_baseline_value_means_that_a_record_was_counted_again(no
     assert check(tracker, normal, events, compare="ids") == []
 
 
-@pytest.mark.parametrize("values", ["2222", "2211", "1222"])
-def test_difference_that_precedes_or_outlasts_the_faults_is_not_a_wrong_value(values):
-    assert check(tracker_with(values), "1", FETCHED_TWICE) == []
+@pytest.mark.parametrize(("values", "severities"), [("2222", []), ("2211", ["warn"]), ("1222", ["warn"])])
+def test_difference_that_precedes_or_outlasts_the_faults_is_at_most_a_warning(values, severities):
+    assert [severity for _, severity, _ in check(tracker_with(values), "1", FETCHED_TWICE)] == severities
 
 
 def test_join_that_lacks_one_side_is_a_wrong_value_unless_it_is_a_dead_letter():

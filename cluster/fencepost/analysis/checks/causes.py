@@ -25,13 +25,12 @@ from fencepost.analysis.model.ledger.timeline import DiskFault
 from fencepost.analysis.model.observed_clients import is_same_attempt
 from fencepost.analysis.model.retries import may_be_retry
 from fencepost.analysis.model.setting import TopicSetting
+from fencepost.base.ids import TRANSACTION_TOPIC
 from fencepost.base.plain_text import shown
 from fencepost.base.trace.events import StepFired
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided
-
-_TRANSACTIONS = "__transaction_state"
 
 
 class Causes:
@@ -141,7 +140,7 @@ class Causes:
             one.log.key == finding.partition and finding.offset in one.offsets for one in self._writes.discarded
         ):
             return None
-        found = self._losses.state_lost(lambda key: key.topic == _TRANSACTIONS, 0)
+        found = self._losses.state_lost(lambda key: key.topic == TRANSACTION_TOPIC, 0)
         consequence = "a new producer got its predecessor's epoch, so its records were taken for retries"
         return found and found.because(f"{found.event}; {consequence}")
 
@@ -151,7 +150,7 @@ class Causes:
             return contract.UNVERIFIED_TRANSACTION
         ended_early = first_permission(self._ended_early(batch) for batch in self.batches(finding, finding.offset))
         return ended_early or self._losses.state_lost(
-            lambda key: key.topic == _TRANSACTIONS or key == finding.partition, since_us
+            lambda key: key.topic == TRANSACTION_TOPIC or key == finding.partition, since_us
         )
 
     def _ended_early(self, batch: LedgerBatch) -> PermittedAnomaly | None:

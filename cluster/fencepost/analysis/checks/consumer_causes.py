@@ -15,7 +15,7 @@ from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.checks.history import Finding
 from fencepost.analysis.checks.history.versions import KeyVersions
 from fencepost.analysis.checks.loss_causes import LossCauses, first_permission
-from fencepost.analysis.model.ledger.cursor import EARLIEST, LATEST, LedgerCommit, Move, ReadCursor
+from fencepost.analysis.model.ledger.cursor import EARLIEST, LATEST, LedgerCommit, Move, ReadCursor, RecordRange
 from fencepost.analysis.model.ledger.moves import passing_event
 from fencepost.analysis.model.ledger.timeline import DiskFault
 from fencepost.analysis.model.setting import TopicSetting
@@ -73,7 +73,7 @@ class ConsumerCauses:
             one for one in cursor.moves if one.offset <= finding.offset and runs and one.time_us <= runs[-1].time_us
         ]
         move = next((one for one in reversed(moves) if one.cause != "refetch" and one.previous >= 0), None)
-        if move is None:
+        if move is None or not _may_cause_repeat(cursor, move, runs[-1], finding.offset):
             if self._is_built_in(cursor):
                 return None
             return contract.SEEK if runs else contract.PROCESSED_TWICE
@@ -265,3 +265,11 @@ class ConsumerCauses:
         logs = self._evidence.ledger.timeline.logs.get(finding.partition, ())
         case = Circumstances(self._setting.client(finding.process), TopicSetting(), self._setting, DiskFault())
         return permission(finding.anomaly, case) if any(len(log.leaders) > 1 for log in logs) else None
+
+
+def _may_cause_repeat(cursor: ReadCursor, move: Move, again: RecordRange, offset: int) -> bool:
+    """Whether a move came after a record's first delivery, or left a former owner that fetched the record too."""
+    first = next((one for one in cursor.deliveries if one.origin is again.origin and offset in one.offsets), again)
+    if first is again or move.time_us > first.time_us:
+        return True
+    return move.is_new_owner and (first.client != again.client or len(cursor.clients) == 1)

@@ -10,10 +10,10 @@ from collections.abc import Sequence
 
 from fencepost.analysis.model.entities import ObservedPartition, ObservedReplica
 from fencepost.analysis.model.epoch_runs import EpochRuns
-from fencepost.analysis.model.ledger.losses import Losses
+from fencepost.analysis.model.ledger.acknowledgements import Acknowledgements
 
 
-def alone_ranges(partition: ObservedPartition, losses: Losses) -> dict[str, list[int]]:
+def alone_ranges(partition: ObservedPartition, acknowledgements: Acknowledgements) -> dict[str, list[int]]:
     """Return [first offset, end offset, acknowledged count] for each replica with records that no other has."""
     replicas = list(partition.replicas.values())
     found: dict[str, list[int]] = {}
@@ -22,13 +22,13 @@ def alone_ranges(partition: ObservedPartition, losses: Losses) -> dict[str, list
         longest = replicas[-1]
         first = replicas[-2].log.end if len(replicas) > 1 else longest.log.end
         if first < longest.log.end:
-            found[longest.node] = [first, longest.log.end, losses.held_by(partition.key, longest.log, first)]
+            found[longest.node] = [first, longest.log.end, acknowledgements.held_by(partition.key, longest.log, first)]
         return found
     for replica in replicas:
         log = replica.log
         first = max((shared_end(log, other.log) for other in replicas if other is not replica), default=log.end)
         if first < log.end:
-            found[replica.node] = [first, log.end, losses.held_by(partition.key, log, first)]
+            found[replica.node] = [first, log.end, acknowledgements.held_by(partition.key, log, first)]
     return found
 
 

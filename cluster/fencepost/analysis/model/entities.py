@@ -9,7 +9,6 @@ from dataclasses import dataclass, field
 from fencepost.analysis.model.epoch_runs import EpochRuns
 from fencepost.analysis.model.meters import Timer
 from fencepost.analysis.model.open_transactions import OpenTransactions
-from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import NO_EPOCH, NO_NODE, TopicPartition
 from fencepost.base.trace.events import (
     PartitionMetadataApplied,
@@ -128,9 +127,6 @@ class ObservedPartition:
 
     led: EpochRuns = field(default_factory=EpochRuns)
     """The leader epoch of the latest leader append at each offset. It maps an acknowledged offset to a record."""
-
-    responded: dict[int, Ranges] = field(default_factory=dict)
-    """By leader epoch: the records with a successful response since the last mark. A retry's is not counted again."""
 
     transactions: OpenTransactions = field(default_factory=OpenTransactions)
     acting_epoch: int = NO_EPOCH

@@ -44,7 +44,7 @@ def _end(batch: ProduceAppended | ProduceCompleted) -> int:
 
 
 class ProduceOutcomes:
-    """Counts records by the outcome of their latest attempt, so that a retry is not a new record."""
+    """Counts the records whose latest attempt has no acknowledgement, so that a retry is not a new record."""
 
     def __init__(self) -> None:
         self.rejected: Counter[str] = Counter()
@@ -52,7 +52,6 @@ class ProduceOutcomes:
         self.unknown = 0
         self._pending: dict[tuple[str, int, int], tuple[str, ProduceAppended]] = {}
         self._unacknowledged: dict[tuple[str, int], deque[_Unacknowledged]] = {}
-        self._acknowledged: dict[tuple[str, int], deque[ProduceAppended]] = {}
         self._first_of_epoch: dict[tuple[str, int], tuple[str, list[ProduceAppended]]] = {}
 
     @property
@@ -82,40 +81,23 @@ class ProduceOutcomes:
         else:
             self._pending[batch.topic, batch.partition, batch.checksum] = broker, batch
 
-    def completed(self, broker: str, batch: ProduceCompleted) -> bool:
-        """Record the end of an attempt. Return whether it acknowledges records that the client is still waiting for."""
+    def completed(self, broker: str, batch: ProduceCompleted) -> None:
+        """Record the end of an attempt."""
         key = batch.topic, batch.partition, batch.checksum
         pending = self._pending.get(key)
         if batch.duplicate or batch.base_offset < 0:
             if pending is None and not batch.is_acknowledged and self._is_superseded(broker, batch):
-                return False
+                return
             self._pending.pop(key, None)
             self._withdraw_earlier_attempt(batch)
             if not batch.is_acknowledged:
                 self._remember(batch)
-            return batch.is_acknowledged
-        is_superseded = self._is_superseded(broker, batch)
-        if pending is not None and (pending[0], _end(pending[1])) == (broker, _end(batch)):
+        elif pending is not None and (pending[0], _end(pending[1])) == (broker, _end(batch)):
             del self._pending[key]
-            if batch.is_acknowledged and not is_superseded:
-                self._acknowledged.setdefault(key[:2], deque(maxlen=RETRYABLE_BATCHES_MAX)).append(pending[1])
             if not (batch.is_acknowledged or self._is_superseded(broker, pending[1])):
                 self._remember(pending[1])
-        elif batch.is_acknowledged and not is_superseded:
+        elif batch.is_acknowledged and not self._is_superseded(broker, batch):
             self._withdraw_earlier_attempt(batch)  # another broker rejected it while this attempt was pending
-        return batch.is_acknowledged and not is_superseded
-
-    def take_resent(self, batch: ProduceAppended) -> ProduceAppended | None:
-        """Return a former leader's batch that this one resends, which shows that its response did not arrive."""
-        recent = self._acknowledged.get((batch.topic, batch.partition))
-        if not recent or recent[0].leader_epoch >= batch.leader_epoch:
-            return None
-        equal = [one for one in recent if one.leader_epoch < batch.leader_epoch and is_full_retry(one, batch)]
-        copies = Counter((one.leader_epoch, one.connection) for one in equal)
-        resent = next((one for one in equal if copies[one.leader_epoch, one.connection] == 1), None)
-        if resent is not None:
-            recent.remove(resent)
-        return resent
 
     def broker_stopped(self, broker: str) -> None:
         """Mark the batches that were pending on a stopped broker as unacknowledged."""
@@ -155,7 +137,7 @@ class ProduceOutcomes:
 
 @dataclass(slots=True)
 class ObservedClient:
-    """The combined activity of all connections with one client ID."""
+    """The combined activity of all connections with one client ID. The ledger counts `acks`, `aborted` and `resent`."""
 
     name: str
     is_verifier: bool = False

@@ -29,6 +29,15 @@ class TransactionStateChanged(TraceEvent, frozen=True):
     producer_epoch: int
 
 
+class TransactionAcknowledged(TraceEvent, frozen=True):
+    """The leader of a partition of `__transaction_state` responded to EndTxn with success."""
+
+    transactional_id: str
+    producer_id: int
+    is_commit: bool
+    state_partition: int
+
+
 class TransactionDecided(TraceEvent, frozen=True):
     """A workload is about to commit or abort a transaction. `attempt` numbers its transactions."""
 

@@ -47,7 +47,7 @@ class TraceLog:
         brokers = [broker.name for broker in spec.brokers]
         self.state = ClusterState(spec.node_ids, brokers, spec.controllers, racks=spec.racks)
         self.ledger = Ledger(Timeline(self.state.setting, self.state), keeps_history=False)
-        """It follows only writes, for the condition `lost`."""
+        """It follows only writes, for conditions such as `acked` and `lost`."""
         self.mark = TraceCheckpoint()
         """The point just after the latest `MARK`."""
         self._directory = directory
@@ -104,5 +104,5 @@ class TraceLog:
                     self._roll()
 
     def _roll(self) -> int:
-        self.ledger.losses.compact()
+        self.ledger.acknowledgements.compact()
         return self._segments.roll(encode_lines(self._compactor.snapshot()))

@@ -6,6 +6,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from fencepost.analysis.model import ClusterState
+from fencepost.analysis.model.ledger import Ledger
+from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.base.trace.events import PhaseBegan, StepFired, Traced
 from fencepost.base.units import US_PER_SECOND
 from fencepost.lab.faults.actions import FaultAction
@@ -60,6 +62,7 @@ class MomentLocator:
             racks=spec.racks,
             passing=[step.id for step in plan.steps if step.verb == "produce"],
         )
+        self._ledger = Ledger(Timeline(self._state.setting, self._state), keeps_history=False)
         self._scope = Scope(self._state, self._bindings)
 
     def on_event(self, traced: Traced) -> None:
@@ -73,6 +76,7 @@ class MomentLocator:
             return
         scope.now_us = traced.time_us
         self._state.apply(traced)
+        self._ledger.apply_to_writes(traced)
         self._steps.on_event(traced)
         if isinstance(traced.event, StepFired):
             self._bindings |= _bindings(self._plan, traced.event)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 from fencepost.analysis.model import ClusterState, client_values
-from fencepost.analysis.model.ledger.losses import Losses
+from fencepost.analysis.model.ledger.acknowledgements import Acknowledgements
 from fencepost.analysis.model.meters import RATE_WINDOW_US, TIMER_WINDOW_US_MAX
 from fencepost.analysis.model.metrics.definition import Counter, Gauge, LatencyMetric
 from fencepost.base.units import US_PER_SECOND
@@ -56,7 +56,7 @@ class Scope:
     totals: Mapping[str, int] = field(default_factory=dict)
     program_value: Callable[[str, str], int] | None = None
     """Reads one of `PROGRAM_VALUES`, given its name and the program's."""
-    losses: Losses | None = None
+    acknowledgements: Acknowledgements | None = None
     """The source of `lost` until the run ends."""
 
 
@@ -209,7 +209,7 @@ def _defined(definition: ValueDefinition, *arguments: object) -> _Operand:
 def _lost(scope: Scope) -> Value:
     if "lost" in scope.totals:
         return scope.totals["lost"]
-    return None if scope.losses is None else scope.losses.total()
+    return None if scope.acknowledgements is None else scope.acknowledgements.lost_total()
 
 
 def _expression(text: str, parts: list[_Operand], is_true: Callable[[Scope], bool]) -> Expression:

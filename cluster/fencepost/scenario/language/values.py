@@ -44,7 +44,7 @@ from fencepost.base.trace.events import (
 )
 from fencepost.base.trace.groups import GroupStateChanged
 from fencepost.base.trace.shares import ShareRecordProcessed
-from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
 from fencepost.lab.selectors import PARTITION_ROLES, coordinator, rack_members
 from fencepost.scenario.language.comparisons import Value, size_of
 
@@ -137,6 +137,7 @@ LOST_CHANGES = (
     ProduceCompleted.kind,
     RecordAcknowledged.kind,
     TransactionStateChanged.kind,
+    TransactionAcknowledged.kind,
     TransactionEnded.kind,
 )
 _SENT_CHANGES = (*PRODUCE_CHANGES, RecordSent.kind)

@@ -136,7 +136,7 @@ class Evaluation:
         built_in = [INVARIANTS[name] for name in (*WHITE_BOX, *_TOTALS.values(), _CLIENTS_RECOVER)]
         self._invariants = InvariantSet((one() for one in built_in if self._sees(one)), setting)
         self.bindings: dict[str, tuple[str, ...]] = {}
-        scope = Scope(view, self.bindings, losses=self._invariants.ledger.losses)
+        scope = Scope(view, self.bindings, acknowledgements=self._invariants.ledger.acknowledgements)
         self.observer = Observer(view, self._invariants, (), scope)
         self._checks: list[PlannedCheck] = []
         self._watches: dict[str, Watch] = {}
@@ -280,7 +280,8 @@ class Evaluation:
             if type(one.event) is RecordAcknowledged
         )
         for batch in evidence.observed:
-            if batch.acknowledged_us is not None and evidence.ledger.writes.decision(batch) is not False:
+            absence = evidence.ledger.writes.absence(batch, is_final=evidence.read_back)
+            if batch.acknowledged_us is not None and absence != "aborted":
                 acked[batch.event.topic] += batch.event.count
         lost = Counter({one.topic: one.lost for one in evidence.topics})
         results = []

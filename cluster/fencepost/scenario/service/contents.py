@@ -2,10 +2,12 @@
 
 Such output is matched by its ID, which shows neither a record that was counted twice nor a join that lacks one side.
 The baseline therefore learns each input's output, with the IDs masked. Output may also vary for harmless reasons, such
-as a process ID or a number of attempts, so a difference counts only if all of these are true:
+as a process ID or a number of attempts, so a difference fails only if both of these are true:
 
     It is temporary.  The first input, and all those that were sent after the faults, have the baseline's output.
     It is explained.  The service joins several inputs, or the numbers are a multiple of the baseline's.
+
+One that is explained but lasts is a warning: it may be state that a restart has broken, or a number of restarts.
 """
 
 from __future__ import annotations
@@ -53,11 +55,12 @@ def content_findings(
     is_temporary = bool(later) and set(different).isdisjoint([next(iter(expected)), *later])
     is_join = tracker.round_size > 1
     wrong = [one for one in different if is_join or _was_counted_again(activity, one, expected[one], actual[one])]
-    if not is_temporary or not wrong:
+    if not wrong or len(different) == len(expected):  # then it varies from run to run, as a process ID does
         return []
     then, now = ({f"ID {tracker.first_id + one.number}": texts[one] for one in wrong} for texts in (expected, actual))
     (finding,) = compare_values(verify, then, now, activity)
-    return [replace(finding, evidence=f"{finding.evidence} If the output may vary, use --compare ids.")]
+    evidence = f"{finding.evidence} If the output may vary, use --compare ids."
+    return [replace(finding, evidence=evidence, severity=finding.severity if is_temporary else "warn")]
 
 
 def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat) -> Iterator[tuple[TrackedInput, str]]:

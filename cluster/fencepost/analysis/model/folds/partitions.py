@@ -108,7 +108,7 @@ class PartitionFold:
         self._out = out
         self._put = out.put
         self._cluster = out.cluster
-        self._losses = out.ledger.losses
+        self._acknowledgements = out.ledger.acknowledgements
         self._tracked: dict[tuple[str, int], _Tracked] = {}
         self._grown: dict[_Tracked, None] = {}  # their logs or acknowledgements changed in this frame
         self._changed: dict[_Tracked, None] = {}  # their leader, ISR or nodes changed
@@ -263,7 +263,7 @@ class PartitionFold:
             self._grown[tracked] = None
 
     def _count_lost(self, tracked: _Tracked, leader: ObservedReplica) -> None:
-        lost = self._losses.lost(tracked.partition.key, None if leader.role == "leader" else leader.log)
+        lost = self._acknowledgements.lost(tracked.partition.key, None if leader.role == "leader" else leader.log)
         ranges = [[first, end, epoch, end - first] for epoch, first, end in lost]
         total = sum(records for *_, records in ranges)
         if leader.role == "leader":  # until then, an elected follower may still receive records
@@ -346,8 +346,8 @@ class PartitionFold:
 
     def settle(self) -> None:
         """Update the derived keys, once for each partition that the frame touched."""
-        while self._losses.changed:
-            key, _ = self._losses.changed.popitem()
+        while self._acknowledgements.changed:
+            key, _ = self._acknowledgements.changed.popitem()
             if key in self._tracked and (leader := self._cluster.acting_leader(key)) is not None:
                 self._count_lost(self._tracked[key], leader)
         if not (self._grown or self._changed):
@@ -376,7 +376,7 @@ class PartitionFold:
                 self._put(f"replica/{tracked.name}/{name}/doomed", doomed.get(name))
             tracked.doomed = doomed
             self._changed[tracked] = None
-        only = alone_ranges(tracked.partition, self._losses)
+        only = alone_ranges(tracked.partition, self._acknowledgements)
         if only == tracked.only:
             return
         for name in {**tracked.only, **only}:

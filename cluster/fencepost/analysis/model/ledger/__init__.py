@@ -2,7 +2,7 @@
 
 Every record has exactly one outcome in its log, and one for each group that consumes it. The outcomes add up, and a
 record without evidence is `unknown`. This package collects the evidence. `progress` derives the outcomes for groups,
-`losses` the records lost so far, and `checks.accounts` all outcomes in logs. Checks,
+`acknowledgements` the running counts of producers, and `checks.accounts` the final outcomes in logs. Checks,
 conditions, counts and reports are queries on them.
 
 A record is identified by its offset and the leader that appended it, because an offset is reused after a truncation.
@@ -24,8 +24,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from fencepost.analysis.model.ledger.acknowledgements import Acknowledgements
 from fencepost.analysis.model.ledger.connections import Connections
-from fencepost.analysis.model.ledger.losses import Losses
 from fencepost.analysis.model.ledger.reads import LedgerReads
 from fencepost.analysis.model.ledger.timeline import Timeline
 from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
@@ -39,17 +39,17 @@ _Handler = Callable[[Traced, Any], None]
 class Ledger:
     """Pass it every event after the timeline's model has applied it: call `apply`, or the `handlers` of its kind.
 
-    Without `keeps_history`, it omits the individual batches and commits. That suffices for `losses` and the outcomes of
-    groups, but not for the other outcomes of logs or for causes.
+    Without `keeps_history`, it omits the individual batches and commits. That suffices for `acknowledgements` and the
+    outcomes of groups, but not for those of logs or for causes.
     """
 
     def __init__(self, timeline: Timeline, *, keeps_history: bool = True) -> None:
         self.timeline = timeline
         self.connections = Connections()
         self.writes = Writes(timeline, self.connections, keeps_history=keeps_history)
-        self.losses = Losses(timeline, self.writes)
+        self.acknowledgements = Acknowledgements(timeline, self.writes)
         self.reads = LedgerReads(timeline, self.connections, keeps_history=keeps_history)
-        parts = [timeline.handlers, self.connections.handlers, self.writes.handlers, self.losses.handlers]
+        parts = [timeline.handlers, self.connections.handlers, self.writes.handlers, self.acknowledgements.handlers]
         self._write_handlers = _by_kind(parts)
         self.handlers = _by_kind([*parts, self.reads.handlers])
 

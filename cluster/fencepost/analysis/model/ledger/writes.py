@@ -14,11 +14,11 @@ from fencepost.analysis.model.ledger.connections import Connections, ObservedCon
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
 from fencepost.analysis.model.observed_clients import RETRYABLE_BATCHES_MAX, is_full_retry
 from fencepost.analysis.model.ranges import Ranges
-from fencepost.base.ids import TopicPartition, partition_key
+from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS, PROBE
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import RecordAcknowledged, RecordSent, Traced
-from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
 
 
 @dataclass(slots=True, eq=False)
@@ -121,6 +121,8 @@ class Writes:
         """By producer ID and transaction number: whether the coordinator began to commit it, or else to abort it."""
         self._commit_epochs: dict[tuple[int, int], int] = {}
         """By producer ID and transaction number: the epoch of its commit markers."""
+        self._unwritten_commits: set[tuple[int, int]] = set()
+        """By producer ID and transaction number: commits that a coordinator confirmed without writing any marker."""
         self._ongoing: set[int] = set()
         self._initialized_us: defaultdict[str, list[int]] = defaultdict(list)
         self._self_reported: set[tuple[str, str]] = set()
@@ -131,6 +133,7 @@ class Writes:
             ProduceCompleted.kind: self._on_completed,
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
+            TransactionAcknowledged.kind: self._on_transaction_acknowledged,
             RecordSent.kind: self.on_workload_record,
         }
 
@@ -175,7 +178,7 @@ class Writes:
 
     def decision(self, batch: LedgerBatch) -> bool | None:
         """Whether the coordinator committed a batch's transaction; None while it is open, True without one."""
-        if not batch.event.transactional_id:
+        if not batch.event.transactional_id or self._is_unwritten_commit(batch):
             return True
         marker = self.marker(batch)
         if not batch.survives:
@@ -193,8 +196,13 @@ class Writes:
 
         A leader with a hanging transaction of the same epoch accepts writes without adding the partition.
         """
+        if self._is_unwritten_commit(batch):
+            return True
         marker, epoch = self.marker(batch), self._commit_epochs.get((batch.event.producer_id, batch.transaction))
         return marker is not None and epoch == batch.event.producer_epoch + 1 < marker.event.producer_epoch
+
+    def _is_unwritten_commit(self, batch: LedgerBatch) -> bool:
+        return (batch.event.producer_id, batch.transaction) in self._unwritten_commits
 
     def is_undecided(self, batch: LedgerBatch) -> bool:
         """Whether a batch is in a transaction that no coordinator has begun to commit or abort."""
@@ -295,12 +303,14 @@ class Writes:
         equal records in the same millisecond, and then another one is no evidence of a retry.
         """
         recent = self._recent[batch.event.client, batch.log]
-        if recent and recent[0].leader is not batch.leader:
-            older = (one for one in recent if one.event.leader_epoch < batch.event.leader_epoch)
+        is_deposed = batch.leader is not batch.log.leaders[-1]  # after a pause, it handles a request and its retry
+        if recent and (is_deposed or recent[0].leader is not batch.leader):
+            epoch = batch.event.leader_epoch
+            older = (one for one in recent if one.event.leader_epoch <= epoch and one.route != batch.route)
             equal = [one for one in older if _is_retry(one, batch)]
             copies = Counter(one.route for one in equal)
             for earlier in equal:
-                if copies[earlier.route] == 1 and not earlier.survives:
+                if copies[earlier.route] == 1 and earlier.acknowledged_us is not None and not earlier.survives:
                     earlier.acknowledged_us = None
                     self.on_acknowledgement(earlier)
         recent.append(batch)
@@ -355,17 +365,27 @@ class Writes:
             self._markers[leading[0], event.producer_id].append(marker)
 
     def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
-        transaction = event.producer_id, self._decided[event.producer_id]
         if event.state == "PrepareCommit":
-            self._commit_epochs[transaction] = event.producer_epoch
+            self._commit_epochs[event.producer_id, self._decided[event.producer_id]] = event.producer_epoch
         if event.state in ("PrepareCommit", "PrepareAbort"):
-            self._prepared[transaction] = event.state == "PrepareCommit"
-            self._decided[event.producer_id] += 1
-            self._ongoing.discard(event.producer_id)
+            self._decide(event.producer_id, is_commit=event.state == "PrepareCommit")
         elif event.state == "Ongoing":
             self._ongoing.add(event.producer_id)
         elif event.state == "Empty":
             self._initialized_us[event.transactional_id].append(traced.time_us)
+
+    def _on_transaction_acknowledged(self, traced: Traced, event: TransactionAcknowledged) -> None:
+        """A coordinator that has lost the start of a transaction takes its end for a retry of the previous one's."""
+        coordinator = self._timeline.model.leader(partition_key(TRANSACTION_TOPIC, event.state_partition))
+        if event.producer_id in self._ongoing and traced.node == coordinator:
+            if event.is_commit:
+                self._unwritten_commits.add((event.producer_id, self._decided[event.producer_id]))
+            self._decide(event.producer_id, is_commit=event.is_commit)
+
+    def _decide(self, producer_id: int, *, is_commit: bool) -> None:
+        self._prepared[producer_id, self._decided[producer_id]] = is_commit
+        self._decided[producer_id] += 1
+        self._ongoing.discard(producer_id)
 
 
 def _time_us(marker: Marker) -> int:

@@ -7,7 +7,6 @@ from fencepost.analysis.model.entities import (
     WorkloadReport,
     request_label,
 )
-from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.clients import (
     ClientConnected,
@@ -120,10 +119,6 @@ def _on_produce_appended(cluster: ClusterView, traced: Traced, event: ProduceApp
     client.batches += 1
     client.size_bytes += event.size_bytes
     client.outcomes.appended(traced.node, event)
-    if (resent := client.outcomes.take_resent(event)) is not None and not cluster.reports_itself(event.client):
-        leader = cluster.replica(traced.node, TopicPartition(event.topic, event.partition))
-        if leader is not None and leader.log.lacks(resent.leader_epoch, Ranges.of([resent.base_offset])):
-            client.resent += resent.count
     cluster.mark("MessagesInPerSec", traced.node, event.topic, amount=event.count)
     cluster.mark("BytesInPerSec", traced.node, event.topic, amount=event.size_bytes)
     if event.transactional_id and not cluster.is_ignored(traced.node, event.topic):
@@ -161,21 +156,7 @@ def _on_produce_completed(cluster: ClusterView, traced: Traced, event: ProduceCo
             cluster.mark("FailedProduceRequestsPerSec", traced.node, event.topic)
     client = cluster.observed_client(event.client)
     client.latency.at(traced.time_us).add(event.latency_us, event.count)
-    if not client.outcomes.completed(traced.node, event):
-        return
-    partition = cluster.partitions.get(TopicPartition(event.topic, event.partition))
-    is_new = True
-    if partition is not None and not cluster.is_ignored(traced.node, event.topic):
-        responded = partition.responded.get(event.leader_epoch)
-        if responded is None:
-            responded = partition.responded[event.leader_epoch] = Ranges()
-        is_new = event.base_offset not in responded
-        responded.add(event.base_offset, event.base_offset + event.count)
-        if is_new and event.producer_id >= 0 and (transaction := partition.transactions.of(event.producer_id)):
-            transaction.client = event.client
-            transaction.acked += event.count
-    if is_new:
-        client.acks.mark(traced.time_us, event.count)
+    client.outcomes.completed(traced.node, event)
 
 
 def _on_fetched(cluster: ClusterView, traced: Traced, event: RecordsFetched) -> None:

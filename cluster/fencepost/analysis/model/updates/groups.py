@@ -6,7 +6,6 @@ from bisect import bisect_left
 
 from fencepost.analysis.model.cluster_view import ClusterView, Updates
 from fencepost.analysis.model.entities import parse_partitions
-from fencepost.analysis.model.open_transactions import OpenTransaction
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.events import (
     Traced,
@@ -82,27 +81,15 @@ def _on_transaction_ended(cluster: ClusterView, traced: Traced, event: Transacti
     replica = partition.replicas.get(traced.node)
     if replica is not None and replica.leader_epoch < partition.acting_epoch:
         return  # a deposed leader's marker will be truncated
-    _abort(cluster, partition.transactions.ended(event.producer_id, event.offset, is_commit=event.is_commit))
+    partition.transactions.ended(event.producer_id, event.offset)
     if replica is not None:
         partition.transactions.committed(replica.high_watermark)
     del partition.markers[bisect_left(partition.markers, event.offset) :]  # drop markers that have since been truncated
     partition.markers.append(event.offset)
 
 
-def _abort(cluster: ClusterView, transactions: list[OpenTransaction]) -> None:
-    for aborted in transactions:
-        if aborted.acked:
-            cluster.observed[aborted.client].aborted += aborted.acked
-            aborted.acked = 0  # the marker may be written again
-
-
 def _on_transaction_state(cluster: ClusterView, traced: Traced, event: TransactionStateChanged) -> None:
     cluster.transactions[event.transactional_id] = event
-    for partition in cluster.partitions.values() if event.state in ("PrepareCommit", "Empty") else ():
-        if event.state == "Empty":
-            _abort(cluster, partition.transactions.restarted(event.producer_id))
-        elif partition.transactions.unstable or partition.transactions.dropped:
-            partition.transactions.prepared(event.producer_id)
 
 
 UPDATES: Updates = {

@@ -19,9 +19,6 @@ def _on_phase(cluster: ClusterView, traced: Traced, event: PhaseBegan) -> None:
     elif event.phase == "test":  # tests share a cluster, and one must not pass on the records of another
         for client in cluster.observed.values():
             client.reset_counts()
-        for partition in cluster.partitions.values():
-            partition.responded.clear()
-            partition.transactions.mark()
         for meters in cluster.meters.values():
             for meter in meters.values():
                 meter.before_test = meter.count

@@ -42,7 +42,7 @@ class Snapshots:
     """Takes snapshots from a ledger and its cluster state, which another fold keeps up to date."""
 
     def __init__(self, ledger: Ledger, start_us: int, partitions: Sequence[TopicPartition]) -> None:
-        self._cluster, self._losses = ledger.timeline.model, ledger.losses
+        self._cluster, self._acknowledgements = ledger.timeline.model, ledger.acknowledgements
         self.start_us = start_us
         self.taken: dict[TopicPartition, list[PartitionSnapshot]] = {partition: [] for partition in partitions}
 
@@ -105,9 +105,9 @@ class Snapshots:
         cluster, partition = self._cluster, self._cluster.partitions[key]
         state = {f"partition/{key}/{name}": value for name, value in metadata_keys(cluster, partition).items()}
         leader = cluster.acting_leader(key)
-        missing = self._losses.lost(key) if leader else []
+        missing = self._acknowledgements.lost(key) if leader else []
         state[f"partition/{key}/lost"] = [[first, end, epoch, end - first] for epoch, first, end in missing]
-        only, doomed = alone_ranges(partition, self._losses), doomed_ranges(partition, leader)
+        only, doomed = alone_ranges(partition, self._acknowledgements), doomed_ranges(partition, leader)
         for node, replica in partition.replicas.items():
             keys = {**replica_keys(replica), "only": only.get(node), "doomed": doomed.get(node)}
             state |= {f"replica/{key}/{node}/{name}": value for name, value in keys.items()}

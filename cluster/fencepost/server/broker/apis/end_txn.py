@@ -13,6 +13,7 @@ with a new producer ID if the epoch is exhausted (KIP-890).
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode, KafkaError
+from fencepost.base.trace.transactions import TransactionAcknowledged
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.producer_id_allocation import new_producer_id
@@ -44,6 +45,11 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     except KafkaError as error:
         return {"error_code": error.code}
     error_code = response.error
+    partition = context.transactions.topic.partition_for(message.transactional_id, context.image())
+    if error_code is ErrorCode.NONE and partition is not None and context.tracer.enabled:
+        context.tracer.emit(
+            TransactionAcknowledged(message.transactional_id, message.producer_id, message.committed, partition)
+        )
     if error_code is ErrorCode.PRODUCER_FENCED and version < FENCED_SINCE:
         error_code = ErrorCode.INVALID_PRODUCER_EPOCH
     return {"error_code": error_code, "producer_id": response.producer_id, "producer_epoch": response.epoch}

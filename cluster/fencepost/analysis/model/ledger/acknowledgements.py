@@ -1,4 +1,6 @@
-"""The acknowledged records that are lost so far, for conditions and views that ask while the cluster runs.
+"""What has become of the acknowledged records so far, for conditions and views that ask while the cluster runs.
+
+This is the source of `lost`, and of the acknowledged and aborted records in the model's counts for each client.
 
 Acknowledged offsets are ranges per leader, so the records that an election dropped are one subtraction. A batch in a
 transaction also depends on its marker. It is evaluated until that marker exists, and again after each election.
@@ -16,8 +18,8 @@ from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, T
 from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
-from fencepost.base.trace.events import PhaseBegan, RecordAcknowledged, Traced
-from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
+from fencepost.base.trace.events import PartitionRoleChanged, PhaseBegan, RecordAcknowledged, Traced
+from fencepost.base.trace.transactions import TransactionAcknowledged, TransactionEnded, TransactionStateChanged
 
 _TRANSACTIONAL_BATCHES_KEPT = 1000
 """Per partition. A new leader that lacks an older marker also lacks these batches, so the loss does not go unseen."""
@@ -40,14 +42,16 @@ class _Account:
     acknowledged: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
     has_workload: bool = False
     transactional: list[LedgerBatch] = field(default_factory=list)
-    unsettled: list[LedgerBatch] = field(default_factory=list)
-    """The part of `transactional` that was neither committed nor aborted when it was last evaluated."""
-    aborted: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
-    leaders: int = 0
-    """The number of leaders that the log had when `unsettled` and `aborted` were last evaluated."""
+    unsettled: dict[int, list[LedgerBatch]] = field(default_factory=dict)
+    """By producer ID: the part of `transactional` that is neither committed nor aborted."""
+    aborted: dict[LedgerBatch, None] = field(default_factory=dict)
+    aborted_offsets: _ByLeader = field(default_factory=lambda: defaultdict(Ranges))
+
+    def unsettled_batches(self) -> list[LedgerBatch]:
+        return [batch for batches in self.unsettled.values() for batch in batches]
 
 
-class Losses:
+class Acknowledgements:
     """Built-in workloads report their own acknowledgements, and brokers report those of all other clients."""
 
     def __init__(self, timeline: Timeline, writes: Writes) -> None:
@@ -60,12 +64,14 @@ class Losses:
         writes.on_acknowledgement = self._on_response
         self.handlers: dict[str, Callable[[Traced, Any], None]] = {
             RecordAcknowledged.kind: self._on_acknowledged,
+            PartitionRoleChanged.kind: self._on_role,
             TransactionEnded.kind: self._on_marker,
             TransactionStateChanged.kind: self._on_transaction,
+            TransactionAcknowledged.kind: self._on_transaction,
             PhaseBegan.kind: self._on_phase,
         }
 
-    def total(self) -> int | None:
+    def lost_total(self) -> int | None:
         """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
         keys = [log.key for log in self._accounts if log.removal is None]
         if not keys or any(self._timeline.model.acting_leader(key) is None for key in keys):
@@ -78,13 +84,12 @@ class Losses:
         if log is None or log not in self._accounts:
             return []
         account = self._accounts[log]
-        self._settle(log, account)
         missing = {
-            leader: offsets - log.surviving(leader, elected) - account.aborted[leader]
+            leader: offsets - log.surviving(leader, elected) - account.aborted_offsets[leader]
             for leader, offsets in account.acknowledged.items()
         }
         discarded = []
-        for batch in account.unsettled:
+        for batch in account.unsettled_batches():
             first, end = batch.offsets.start, batch.offsets.stop
             is_lost = self._writes.absence(batch, is_final=self._is_final) == "gone"
             if batch.is_discarded:
@@ -117,45 +122,75 @@ class Losses:
 
     def compact(self) -> None:
         """Release the batches that no later query needs, so that memory does not grow with the number of records."""
-        for log, account in self._accounts.items():
-            self._settle(log, account)
-            for leader, offsets in account.aborted.items():
+        for account in self._accounts.values():
+            for leader, offsets in account.aborted_offsets.items():
                 account.acknowledged[leader] -= offsets
+            recent = (one for one in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if one not in account.aborted)
+            account.transactional = list(dict.fromkeys([*account.unsettled_batches(), *recent]))
             account.aborted.clear()
-            recent = account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:]
-            account.transactional = list(dict.fromkeys([*account.unsettled, *recent]))
+            account.aborted_offsets.clear()
         self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
         self._timeline.compact()
 
-    def _settle(self, log: PartitionLog, account: _Account) -> None:
-        if account.leaders != len(log.leaders):
-            account.leaders, account.unsettled = len(log.leaders), account.transactional
-            account.aborted.clear()
+    def _settle(self, account: _Account, producer_id: int) -> None:
+        """Evaluate a producer's unsettled batches."""
         unsettled = []
-        for batch in account.unsettled:
-            if self._writes.absence(batch, is_final=False) != "aborted":
-                unsettled += [] if self._writes.is_visible(batch) else [batch]
-            elif not batch.is_discarded:
-                account.aborted[batch.leader].add(batch.offsets.start, batch.offsets.stop)
-        account.unsettled = unsettled
+        for batch in account.unsettled.pop(producer_id, ()):
+            if self._writes.absence(batch, is_final=self._is_final) == "aborted":
+                account.aborted[batch] = None
+                self._count_aborted(batch, batch.event.count)
+                if not batch.is_discarded:
+                    account.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
+            elif not self._writes.is_visible(batch):
+                unsettled.append(batch)
+        if unsettled:
+            account.unsettled[producer_id] = unsettled
+
+    def _settle_again(self, account: _Account) -> None:
+        """Evaluate all transactional batches, because a new leader may lack any of their markers."""
+        for batch in account.aborted:
+            self._count_aborted(batch, -batch.event.count)
+        account.aborted, account.unsettled = {}, {}
+        account.aborted_offsets.clear()
+        for batch in account.transactional:
+            account.unsettled.setdefault(batch.event.producer_id, []).append(batch)
+        for producer_id in list(account.unsettled):
+            self._settle(account, producer_id)
+
+    def _count_aborted(self, batch: LedgerBatch, count: int) -> None:
+        self._timeline.model.observed[batch.event.client].aborted += count
 
     def _on_response(self, batch: LedgerBatch) -> None:
         event, log = batch.event, batch.log
+        client = self._timeline.model.observed[event.client]
         is_observed = self._writes.is_observed(event.client, event.topic)
-        if not (is_observed or event.transactional_id):
-            return
-        account = self._accounts[log]
         if batch.acknowledged_us is None:
             if is_observed:
-                account.acknowledged[batch.leader].remove(event.base_offset, event.base_offset + event.count)
-        else:
-            if is_observed and not batch.is_discarded:
-                account.acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
-            if event.transactional_id and (is_observed or not batch.is_discarded):
-                account.transactional.append(batch)
-                account.unsettled.append(batch)
+                self._withdraw(batch)
+            return
+        client.acks.mark(batch.acknowledged_us, event.count)
+        if is_observed and not batch.is_discarded:
+            self._accounts[log].acknowledged[batch.leader].add(event.base_offset, event.base_offset + event.count)
+        if event.transactional_id and (is_observed or not batch.is_discarded):
+            account = self._accounts[log]
+            account.transactional.append(batch)
+            account.unsettled.setdefault(event.producer_id, []).append(batch)
+            if self._writes.marker(batch) is not None:  # the response was late
+                self._settle(account, event.producer_id)
         if batch.leader is not log.leaders[-1]:
             self.changed[log.key] = None
+
+    def _withdraw(self, batch: LedgerBatch) -> None:
+        """Stop counting an acknowledgement that did not reach its client."""
+        account = self._accounts.get(batch.log)
+        if account is None or batch.event.base_offset not in account.acknowledged[batch.leader]:
+            return  # it was sent before the mark
+        account.acknowledged[batch.leader].remove(batch.offsets.start, batch.offsets.stop)
+        self._timeline.model.observed[batch.event.client].resent += batch.event.count
+        if batch.event.transactional_id:
+            account.transactional = [one for one in account.transactional if one is not batch]
+            self._settle_again(account)
+        self.changed[batch.log.key] = None
 
     def _on_acknowledged(self, traced: Traced, event: RecordAcknowledged) -> None:
         self._writes.on_workload_record(traced, event)
@@ -172,14 +207,30 @@ class Losses:
         if leader is not log.leaders[-1]:
             self.changed[log.key] = None
 
-    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
-        self.changed[partition_key(event.topic, event.partition)] = None
+    def _on_role(self, traced: Traced, event: PartitionRoleChanged) -> None:
+        if event.role == "leader" and (account := self._account_at(traced.node, event)):
+            self._settle_again(account)
 
-    def _on_transaction(self, traced: Traced, event: TransactionStateChanged) -> None:
-        self.changed |= {log.key: None for log, account in self._accounts.items() if account.unsettled}
+    def _on_marker(self, traced: Traced, event: TransactionEnded) -> None:
+        if account := self._account_at(traced.node, event):
+            self._settle(account, event.producer_id)
+            self.changed[partition_key(event.topic, event.partition)] = None
+
+    def _account_at(self, node: str, event: PartitionRoleChanged | TransactionEnded) -> _Account | None:
+        leading = self._timeline.leading(node, event.topic, event.partition)
+        return None if leading is None else self._accounts.get(leading[0])
+
+    def _on_transaction(self, traced: Traced, event: TransactionStateChanged | TransactionAcknowledged) -> None:
+        for log, account in self._accounts.items():
+            if event.producer_id in account.unsettled and len(log.leaders) > 1:  # or else only a marker settles it
+                self._settle(account, event.producer_id)
+                self.changed[log.key] = None
 
     def _on_phase(self, traced: Traced, event: PhaseBegan) -> None:
         self._is_final = event.phase in ("read-back", "end")
         self.changed |= {log.key: None for log in self._accounts}
         if event.phase == "test":  # tests share a cluster, and one must not be blamed for the records of another
             self._accounts.clear()
+        for account in self._accounts.values():
+            for producer_id in list(account.unsettled):
+                self._settle(account, producer_id)
