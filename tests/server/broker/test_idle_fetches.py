@@ -112,6 +112,19 @@ def test_session_reads_an_idle_partition_again_from_a_new_offset() -> None:
     on_broker(run)
 
 
+def test_two_idle_sessions_both_get_a_new_record() -> None:
+    async def run(broker: LoneBroker) -> None:
+        broker.add_topic("orders")
+        readers = [SessionClient(broker.client()) for _ in range(2)]
+        for reader in readers:
+            await reader.request(("orders", 0))
+            assert values_by_topic(await reader.request()) == {}
+        append(broker, "orders", b"a")
+        assert [values_by_topic(await reader.request()) for reader in readers] == [{"orders": [b"a"]}] * 2
+
+    on_broker(run)
+
+
 def test_fetch_request_decodes_tagged_fields_and_rejects_truncation() -> None:
     rows = [number.to_bytes(4, "big") + bytes(28) + (b"\1\x09\2ab" if number == 2 else b"\0") for number in range(5)]
     body = bytes(25) + b"\2\2t\6" + b"".join(rows) + b"\0\1\1\0"

@@ -14,7 +14,10 @@ cache is full, the response has session ID 0.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import count
+from operator import attrgetter
 
 from msgspec import Struct
 
@@ -41,26 +44,27 @@ FetchForm = tuple[int, bool]
 """A request's version, and whether it is read_committed."""
 
 
-class IdleFetch(Struct, frozen=True):
+class IdleFetch(Struct):
     """The cached result of a fetch at the log end. It is valid for as long as it is its partition's `idle_fetch`."""
 
-    partition: Partition
     requested: FetchPartition
     form: FetchForm
     target: ReadTarget
     result: FetchResult
+    on_outdated: Callable[[], None] | None = None
 
 
 class _SessionPartition:
     """One partition of a session: its fetch position, and the offsets last sent to the client."""
 
-    __slots__ = ("high_watermark", "idle", "log_start_offset", "requested")
+    __slots__ = ("high_watermark", "log_start_offset", "rank", "requested", "topic")
 
-    def __init__(self, requested: FetchPartition) -> None:
+    def __init__(self, topic: TopicKey, requested: FetchPartition, rank: int) -> None:
+        self.topic = topic
+        self.rank = rank  # partitions are read in this order
         self.requested = requested
         self.high_watermark = -1
         self.log_start_offset = -1
-        self.idle: IdleFetch | None = None  # the last result, if the client is at the log end
 
     def update_response_state(self, result: FetchResult) -> bool:
         """Record a result as sent, and return whether the response must include it."""
@@ -69,7 +73,6 @@ class _SessionPartition:
         # After an error, the next response includes the partition again: the client may have dropped its state.
         self.high_watermark = -1 if has_failed else result.high_watermark
         self.log_start_offset = result.log_start_offset
-        self.idle = None
         return has_failed or has_changed or len(result.records) > 0 or result.preferred_read_replica >= 0
 
 
@@ -83,6 +86,10 @@ class FetchSession:
         self.created_ms = now_ms
         self.used_ms = now_ms
         self._partitions: dict[PartitionKey, _SessionPartition] = {}
+        self._active: set[_SessionPartition] = set()  # each partition is either active or idle
+        self._idle: dict[_SessionPartition, ReadTarget] = {}
+        self._form: FetchForm | None = None
+        self._ranks = count()
         self._add_partitions(topics)
 
     def __len__(self) -> int:
@@ -90,21 +97,29 @@ class FetchSession:
 
     def split(self, form: FetchForm | None) -> tuple[RequestedTopics, list[ReadTarget]]:
         """Return the partitions to read, in order, and those that are unchanged since an idle result of this form."""
+        if form != self._form:
+            self._form = form
+            for cached in list(self._idle):
+                self._activate(cached)
         topics: RequestedTopics = []
-        unchanged: list[ReadTarget] = []
-        for (key, _), cached in self._partitions.items():
-            idle = cached.idle
-            if idle is not None and idle.partition.idle_fetch is idle and idle.form == form:
-                unchanged.append(idle.target)
-            elif topics and topics[-1][0] == key:
-                topics[-1][1].append(cached.requested)
-            else:
-                topics.append((key, [cached.requested]))
-        return topics, unchanged
+        for cached in sorted(self._active, key=attrgetter("rank")):
+            if not topics or topics[-1][0] != cached.topic:
+                topics.append((cached.topic, []))
+            topics[-1][1].append(cached.requested)
+        return topics, list(self._idle.values())
 
     def mark_idle(self, key: TopicKey, idle: IdleFetch) -> None:
-        """Record that the result which `filter_changed` has just seen for a partition was this idle one."""
-        self._partitions[key, idle.requested.partition].idle = idle
+        """Stop reading a partition until this result, which `filter_changed` has just seen, is outdated."""
+        if idle.target[0].idle_fetch is not idle:  # reading a later partition may have taken the whole disk offline
+            return
+        cached = self._partitions[key, idle.requested.partition]
+        self._active.remove(cached)
+        self._idle[cached] = idle.target
+        idle.on_outdated = partial(self._activate, cached)
+
+    def _activate(self, cached: _SessionPartition) -> None:
+        if self._idle.pop(cached, None) is not None:
+            self._active.add(cached)
 
     def update(self, message: FetchRequest, now_ms: int) -> None:
         """Apply the session's next request: add, update and remove partitions."""
@@ -113,16 +128,21 @@ class FetchSession:
         self._add_partitions(message.topics)
         for key, numbers in message.forgotten:
             for number in numbers:
-                self._partitions.pop((key, number), None)
+                if (cached := self._partitions.pop((key, number), None)) is not None:
+                    self._idle.pop(cached, None)
+                    self._active.discard(cached)
 
     def _add_partitions(self, topics: RequestedTopics) -> None:
         for key, parts in topics:
             for requested in parts:
                 cached = self._partitions.get((key, requested.partition))
                 if cached is None:
-                    self._partitions[key, requested.partition] = _SessionPartition(requested)
+                    cached = _SessionPartition(key, requested, next(self._ranks))
+                    self._partitions[key, requested.partition] = cached
+                    self._active.add(cached)
                 else:
-                    cached.requested, cached.idle = requested, None
+                    cached.requested = requested
+                    self._activate(cached)
 
     def filter_changed(self, results: Results) -> list[tuple[TopicKey, list[FetchResult]]]:
         """Return the results that the client has not seen, and record them as sent."""
@@ -139,8 +159,7 @@ class FetchSession:
             for row in rows:
                 cached = self._partitions.get((key, row.partition)) if len(row.records) else None
                 if cached is not None:
-                    del self._partitions[key, row.partition]
-                    self._partitions[key, row.partition] = cached
+                    cached.rank = next(self._ranks)
 
 
 class FetchSessions:

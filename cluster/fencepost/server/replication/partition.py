@@ -342,7 +342,7 @@ class Partition:
             self.disk_failed(error)
             return AppendOutcome(ErrorCode.KAFKA_STORAGE_ERROR, str(error))
         if not appended.duplicate:
-            self.idle_fetch = None
+            self.drop_idle_fetch()
             self._trace_append(appended)
             self._flush_needed = self.log.flush_due()
             for follower in leadership.followers.values():
@@ -733,8 +733,14 @@ class Partition:
             if progress is not None:
                 progress.session_fetch_time = None
 
+    def drop_idle_fetch(self) -> None:
+        """Clear `idle_fetch`, and tell the fetch session that relies on it."""
+        idle, self.idle_fetch = self.idle_fetch, None
+        if idle is not None and idle.on_outdated is not None:
+            idle.on_outdated()
+
     def _notify(self, urgent: bool) -> None:
-        self.idle_fetch = None
+        self.drop_idle_fetch()
         for listener in self._streams.values():
             listener(urgent, 0)
         self._host.watches.notify(self.topic_partition)

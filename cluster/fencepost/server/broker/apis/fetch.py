@@ -396,7 +396,8 @@ def _idle_fetch(partition: Partition, requested: FetchPartition, form: FetchForm
     ):
         return None
     result = empty_result(form[0], number, offset, log.log_start_offset, form[1])
-    idle = partition.idle_fetch = IdleFetch(partition, requested, form, (partition, requested), result)
+    partition.drop_idle_fetch()
+    idle = partition.idle_fetch = IdleFetch(requested, form, (partition, requested), result)
     return idle
 
 
