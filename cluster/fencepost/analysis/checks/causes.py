@@ -39,6 +39,7 @@ class Causes:
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
         self._evidence = evidence
         self._writes = evidence.ledger.writes
+        self._transactions = evidence.ledger.transactions
         self._timeline = evidence.ledger.timeline
         self._setting = evidence.setting
         self._versions = versions
@@ -106,8 +107,8 @@ class Causes:
             else:
                 found = self._losses.deleted(batch, offset, self._evidence.time_us)
                 is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
-                if found is None and (is_blocked or not self._writes.is_visible(batch)):
-                    may_be_earlier = is_blocked or self._writes.missed_commit_marker(batch)
+                if found is None and (is_blocked or not self._transactions.is_visible(batch)):
+                    may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
                     found = self._transaction_lost(finding, 0 if may_be_earlier else batch.appended_us)
             if found is not None:
                 return found
@@ -155,7 +156,7 @@ class Causes:
 
     def _ended_early(self, batch: LedgerBatch) -> PermittedAnomaly | None:
         """Explain a transaction that got an earlier one's outcome after a fault had affected its producer's traffic."""
-        marker, client = self._writes.marker(batch), batch.event.client
+        marker, client = self._transactions.marker(batch), batch.event.client
         if marker is None or marker.event.producer_epoch != batch.event.producer_epoch:
             return None  # a timeout, a successor and protocol version 2 all raise the epoch
         past = [

@@ -40,6 +40,7 @@ class ConsumerCauses:
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
         self._evidence = evidence
         self._writes, self._reads = evidence.ledger.writes, evidence.ledger.reads
+        self._transactions = evidence.ledger.transactions
         self._setting = evidence.setting
         self._versions = versions
         self._losses = losses
@@ -241,7 +242,7 @@ class ConsumerCauses:
         """
         batches = self._writes.at(finding.partition, offset)
         held = [one for one in batches if one.appended_us <= finding.time_us]
-        if len(held) < len(batches) and all(self._writes.decision(one) is False for one in held):
+        if len(held) < len(batches) and all(self._transactions.decision(one) is False for one in held):
             # The consumer passed a marker or an aborted record, whose offset was reused later.
             return self._losses.rewritten(finding.partition, offset, batches[-1].appended_us)
         for batch in batches[1:][-1:]:
@@ -255,8 +256,8 @@ class ConsumerCauses:
         """Explain a record that outlived its commit marker, and was aborted with its producer's next transaction."""
         if self._setting.client(finding.process).isolation == "read_committed":
             for batch in self._writes.at(finding.partition, offset):
-                marker = self._writes.marker(batch)
-                if marker is not None and marker.event.is_commit and self._writes.is_visible(batch) is False:
+                marker = self._transactions.marker(batch)
+                if marker is not None and marker.event.is_commit and self._transactions.is_visible(batch) is False:
                     return self._losses.dropped(batch.log, marker.leader, marker.event.offset)
         return None
 

@@ -32,14 +32,14 @@ def consumption_in_scope(evidence: Evidence) -> list[Consumption]:
 
 def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
     """Describe each user client that tried to write, and has no acknowledged record."""
-    writes = evidence.ledger.writes
+    transactions = evidence.ledger.transactions
     for batch in evidence.observed:
         names = evidence.ledger.connections.names(batch.connection)
         if batch.event.acks == 0 and evidence.scope.includes(batch.event.topic, names):
             yield f"{shown(batch.event.client)} writes to {batch.event.topic} with acks=0, so nothing is acknowledged"
 
     def is_acknowledged(batch: LedgerBatch) -> bool:
-        is_uncommitted = writes.decision(batch) is False or writes.is_undecided(batch)
+        is_uncommitted = transactions.decision(batch) is False or transactions.is_undecided(batch)
         return batch.acknowledged_us is not None and not is_uncommitted
 
     yield from _producers_without(evidence, "acknowledged", is_acknowledged)
@@ -47,7 +47,7 @@ def unacknowledged_producers(evidence: Evidence) -> Iterator[str]:
 
 def producers_without_records(evidence: Evidence) -> Iterator[str]:
     """Describe each user client that tried to write, and has no record in a log."""
-    return _producers_without(evidence, "stored", lambda one: bool(evidence.ledger.writes.is_visible(one)))
+    return _producers_without(evidence, "stored", lambda one: bool(evidence.ledger.transactions.is_visible(one)))
 
 
 def idle_groups(evidence: Evidence) -> Iterator[str]:

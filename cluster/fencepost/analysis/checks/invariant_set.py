@@ -103,7 +103,7 @@ class InvariantSet:
 
         def is_blocked(finding: Finding) -> bool:
             batches = traced.batches(finding, finding.offset) if is_traced and finding.offset >= 0 else []
-            return any(logs.is_blocked(one) and self.ledger.writes.is_visible(one) for one in batches)
+            return any(logs.is_blocked(one) and self.ledger.transactions.is_visible(one) for one in batches)
 
         reported = (one for one in history.findings.all() if not (is_traced and _is_left_to_ledger(one)))
         for finding in classify_missing(reported, explain, is_blocked):

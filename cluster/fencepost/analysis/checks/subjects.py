@@ -80,7 +80,7 @@ def _acknowledged(evidence: Evidence, only_acks_all: bool = False) -> Iterator[t
     for traced in _reports(evidence, RecordAcknowledged):
         yield traced.time_us, not only_acks_all or evidence.setting.client(traced.node).acks == "all"
     for batch in _in_scope(evidence):
-        if batch.acknowledged_us is not None and evidence.ledger.writes.decision(batch) is not False:
+        if batch.acknowledged_us is not None and evidence.ledger.transactions.decision(batch) is not False:
             yield batch.acknowledged_us, 0 if only_acks_all and batch.event.acks != -1 else batch.event.count
 
 
@@ -94,7 +94,7 @@ def _stored(evidence: Evidence, only_keyed: bool = False) -> Iterator[tuple[int,
         if type(traced.event) is RecordConsumed and traced.event.value in sent_us:
             yield sent_us.pop(traced.event.value), 1
     for batch in _in_scope(evidence):
-        if evidence.ledger.writes.is_visible(batch):
+        if evidence.ledger.transactions.is_visible(batch):
             keyed = sum(record.key is not None for record in evidence.records.get(batch, ())) if only_keyed else 0
             yield batch.appended_us, keyed if only_keyed else batch.event.count
 

@@ -280,7 +280,7 @@ class Evaluation:
             if type(one.event) is RecordAcknowledged
         )
         for batch in evidence.observed:
-            absence = evidence.ledger.writes.absence(batch, is_final=evidence.read_back)
+            absence = evidence.ledger.transactions.absence(batch, is_final=evidence.read_back)
             if batch.acknowledged_us is not None and absence != "aborted":
                 acked[batch.event.topic] += batch.event.count
         lost = Counter({one.topic: one.lost for one in evidence.topics})

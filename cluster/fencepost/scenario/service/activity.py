@@ -156,11 +156,11 @@ class Activity:
 
     def has_open_transaction(self, begun_before_us: int, at_us: int) -> bool:
         """Whether a transaction with a write before one time had not ended at another."""
-        writes = self.ledger.writes
+        transactions = self.ledger.transactions
         early = (one for one in self.batches if one.event.transactional_id and one.appended_us < begun_before_us)
         return any(
-            writes.decision(batch) is None if marker is None else marker.time_us > at_us
-            for batch, marker in ((batch, writes.marker(batch)) for batch in early)
+            transactions.decision(batch) is None if marker is None else marker.time_us > at_us
+            for batch, marker in ((batch, transactions.marker(batch)) for batch in early)
         )
 
     def unconsumed_topic(self, written_until_us: int, at_us: int) -> str:
@@ -171,7 +171,7 @@ class Activity:
         partitions = {batch.log.key for batch in self.batches}
         consumed = {key for key in partitions if any(cursor.owner or cursor.commits for cursor in self.cursors(key))}
         batches = [one for one in self.batches if one.log.key in consumed]
-        batches = [one for one in batches if self.ledger.writes.is_visible(one) is not False]
+        batches = [one for one in batches if self.ledger.transactions.is_visible(one) is not False]
         for _ in range(len({key.topic for key in consumed})):
             latest = {batch.log.key: batch for batch in batches if batch.appended_us <= written_until_us}
             for key, batch in latest.items():

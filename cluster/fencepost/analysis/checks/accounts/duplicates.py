@@ -20,7 +20,7 @@ from fencepost.base.plain_text import shown
 
 def find_duplicates(evidence: Evidence) -> None:
     """Add a finding for each copy, and a doubt where the contents of records are not known."""
-    visible = [batch for batch in evidence.observed if evidence.ledger.writes.is_visible(batch)]
+    visible = [batch for batch in evidence.observed if evidence.ledger.transactions.is_visible(batch)]
     _compare_contents(evidence, [batch for batch in visible if batch in evidence.records])
     if any(not _is_complete(evidence, batch) for batch in visible):
         _compare_summaries(evidence, visible)

@@ -68,6 +68,7 @@ class LogAccounts:
     def __init__(self, evidence: Evidence, versions: Mapping[str, KeyVersions], losses: LossCauses) -> None:
         self._evidence = evidence
         self._writes = evidence.ledger.writes
+        self._transactions = evidence.ledger.transactions
         self._model = evidence.ledger.timeline.model
         self._versions = versions
         self._losses = losses
@@ -93,18 +94,22 @@ class LogAccounts:
                 reason = f"{place} was acknowledged, but its append is not in the trace"
                 evidence.findings.doubt("unseen", Doubt(reason, topic=event.topic, clients=(event.client,)))
         for batch in self._writes.batches:  # with acks=0, not even a workload knows where its records are
-            if batch.event.acks == 0 and self._writes.is_visible(batch) and (missing := self._not_read_back(batch)):
+            if (
+                batch.event.acks == 0
+                and self._transactions.is_visible(batch)
+                and (missing := self._not_read_back(batch))
+            ):
                 message = f"{batch.log.key}@{missing.first} was committed, and the read-back did not return it"
                 evidence.findings.add(batch_finding(evidence, "vanished", message, batch, next(iter(missing))))
 
     def outcomes(self, batch: LedgerBatch) -> Iterator[tuple[LogOutcome, range]]:
         """Split a batch's offsets by outcome."""
-        writes, offsets = self._writes, batch.offsets
+        transactions, offsets = self._transactions, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
-        if absence := writes.absence(batch, is_final=self._evidence.read_back):
+        if absence := transactions.absence(batch, is_final=self._evidence.read_back):
             yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", offsets
             return
-        is_visible = writes.is_visible(batch)
+        is_visible = transactions.is_visible(batch)
         log = batch.log
         rest = Ranges(offsets)
         if log.deletions or log.removal or log.compacted_below:
@@ -136,7 +141,7 @@ class LogAccounts:
     def _state(self, batch: LedgerBatch, is_visible: bool | None) -> LogOutcome:
         """Return the outcome of records that are in the log according to the trace."""
         if is_visible is None:
-            has_lost_marker = self._evidence.read_back and self._writes.has_lost_marker(batch)
+            has_lost_marker = self._evidence.read_back and self._transactions.has_lost_marker(batch)
             return "lost" if has_lost_marker and batch.acknowledged_us is not None else "blocked"
         if not self._has_leader(batch.log.key):
             return "blocked"

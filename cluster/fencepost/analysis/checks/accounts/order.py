@@ -76,12 +76,12 @@ def find_reordering(evidence: Evidence) -> None:
 
 def overtaken_records(evidence: Evidence) -> Iterator[Overtaken]:
     """Yield every pair of batches that is, or may be, out of order."""
-    writes = evidence.ledger.writes
+    writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
     stored: defaultdict[tuple[str, TopicPartition], list[LedgerBatch]] = defaultdict(list)
     failed: defaultdict[tuple[str, TopicPartition], list[_WriteAttempt]] = defaultdict(list)
     for batch in evidence.observed:
         key = batch.event.client, batch.log.key
-        if writes.is_visible(batch):
+        if transactions.is_visible(batch):
             stored[key].append(batch)
         elif batch.acknowledged_us is None and not batch.survives:
             failed[key].append(_WriteAttempt(batch.appended_us, batch.event, batch.connection))

@@ -225,11 +225,11 @@ class CompactionKeepsTheLatest(Invariant):
 
 def _latest(evidence: Evidence, partition: TopicPartition, replica: ReplicaLog, end: int) -> Latest:
     """Return each key's last record, ignoring aborted records, which each replica removes at its next compaction."""
-    writes = evidence.ledger.writes
+    writes, transactions = evidence.ledger.writes, evidence.ledger.transactions
     found: dict[str, tuple[int, str | None]] = {}
     for batch in replica.batches:
         traced = [one for one in writes.at(partition, batch.base_offset) if one.leader.epoch == batch.leader_epoch]
-        is_aborted = any(not writes.is_visible(one) for one in traced[-1:])
+        is_aborted = any(not transactions.is_visible(one) for one in traced[-1:])
         for record in batch.records if batch.base_offset < end and batch.is_intact and not is_aborted else ():
             if record.key is not None and record.offset < end:
                 value = None if record.value is None else record.value.decode("utf-8", "replace")

@@ -23,7 +23,7 @@ class NoStuckLso(Invariant):
     def at_end(self, evidence: Evidence) -> None:
         """Report each partition whose last stable offset is below its high watermark."""
         for batch in evidence.observed:
-            if batch.log.key not in evidence.stable_offsets and evidence.ledger.writes.is_visible(batch) is None:
+            if batch.log.key not in evidence.stable_offsets and evidence.ledger.transactions.is_visible(batch) is None:
                 self.doubts.append(Doubt(f"a transaction is still open in {batch.log.key}", is_pending=True))
         for partition, stable in evidence.stable_offsets.items():
             end = evidence.high_watermarks.get(partition, stable)

@@ -69,7 +69,7 @@ class PerKeyOrder(Invariant):
         """Check the stored records of other producers, and look for keys that changed partition."""
         for late in overtaken_records(evidence):
             self._check_keys(evidence, late)
-        for batch in filter(evidence.ledger.writes.is_visible, evidence.observed):
+        for batch in filter(evidence.ledger.transactions.is_visible, evidence.observed):
             for record in evidence.records.get(batch, ()):
                 if record.key is not None:
                     key = batch.event.topic, record.key.decode("utf-8", "backslashreplace")

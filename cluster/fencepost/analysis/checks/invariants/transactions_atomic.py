@@ -83,16 +83,16 @@ class TransactionsAtomic(Invariant):
             if isinstance(event, RequestFailed) and event.error == "INVALID_TXN_STATE" and not event.injected:
                 own = [one for one in last_batches if one.event.client == event.client]
                 before = [one for one in own if one.appended_us <= traced.time_us]
-                if before and evidence.ledger.writes.decision(before[-1]):
+                if before and evidence.ledger.transactions.decision(before[-1]):
                     cause = "a delayed EndTxn request may have committed a part of its transaction"
                     self.doubts.append(
                         Doubt(f"{shown(event.client)} got INVALID_TXN_STATE: {cause}", clients=(event.client,))
                     )
 
     def _check_observed(self, evidence: Evidence, batches: list[LedgerBatch]) -> None:
-        visible = [evidence.ledger.writes.is_visible(batch) for batch in batches]
+        visible = [evidence.ledger.transactions.is_visible(batch) for batch in batches]
         name, clients = batches[0].event.transactional_id, evidence.ledger.connections.names(batches[0].connection)
-        if False in visible and any(evidence.ledger.writes.decision(batch) for batch in batches):
+        if False in visible and any(evidence.ledger.transactions.decision(batch) for batch in batches):
             missing = batches[visible.index(False)]
             message = f"a transaction of {name} was committed, but {missing.log.key}@{missing.offsets[0]} is missing"
             self.violated(Violation(missing.appended_us, message, missing.log.key, missing.offsets[0], clients=clients))

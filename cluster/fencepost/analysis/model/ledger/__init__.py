@@ -25,10 +25,12 @@ from collections.abc import Callable
 from typing import Any
 
 from fencepost.analysis.model.ledger.acknowledgements import Acknowledgements
+from fencepost.analysis.model.ledger.batch import LedgerBatch
 from fencepost.analysis.model.ledger.connections import Connections
 from fencepost.analysis.model.ledger.reads import LedgerReads
 from fencepost.analysis.model.ledger.timeline import Timeline
-from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
+from fencepost.analysis.model.ledger.transactions import LedgerTransactions
+from fencepost.analysis.model.ledger.writes import Writes
 from fencepost.base.trace.event import Traced
 
 __all__ = ["Ledger", "LedgerBatch"]
@@ -46,10 +48,12 @@ class Ledger:
     def __init__(self, timeline: Timeline, *, keeps_history: bool = True) -> None:
         self.timeline = timeline
         self.connections = Connections()
-        self.writes = Writes(timeline, self.connections, keeps_history=keeps_history)
-        self.acknowledgements = Acknowledgements(timeline, self.writes)
+        self.transactions = LedgerTransactions(timeline)
+        self.writes = Writes(timeline, self.connections, self.transactions, keeps_history=keeps_history)
+        self.acknowledgements = Acknowledgements(timeline, self.writes, self.transactions)
         self.reads = LedgerReads(timeline, self.connections, keeps_history=keeps_history)
-        parts = [timeline.handlers, self.connections.handlers, self.writes.handlers, self.acknowledgements.handlers]
+        writers = timeline, self.connections, self.transactions, self.writes, self.acknowledgements
+        parts = [part.handlers for part in writers]
         self._write_handlers = _by_kind(parts)
         self.handlers = _by_kind([*parts, self.reads.handlers])
 

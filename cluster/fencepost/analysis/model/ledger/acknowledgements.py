@@ -14,8 +14,10 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ledger.batch import LedgerBatch
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
-from fencepost.analysis.model.ledger.writes import LedgerBatch, Writes
+from fencepost.analysis.model.ledger.transactions import LedgerTransactions
+from fencepost.analysis.model.ledger.writes import Writes
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.trace.events import PartitionRoleChanged, PhaseBegan, RecordAcknowledged, Traced
@@ -54,9 +56,10 @@ class _Account:
 class Acknowledgements:
     """Built-in workloads report their own acknowledgements, and brokers report those of all other clients."""
 
-    def __init__(self, timeline: Timeline, writes: Writes) -> None:
+    def __init__(self, timeline: Timeline, writes: Writes, transactions: LedgerTransactions) -> None:
         self._timeline = timeline
         self._writes = writes
+        self._transactions = transactions
         self._accounts: defaultdict[PartitionLog, _Account] = defaultdict(_Account)
         self._is_final = False
         self.changed: dict[TopicPartition, None] = {}
@@ -91,14 +94,14 @@ class Acknowledgements:
         discarded = []
         for batch in account.unsettled_batches():
             first, end = batch.offsets.start, batch.offsets.stop
-            is_lost = self._writes.absence(batch, is_final=self._is_final) == "gone"
+            is_lost = self._transactions.absence(batch, is_final=self._is_final) == "gone"
             if batch.is_discarded:
                 discarded += [LostRange(batch.leader.epoch, first, end)] * is_lost
             elif batch.leader not in missing:
                 continue
-            elif is_lost or (self._is_final and self._writes.has_lost_marker(batch)):
+            elif is_lost or (self._is_final and self._transactions.has_lost_marker(batch)):
                 missing[batch.leader] |= account.acknowledged[batch.leader].within(first, end)
-            elif self._writes.is_undecided(batch):
+            elif self._transactions.is_undecided(batch):
                 missing[batch.leader].remove(first, end)
         found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
         return found + discarded
@@ -136,12 +139,12 @@ class Acknowledgements:
         """Evaluate a producer's unsettled batches."""
         unsettled = []
         for batch in account.unsettled.pop(producer_id, ()):
-            if self._writes.absence(batch, is_final=self._is_final) == "aborted":
+            if self._transactions.absence(batch, is_final=self._is_final) == "aborted":
                 account.aborted[batch] = None
                 self._count_aborted(batch, batch.event.count)
                 if not batch.is_discarded:
                     account.aborted_offsets[batch.leader].add(batch.offsets.start, batch.offsets.stop)
-            elif not self._writes.is_visible(batch):
+            elif not self._transactions.is_visible(batch):
                 unsettled.append(batch)
         if unsettled:
             account.unsettled[producer_id] = unsettled
@@ -175,7 +178,7 @@ class Acknowledgements:
             account = self._accounts[log]
             account.transactional.append(batch)
             account.unsettled.setdefault(event.producer_id, []).append(batch)
-            if self._writes.marker(batch) is not None:  # the response was late
+            if self._transactions.marker(batch) is not None:  # the response was late
                 self._settle(account, event.producer_id)
         if batch.leader is not log.leaders[-1]:
             self.changed[log.key] = None
