@@ -293,6 +293,7 @@ def test_request_and_its_retry_at_a_deposed_leader_are_one_lost_record(connectio
     steps = [*FAILOVER, *write(0, 1, checksum=7, connection=1), *write(1, 2, checksum=7, connection=connection)]
     result = evaluate("no-lost-acks", steps)
     assert (result.acked, result.lost, lost_on_page(steps)) == (lost, lost, lost)
+    assert str(result.records[0]) == f"orders: 0 stored, {lost} lost"
 
 
 def test_repeat_is_not_explained_by_a_move_before_the_first_delivery():

@@ -62,6 +62,13 @@ def batch_doubt(evidence: Evidence, reason: str, batch: LedgerBatch, *, is_pendi
     return Doubt(reason, is_pending, batch.event.topic, evidence.ledger.connections.names(batch.connection))
 
 
+def _is_later_attempt(other: ProduceAppended | ProduceCompleted, batch: ProduceAppended) -> bool:
+    """Whether an attempt was rejected, or reached a later leader, or the same one over a new connection."""
+    if other.leader_epoch == batch.leader_epoch:
+        return other.base_offset > batch.base_offset and other.connection != batch.connection
+    return not 0 <= other.leader_epoch < batch.leader_epoch
+
+
 class LogAccounts:
     """Computes the outcomes of records in their logs. `versions` has the results of the read-back."""
 
@@ -195,7 +202,7 @@ class LogAccounts:
             batch
             for batch in dropped
             if any(
-                is_same_attempt(batch.event, other) and not 0 <= other.leader_epoch <= batch.event.leader_epoch
+                is_same_attempt(batch.event, other) and _is_later_attempt(other, batch.event)
                 for other in attempts[batch.event.client, *batch.log.key]
             )
         }
