@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 
 from fencepost.analysis.report import RunResult, terminal_text
-from fencepost.base.trace.clients import ClientConnected, ProduceAppended, RequestFailed
+from fencepost.base.trace.clients import ClientConnected, ProduceAppended
 from fencepost.base.trace.events import CoordinatorLoaded, LogStartMoved, NodeConfigured, NodeStarted, Traced
 from fencepost.base.trace.groups import OffsetFetched
 from fencepost.base.trace.transactions import TransactionStateChanged
@@ -354,9 +354,32 @@ def test_result_notes_restart_after_records_without_timestamps(timestamp: int, r
     assert ("without timestamps" in notes_on(*events)) == is_noted
 
 
-@pytest.mark.parametrize(("api", "is_noted"), [("SyncGroup", True), ("FindCoordinator", False)])
-def test_result_notes_request_that_waited_for_coordinator_writes(api: str, is_noted: bool) -> None:
-    assert ("write nothing" in notes_on((1, RequestFailed("r1", api, "COORDINATOR_NOT_AVAILABLE")))) == is_noted
+@pytest.mark.parametrize(("timeout", "is_noted"), [(2_000, True), (60_000, False)])
+def test_result_notes_commit_whose_write_timed_out(timeout: int, is_noted: bool) -> None:
+    result = run(
+        f"""
+        clients:
+          x:
+            {{produce: orders, rate: 5/s, transactional-id: x, transaction: 1s,
+              config: {{transaction.timeout.ms: {timeout}}}}}
+        steps:
+          - {{id: stall, at: 500ms, hold: brokers -> brokers, apis: [Fetch], for: 5s}}
+        """,
+        duration="9s",
+        orders="{replicas: [[b1]]}",
+        config="transaction.state.log.num.partitions: 1",
+    )
+    assert ("Kafka may abort" in differences(result)) == is_noted
+
+
+@pytest.mark.parametrize(("loaded_s", "end_s", "is_noted"), [(2, 5, True), (2, 2.1, False), (0.5, 5, False)])
+def test_result_notes_late_markers_of_a_new_coordinator(loaded_s: float, end_s: float, is_noted: bool) -> None:
+    events = [
+        (1, TransactionStateChanged("a", "PrepareCommit", 0, 0)),
+        (loaded_s, CoordinatorLoaded("__transaction_state", 0, 1, 9)),
+        (end_s, TransactionStateChanged("a", "CompleteCommit", 0, 0)),
+    ]
+    assert ("before its log is replicated" in notes_on(*sorted(events, key=lambda one: one[0]))) == is_noted
 
 
 @pytest.mark.parametrize(("names", "end_s", "is_noted"), [("ab", 40, True), ("ab", 10, False), ("a", 40, False)])

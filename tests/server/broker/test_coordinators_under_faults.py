@@ -14,10 +14,12 @@ from test_transaction_apis import END_TXN, INIT_PRODUCER_ID, RARE_TIMEOUT_CHECKS
 from test_transaction_apis import PROPERTIES as TRANSACTION_PROPERTIES
 
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import NodeId
+from fencepost.base.ids import NodeId, TopicPartition
 from fencepost.server.broker.peer_queues import PeerQueues
 from fencepost.server.broker.producer_id_allocation import new_producer_id
+from fencepost.server.broker.transaction_requests import add_or_verify_partitions
 from fencepost.server.share import ACCEPT
+from fencepost.server.transactions import AddRequest
 
 OFFSETS, TRANSACTIONS = "__consumer_offsets", "__transaction_state"
 BOTH = (NodeId(1), NodeId(2))
@@ -255,3 +257,81 @@ def test_resigned_coordinator_drops_its_queued_markers() -> None:
         assert not broker.context.transactions._ending
 
     on_broker(run, ONE_TRANSACTION_SHARD)
+
+
+async def verify(producer: TransactionalClient) -> str:
+    orders = TopicPartition("orders", 0)
+    request = AddRequest("t", *producer.producer, [orders])
+    return (await add_or_verify_partitions(producer.broker.context, request, verify_only=True))[orders].name
+
+
+def test_transaction_requests_that_write_nothing_do_not_wait_for_another_transaction() -> None:
+    async def run(broker: LoneBroker) -> None:
+        producer = TransactionalClient(broker)
+        await producer.prepare()
+        assert await producer.add() == "NONE"
+        await broker.wait_for_metadata()
+        stall(broker, TRANSACTIONS)
+        other = {"transactional_id": "other", "transaction_timeout": timedelta(seconds=60)}
+        broker.client().send(INIT_PRODUCER_ID, 0, other)
+        await asyncio.sleep(1)
+        began_s = broker.loop.now
+        assert (await producer.add(), await verify(producer), await producer.send(b"a")) == ("NONE",) * 3
+        producer.producer = (producer.producer[0], 9)
+        assert await producer.end(is_commit=True) == "PRODUCER_FENCED"
+        assert broker.loop.now - began_s < 0.1
+
+    on_broker(run, ONE_TRANSACTION_SHARD)
+
+
+def test_pending_write_of_a_transaction_is_invisible_and_rejects_other_changes() -> None:
+    async def run(broker: LoneBroker) -> None:
+        producer, earlier = TransactionalClient(broker), TransactionalClient(broker)
+        await producer.prepare()
+        earlier.producer = producer.producer
+        await broker.wait_for_metadata()
+        stall(broker, TRANSACTIONS)
+        adding = asyncio.create_task(earlier.add())
+        await asyncio.sleep(1)
+        errors = [await producer.add(), await producer.end(True), await producer.end(False, version=5)]
+        assert [*errors, await TransactionalClient(broker).init()] == ["CONCURRENT_TRANSACTIONS"] * 4
+        assert await verify(producer) == "TRANSACTION_ABORTABLE"
+        assert [row.transaction_state for row in await producer.listed()] == ["Empty"]
+        recover(broker, TRANSACTIONS)
+        assert await adding == "NONE"
+        assert [row.transaction_state for row in await producer.listed()] == ["Ongoing"]
+        assert (await producer.add(), await verify(producer)) == ("NONE", "NONE")
+
+    on_broker(run, ONE_TRANSACTION_SHARD)
+
+
+def test_sync_group_of_a_stable_group_does_not_wait_for_an_offset_commit() -> None:
+    async def run(broker: LoneBroker) -> None:
+        client = GroupClient(broker, 9)
+        await client.prepare()
+        member_id = (await client.join()).member_id
+        assert error_of(await client.sync(member_id, 1, b"all")) == "NONE"
+        stall(broker, OFFSETS)
+        assert await client.commit(7, member_id, 1) == "COORDINATOR_NOT_AVAILABLE"
+        assert (await client.sync(member_id, 1, b"")).assignment == b"all"
+        assert error_of(await client.sync(member_id, 2, b"")) == "ILLEGAL_GENERATION"
+
+    on_broker(run, PROPERTIES)
+
+
+def test_sync_group_waits_for_an_assignment_that_is_being_written() -> None:
+    async def run(broker: LoneBroker) -> None:
+        client, late = GroupClient(broker, 9), GroupClient(broker, 9)
+        await client.prepare()
+        member_id = (await client.join()).member_id
+        stall(broker, OFFSETS)
+        assigning = asyncio.create_task(client.sync(member_id, 1, b"all"))
+        await asyncio.sleep(1)
+        assert error_of(await late.sync(member_id, 2, b"")) == "ILLEGAL_GENERATION"
+        waiting = asyncio.create_task(late.sync(member_id, 1, b""))
+        await asyncio.sleep(1)
+        assert not waiting.done()
+        recover(broker, OFFSETS)
+        assert [response.assignment for response in await asyncio.gather(assigning, waiting)] == [b"all", b"all"]
+
+    on_broker(run, PROPERTIES)

@@ -43,7 +43,6 @@ _LIBRDKAFKA = ("librdkafka", "confluent-kafka")
 _LIKE_JAVA = ("apache-kafka-java", "fencepost")
 _SENDING_EPOCHS = (*_LIBRDKAFKA, *_LIKE_JAVA)
 _SLOWING = ("slow", "throttle")
-_AWAITING_WRITES = frozenset(("SyncGroup", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn"))
 
 _CATCH_UP_US = 1_000_000
 """How long a new leader's high watermark may lag."""
@@ -143,19 +142,25 @@ def _client_differences(trace: Sequence[Traced], since_us: int) -> Iterator[str]
 def _coordinator_differences(trace: Sequence[Traced], configs: Mapping[str, str], since_us: int) -> Iterator[str]:
     timeout_us = 1000 * int(configs.get(_REQUEST_TIMEOUT, DEFINITIONS[_REQUEST_TIMEOUT].default))
     prepared_us: dict[str, int] = {}
-    has_timed_out = has_late_markers = False
-    for traced in select(trace, RequestFailed, TransactionStateChanged):
-        is_recent = traced.time_us >= since_us
+    inherited_us: dict[str, int] = {}  # when a new coordinator may have loaded a prepared transaction
+    has_stuck_commit = has_late_successor = has_late_markers = False
+    for traced in select(trace, RequestFailed, TransactionStateChanged, CoordinatorLoaded):
+        is_recent, long_ago_us = traced.time_us >= since_us, traced.time_us - _CATCH_UP_US
         match traced.event:
-            case RequestFailed(api=api, error="COORDINATOR_NOT_AVAILABLE", injected=False):
-                has_timed_out |= is_recent and api in _AWAITING_WRITES
+            case RequestFailed(api="EndTxn", error="COORDINATOR_NOT_AVAILABLE" | "CONCURRENT_TRANSACTIONS"):
+                has_stuck_commit |= is_recent and any(at_us < long_ago_us for at_us in prepared_us.values())
+            case CoordinatorLoaded(topic="__transaction_state", log_end_offset=end) if end > 0:
+                inherited_us = dict.fromkeys(prepared_us, traced.time_us) | inherited_us
             case TransactionStateChanged(transactional_id=name, state="PrepareCommit" | "PrepareAbort"):
                 prepared_us[name] = traced.time_us
             case TransactionStateChanged(transactional_id=name) if name in prepared_us:
                 waited_us = traced.time_us - prepared_us.pop(name)
                 has_late_markers |= is_recent and waited_us > timeout_us and bool(prepared_us)
-    if has_timed_out:
-        yield "while a coordinator cannot commit, Kafka still responds to requests that write nothing"
+                has_late_successor |= inherited_us.pop(name, traced.time_us) < long_ago_us and is_recent
+    if has_stuck_commit:
+        yield "if a commit is not replicated within transaction.timeout.ms, Kafka may abort the transaction"
+    if has_late_successor or any(at_us < trace[-1].time_us - _CATCH_UP_US for at_us in inherited_us.values()):
+        yield "after a failover, Kafka's transaction coordinator writes markers before its log is replicated"
     if has_late_markers:
         yield f"Kafka resends all queued transaction markers together after {_REQUEST_TIMEOUT}, which can be faster"
 

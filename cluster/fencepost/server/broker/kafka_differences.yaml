@@ -137,10 +137,15 @@
   why: A coordinator loads only its latest state
   risk: In Kafka, such a client may read records again after a failover. The result says so
 
-- kafka: Transaction requests that write nothing get a response at once, as does SyncGroup unless it awaits an assignment
-  fencepost: They wait for the pending writes of the coordinator's partition
-  why: A response never reveals state that a failover could lose
-  risk: While that partition cannot commit, they time out, and delay other verifications at the same broker. The result says so if such a request times out
+- kafka: A transaction coordinator forgets a write that timed out, although it stays in the log
+  fencepost: The write takes effect when it is committed. Until then, other changes get CONCURRENT_TRANSACTIONS
+  why: The coordinator's state always matches its log
+  risk: If a commit cannot be replicated for `transaction.timeout.ms`, Kafka may abort the transaction instead. The result says so
+
+- kafka: A new transaction coordinator writes the markers of prepared transactions at once
+  fencepost: It waits until the log that it loaded is committed
+  why: A second failover could lose the decision after some markers are written
+  risk: While the coordinator's partition cannot commit, `read_committed` consumers wait longer than with Kafka. The result says so
 
 - kafka: Transaction markers that have waited for `request.timeout.ms` are sent again together
   fencepost: They keep their order in the queue of their broker

@@ -33,6 +33,7 @@ from fencepost.server.groups.classic.leaving import leave, time_passed
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.groups.classic.record_codec import read_group
 from fencepost.server.groups.classic.requests import JoinRequest, JoinResponse, SyncRequest, SyncResponse
+from fencepost.server.groups.classic.states import GroupState
 from fencepost.server.groups.classic.syncing import abandon_assignment, sync
 from fencepost.server.groups.consumer.group import ConsumerGroup
 from fencepost.server.groups.consumer.heartbeat import HeartbeatRequest
@@ -71,6 +72,7 @@ class GroupShard(Shard):
         self._deadlines = GroupDeadlines()
         self._expiry_ms = 0
         self._is_loaded = False
+        self._pending_assignments: dict[str, int] = {}  # by group: the high watermark that commits its assignment
         self._unchecked_groups: list[str] = []
 
     # --- state ------------------------------------------------------------------------------------
@@ -118,8 +120,10 @@ class GroupShard(Shard):
         self._expiry_ms = now_ms + self.settings.offsets_retention_check_ms
 
     def set_position(self, position: LogPosition) -> None:
-        """Track which offset commits have been replicated."""
+        """Track which offset commits and assignments have been replicated."""
         self._offsets.set_position(position)
+        if pending := self._pending_assignments:
+            self._pending_assignments = {name: end for name, end in pending.items() if end > position.committed}
 
     def accept(self, decision: Decision) -> None:
         """Apply a decision whose records have been appended."""
@@ -134,6 +138,8 @@ class GroupShard(Shard):
             for event in decision.traces:
                 self._tracer.emit(event)
         for group_id, group in decision.after:
+            if _gets_assignment(self._groups.get(group_id), group):
+                self._pending_assignments[group_id] = self._offsets.position.written
             if self._tracer.enabled:
                 for event in _change_events(self._groups.get(group_id), group):
                     self._tracer.emit(event)
@@ -240,8 +246,10 @@ class GroupShard(Shard):
         match self._groups.get(group_id):
             case ClassicGroup() as group:
                 decision = sync(self._classic_operation(group, now), token, request)
-                on_failure = partial(self._abandon_assignment, group_id, group.generation)
-                return replace(decision, on_failure=on_failure) if decision.records else decision
+                if decision.records:
+                    return replace(decision, on_failure=partial(self._abandon_assignment, group_id, group.generation))
+                has_assignment = any(each.reply.error is ErrorCode.NONE for each in decision.completions)
+                return replace(decision, waits_for_commit=has_assignment and group_id in self._pending_assignments)
             case ConsumerGroup() as group:
                 return consumers.decide_sync(self._operation(group, now), token, request)
         return reply_now(token, SyncResponse(ErrorCode.UNKNOWN_MEMBER_ID))
@@ -458,6 +466,11 @@ class GroupShard(Shard):
 
     def _settings_of(self, group_id: str) -> GroupSettings:
         return self.settings.for_group(self._topics().image.group_configs(group_id))
+
+
+def _gets_assignment(before: AnyGroup | None, after: AnyGroup | None) -> bool:
+    was_waiting = isinstance(before, ClassicGroup) and before.state is GroupState.COMPLETING
+    return was_waiting and isinstance(after, ClassicGroup) and after.state is GroupState.STABLE
 
 
 def _change_events(before: AnyGroup | None, after: AnyGroup | None) -> Iterator[TraceEvent]:

@@ -179,6 +179,14 @@ def end(current: Transaction | None, request: EndRequest, wall_ms: int) -> RuleR
     return RuleResult(ErrorCode.NONE if _has_same_result(current, request) else ErrorCode.INVALID_TXN_STATE)
 
 
+def end_while_pending(committed: Transaction | None, request: EndRequest) -> RuleResult:
+    """Reject an EndTxn during another write. Before version 2, a wrong producer ID or epoch takes precedence."""
+    error = ErrorCode.NONE
+    if committed is not None and request.client_version < EPOCH_PER_TRANSACTION:
+        error = _identity_error(committed, request.producer_id, request.epoch)
+    return RuleResult(ErrorCode.CONCURRENT_TRANSACTIONS if error is ErrorCode.NONE else error)
+
+
 def _end_event(request: EndRequest) -> TransactionEvent:
     return TransactionEvent.COMMIT if request.is_commit else TransactionEvent.ABORT
 

@@ -1,14 +1,19 @@
-"""The transactional IDs of one `__transaction_state` partition."""
+"""The transactional IDs of one `__transaction_state` partition.
+
+Each ID has at most one uncommitted write (Kafka: `TransactionMetadata.pendingState`). Until it is committed, reads see
+the previous state, and other changes get CONCURRENT_TRANSACTIONS. So a request that writes nothing never has to wait.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from fencepost.base.decisions import Completion, Decision, LogRecord, reply_now, reply_when_committed
 from fencepost.base.errors import ErrorCode
 from fencepost.base.moments import Moment
 from fencepost.base.ports import Tracer
-from fencepost.base.shard import Shard
+from fencepost.base.shard import LogPosition, Shard
 from fencepost.base.trace.events import TraceEvent
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.server.transactions.record_codec import read_key, read_transaction, write_key, write_transaction
@@ -24,12 +29,22 @@ from fencepost.server.transactions.rules import (
     add_partitions,
     complete,
     end,
+    end_while_pending,
     fence,
     init_producer_id,
     verify_partitions,
 )
 from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import Transaction
+
+_CONCURRENT = RuleResult(ErrorCode.CONCURRENT_TRANSACTIONS)
+
+
+class _PendingWrite(NamedTuple):
+    """The high watermark that commits a write, and the state that clients see until then."""
+
+    required_offset: int
+    before: Transaction | None
 
 
 class TransactionShard(Shard):
@@ -42,7 +57,9 @@ class TransactionShard(Shard):
     def __init__(self, settings: TransactionSettings, tracer: Tracer) -> None:
         self.settings = settings
         self._tracer = tracer
-        self._transactions: dict[str, Transaction] = {}
+        self._transactions: dict[str, Transaction] = {}  # including uncommitted writes
+        self._pending: dict[str, _PendingWrite] = {}
+        self._position = LogPosition()
 
     # --- state ------------------------------------------------------------------------------------
 
@@ -56,12 +73,21 @@ class TransactionShard(Shard):
         else:
             self._transactions[transactional_id] = read_transaction(transactional_id, value)
 
+    def set_position(self, position: LogPosition) -> None:
+        """Complete the writes that have been committed."""
+        if position.committed > self._position.committed:
+            pending = self._pending.items()
+            self._pending = {name: write for name, write in pending if write.required_offset > position.committed}
+        self._position = position
+
     def accept(self, decision: Decision) -> None:
         """Apply a decision whose records have been appended."""
         for transactional_id, after in decision.after:
             before = self._transactions.pop(transactional_id, None)
             if after is not None:
                 self._transactions[transactional_id] = after
+            if self._position.committed < self._position.written:
+                self._pending[transactional_id] = _PendingWrite(self._position.written, before)
             if self._tracer.enabled:
                 self._trace(transactional_id, before, after)
 
@@ -86,23 +112,28 @@ class TransactionShard(Shard):
 
     def init_producer_id(self, token: int, request: InitRequest, now: Moment) -> Decision:
         """Handle InitProducerId. On CONCURRENT_TRANSACTIONS the producer retries, after any `ending` is completed."""
+        if request.transactional_id in self._pending:
+            return self._decide(token, request.transactional_id, _CONCURRENT)
         current = self._transactions.get(request.transactional_id)
         return self._decide(token, request.transactional_id, init_producer_id(current, request, now.wall_ms))
 
     def end(self, token: int, request: EndRequest, now: Moment) -> Decision:
         """Handle EndTxn. Responds once the Prepare state is committed."""
+        if write := self._pending.get(request.transactional_id):
+            return self._decide(token, request.transactional_id, end_while_pending(write.before, request))
         current = self._transactions.get(request.transactional_id)
         return self._decide(token, request.transactional_id, end(current, request, now.wall_ms))
 
     def add_partitions(self, token: int, request: AddRequest, now: Moment) -> Decision:
         """Handle AddPartitionsToTxn or AddOffsetsToTxn. Responds with a TransactionResponse."""
+        if request.transactional_id in self._pending:
+            return self._decide(token, request.transactional_id, _CONCURRENT)
         current = self._transactions.get(request.transactional_id)
         return self._decide(token, request.transactional_id, add_partitions(current, request, now.wall_ms))
 
     def verify_partitions(self, token: int, request: AddRequest) -> Decision:
         """Handle a verify-only AddPartitionsToTxn. Responds with an ErrorCode per partition."""
-        current = self._transactions.get(request.transactional_id)
-        return reply_when_committed(token, verify_partitions(current, request))
+        return reply_now(token, verify_partitions(self.committed(request.transactional_id), request))
 
     def complete(self, token: int, ended: Transaction, now: Moment) -> Decision:
         """Complete a transaction after its markers are written. Does nothing if it is already complete."""
@@ -124,6 +155,8 @@ class TransactionShard(Shard):
 
     def fence(self, token: int, transactional_id: str, transaction_version: int, now: Moment) -> Decision:
         """Fence the producer of an ongoing transaction and abort it. Responds with a TransactionResponse."""
+        if transactional_id in self._pending:
+            return self._decide(token, transactional_id, _CONCURRENT)
         current = self._transactions.get(transactional_id)
         if current is None or current.state is not TransactionState.ONGOING:
             return reply_now(token, TransactionResponse(ErrorCode.INVALID_TXN_STATE))
@@ -135,7 +168,7 @@ class TransactionShard(Shard):
         expired = sorted(
             name
             for name, each in self._transactions.items()
-            if each.has_expired(wall_ms, self.settings.id_expiration_ms)
+            if name not in self._pending and each.has_expired(wall_ms, self.settings.id_expiration_ms)
         )
         records = tuple((write_key(name), None) for name in expired)
         return Decision(records, after=tuple((name, None) for name in expired), is_atomic=False)
@@ -143,25 +176,28 @@ class TransactionShard(Shard):
     # --- queries ----------------------------------------------------------------------------------
 
     def get(self, transactional_id: str) -> Transaction | None:
-        """Return the metadata of a transactional ID, or None if it is unknown."""
+        """Return the latest metadata of a transactional ID, which may not be committed; None if it is unknown."""
         return self._transactions.get(transactional_id)
+
+    def committed(self, transactional_id: str) -> Transaction | None:
+        """Return the metadata of a transactional ID without its pending write; None if it is unknown."""
+        write = self._pending.get(transactional_id)
+        return self._transactions.get(transactional_id) if write is None else write.before
 
     def listed(self) -> list[Transaction]:
         """Handle ListTransactions. Returns every transaction, sorted by transactional ID."""
-        return [each for _, each in sorted(self._transactions.items())]
+        return [each for name in sorted({*self._transactions, *self._pending}) if (each := self.committed(name))]
 
     # --- helpers ----------------------------------------------------------------------------------
 
     def _decide(self, token: int, transactional_id: str, result: RuleResult) -> Decision:
         current, after = self._transactions.get(transactional_id), result.transaction
         ending = after if after is not None and after.is_ending else None
-        completion = Completion(token, TransactionResponse(result.error, result.producer_id, result.epoch, ending))
-        known = after or current
-        timeout_ms = None if known is None else known.timeout_ms
+        response = TransactionResponse(result.error, result.producer_id, result.epoch, ending)
         if after is None or after is current:
-            return Decision(completions=(completion,), timeout_ms=timeout_ms)
-        records = (_record(transactional_id, after),)
-        return Decision(records, (completion,), ((transactional_id, after),), timeout_ms=timeout_ms)
+            return reply_now(token, response)
+        records, completions = (_record(transactional_id, after),), (Completion(token, response),)
+        return Decision(records, completions, ((transactional_id, after),), timeout_ms=after.timeout_ms)
 
 
 def _record(transactional_id: str, transaction: Transaction | None) -> LogRecord:

@@ -26,7 +26,7 @@ def _describe(context: BrokerContext, transactional_id: str) -> Fields:
     if not transactional_id:
         return {"error_code": ErrorCode.INVALID_REQUEST, **named}
     try:
-        found = context.transactions.look_up(transactional_id, lambda shard: shard.get(transactional_id))
+        found = context.transactions.look_up(transactional_id, lambda shard: shard.committed(transactional_id))
     except KafkaError as error:
         return {"error_code": error.code, **named}
     if found is None:

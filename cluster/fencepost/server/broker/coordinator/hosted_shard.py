@@ -1,7 +1,7 @@
 """Loads and runs one coordinator shard on the broker that leads its partition.
 
-Records are appended and applied at once, so that requests pipeline. A response waits until the high watermark covers
-everything written before it, so that no client sees state that a failover could lose. For example:
+Records are appended and applied at once, so that requests pipeline. Unless its decision says otherwise, a response
+waits until the high watermark covers everything written before it, so that it shows nothing a failover could lose:
 
     OffsetCommit   appends at log offset 7 and updates the shard; waits for high watermark 8
     Heartbeat      writes nothing, but also waits for high watermark 8
@@ -98,7 +98,8 @@ class HostedShard(Generic[S]):
 
     @property
     def shard(self) -> S:
-        """The state machine, for reads that cannot expose uncommitted state."""
+        """The state machine, for reads that cannot expose uncommitted state. It has the current log position."""
+        self._report_position()
         return self._shard
 
     # --- loading and unloading --------------------------------------------------------------------
@@ -196,7 +197,7 @@ class HostedShard(Generic[S]):
 
     def submit_background(self, decide: Callable[[S], Decision]) -> None:
         """Run an operation that no client waits for. A failed write is not retried."""
-        decision = decide(self._shard)
+        decision = decide(self.shard)
         if decision.records:
             self._apply(decision)
 
