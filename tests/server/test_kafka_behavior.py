@@ -380,10 +380,3 @@ def test_result_notes_late_markers_of_a_new_coordinator(loaded_s: float, end_s: 
         (end_s, TransactionStateChanged("a", "CompleteCommit", 0, 0)),
     ]
     assert ("before its log is replicated" in notes_on(*sorted(events, key=lambda one: one[0]))) == is_noted
-
-
-@pytest.mark.parametrize(("names", "end_s", "is_noted"), [("ab", 40, True), ("ab", 10, False), ("a", 40, False)])
-def test_result_notes_markers_of_several_stuck_transactions(names: str, end_s: int, is_noted: bool) -> None:
-    prepared = [(1, TransactionStateChanged(name, "PrepareCommit", 0, 0)) for name in names]
-    completed = (end_s, TransactionStateChanged("a", "CompleteCommit", 0, 0))
-    assert ("transaction markers" in notes_on(*prepared, completed)) == is_noted

@@ -335,3 +335,37 @@ def test_sync_group_waits_for_an_assignment_that_is_being_written() -> None:
         assert [response.assignment for response in await asyncio.gather(assigning, waiting)] == [b"all", b"all"]
 
     on_broker(run, PROPERTIES)
+
+
+def test_markers_behind_a_stuck_one_are_all_written_after_one_request_timeout() -> None:
+    async def run(broker: LoneBroker) -> None:
+        producers = [TransactionalClient(broker, name) for name in "tuv"]
+        await producers[0].prepare()
+        for producer in producers:
+            assert (await producer.init(), await producer.add(), await producer.send(b"a")) == ("NONE",) * 3
+        await broker.wait_for_metadata()
+        stall(broker, "orders")
+        for producer in producers:
+            assert await producer.end(is_commit=True) == "NONE"
+        await asyncio.sleep(29)
+        assert broker.partition("orders").log_end_offset == 3 + 1
+        await asyncio.sleep(2)
+        assert broker.partition("orders").log_end_offset == 3 + 1 + 3
+        recover(broker, "orders")
+        await asyncio.sleep(1)
+        assert [row.transaction_state for row in await producers[0].listed()] == ["CompleteCommit"] * 3
+
+    on_broker(run, ONE_TRANSACTION_SHARD)
+
+
+def test_requests_that_expire_in_the_queue_are_sent_together() -> None:
+    async def run(broker: LoneBroker) -> None:
+        queues, began_s = PeerQueues(broker.context.spawn, is_batched=False, expiry_ms=5_000), broker.loop.now
+
+        async def call() -> int:
+            await queues.call(NodeId(2), lambda: asyncio.sleep(3, {TopicPartition("orders", 0): ErrorCode.NONE}))
+            return round(broker.loop.now - began_s)
+
+        assert await asyncio.gather(*(call() for _ in range(5))) == [3, 6, 9, 9, 9]
+
+    on_broker(run)

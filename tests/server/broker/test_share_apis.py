@@ -321,12 +321,57 @@ def test_share_fetch_honors_record_and_byte_limits() -> None:
     on_share_broker(run)
 
 
-def test_full_session_cache_evicts_only_idle_sessions() -> None:
+def test_full_session_cache_has_room_only_after_a_disconnect() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")
         await first.acquire()
-        assert error_of(await second.fetch()) == "SHARE_SESSION_LIMIT_REACHED"
         await asyncio.sleep(61)
+        assert error_of(await second.fetch()) == "SHARE_SESSION_LIMIT_REACHED"
+        first.client.transport.close()
+        await asyncio.sleep(0.1)
         assert error_of(await second.fetch()) == "NONE"
 
     on_broker(run, {**PROPERTIES, "group.share.max.share.sessions": "1"})
+
+
+def test_disconnect_ends_the_session_and_releases_its_records() -> None:
+    async def run(broker: LoneBroker) -> None:
+        first, second = await prepared(broker, "m1", "m2")
+        write(broker, 2)
+        assert (await first.acquire(), await second.acquire()) == ([(0, 1, 1)], [])
+        first.client.transport.close()
+        assert await second.acquire() == [(0, 1, 2)]
+        first.client = broker.client()
+        assert error_of(await first.fetch()) == "SHARE_SESSION_NOT_FOUND"
+
+    on_share_broker(run)
+
+
+def test_disconnect_keeps_a_session_that_was_reopened_on_another_connection() -> None:
+    async def run(broker: LoneBroker) -> None:
+        first, second = await prepared(broker, "m1", "m2")
+        write(broker, 2)
+        assert await first.acquire() == [(0, 1, 1)]
+        old, first.client, first.epoch = first.client, broker.client(), 0
+        assert await first.acquire() == []
+        old.transport.close()
+        assert await second.acquire() == []
+        assert await first.acknowledge(0, 1, ACCEPT) == "NONE"
+
+    on_share_broker(run)
+
+
+def test_disconnect_releases_what_a_waiting_fetch_acquires_afterwards() -> None:
+    async def run(broker: LoneBroker) -> None:
+        first, second = await prepared(broker, "m1", "m2")
+        assert await first.acquire() == []
+        waiting = asyncio.create_task(first.acquire(wait_ms=500))
+        await asyncio.sleep(0.1)
+        waiting.cancel()
+        first.client.transport.close()
+        await asyncio.sleep(0.1)
+        write(broker, 2)
+        await asyncio.sleep(0.1)
+        assert await second.acquire() == [(0, 1, 2)]
+
+    on_share_broker(run)

@@ -41,8 +41,9 @@ def name_of(error_code: Any) -> str:
 class TransactionalClient:
     """A transactional producer and read_committed consumer of one topic, over the wire protocol."""
 
-    def __init__(self, broker: LoneBroker) -> None:
+    def __init__(self, broker: LoneBroker, transactional_id: str = "t") -> None:
         self.broker = broker
+        self.name = transactional_id
         self.client: Client = broker.client()
         self.producer = (-1, -1)
         self._sequence = 0
@@ -56,14 +57,14 @@ class TransactionalClient:
         assert await self.init(timeout_s) == "NONE"
 
     async def init(self, timeout_s: float = 60.0) -> str:
-        fields = {"transactional_id": "t", "transaction_timeout": timedelta(seconds=timeout_s)}
+        fields = {"transactional_id": self.name, "transaction_timeout": timedelta(seconds=timeout_s)}
         response = await self.client.request(INIT_PRODUCER_ID, 4, {**fields, "producer_id": -1, "producer_epoch": -1})
         self.producer, self._sequence = (response.producer_id, response.producer_epoch), 0
         return name_of(response.error_code)
 
     @property
     def identity(self) -> dict[str, Any]:
-        return {"transactional_id": "t", "producer_id": self.producer[0], "producer_epoch": self.producer[1]}
+        return {"transactional_id": self.name, "producer_id": self.producer[0], "producer_epoch": self.producer[1]}
 
     async def add(self, topic: str = "orders") -> str:
         topics = ({"name": topic, "partitions": (0,)},)
@@ -88,7 +89,7 @@ class TransactionalClient:
             for number, sequence in positions
         ]
         topic: dict[str, Any] = {"name": "orders", "partition_data": tuple(parts)}
-        return {"transactional_id": "t", "acks": -1, "timeout": timedelta(seconds=10), "topic_data": (topic,)}
+        return {"transactional_id": self.name, "acks": -1, "timeout": timedelta(seconds=10), "topic_data": (topic,)}
 
     async def errors(self, count: int) -> list[list[str]]:
         """Wait for `count` Produce responses, and return their errors by partition."""

@@ -27,7 +27,6 @@ from fencepost.base.trace.events import (
     TopicConfigApplied,
     Traced,
 )
-from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.groups import OffsetFetched
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.shares import ShareRecordsAcquired
@@ -48,7 +47,6 @@ _CATCH_UP_US = 1_000_000
 """How long a new leader's high watermark may lag."""
 
 _INITIAL_DELAY = "log.initial.task.delay.ms"
-_REQUEST_TIMEOUT = "request.timeout.ms"
 _FLUSH_SCHEDULER = "log.flush.scheduler.interval.ms"
 _REPLICATION_CONFIGS = {
     "__consumer_offsets": "offsets.topic.replication.factor",
@@ -76,7 +74,7 @@ def kafka_notes(
     differences = [
         *_fault_differences(trace, controllers, broker, since_us),
         *_client_differences(trace, since_us),
-        *_coordinator_differences(trace, broker, since_us),
+        *_coordinator_differences(trace, since_us),
         *_internal_topic_differences(trace, broker),
     ]
     if has_disk_limit and any(one.time_us >= since_us for one in select(trace, LogStartMoved, LogCompacted)):
@@ -111,9 +109,6 @@ def _fault_differences(
     if "delete-records" in targets and not _CRASHING.isdisjoint(targets):
         yield "Kafka saves the log start offset only once a minute, so a crash can bring deleted records back"
     has_lost_responses = not _LOSING_RESPONSES.isdisjoint(targets)
-    has_lost_client = any(one.time_us >= since_us for one in select(trace, ClientFaulted))
-    if (has_lost_client or has_lost_responses) and any(True for _ in select(trace, ShareRecordsAcquired)):
-        yield "Kafka releases a share consumer's records when its connection closes, not when their locks expire"
     if has_lost_responses and not _STOPPING_CLEANLY.isdisjoint(targets):
         yield "after a clean restart, Kafka recognizes a retry of only the last batch of each producer, not of five"
 
@@ -139,11 +134,10 @@ def _client_differences(trace: Sequence[Traced], since_us: int) -> Iterator[str]
         yield "if a log loses records that a share group has read, Kafka skips the records that replace them"
 
 
-def _coordinator_differences(trace: Sequence[Traced], configs: Mapping[str, str], since_us: int) -> Iterator[str]:
-    timeout_us = 1000 * int(configs.get(_REQUEST_TIMEOUT, DEFINITIONS[_REQUEST_TIMEOUT].default))
+def _coordinator_differences(trace: Sequence[Traced], since_us: int) -> Iterator[str]:
     prepared_us: dict[str, int] = {}
     inherited_us: dict[str, int] = {}  # when a new coordinator may have loaded a prepared transaction
-    has_stuck_commit = has_late_successor = has_late_markers = False
+    has_stuck_commit = has_late_successor = False
     for traced in select(trace, RequestFailed, TransactionStateChanged, CoordinatorLoaded):
         is_recent, long_ago_us = traced.time_us >= since_us, traced.time_us - _CATCH_UP_US
         match traced.event:
@@ -154,15 +148,12 @@ def _coordinator_differences(trace: Sequence[Traced], configs: Mapping[str, str]
             case TransactionStateChanged(transactional_id=name, state="PrepareCommit" | "PrepareAbort"):
                 prepared_us[name] = traced.time_us
             case TransactionStateChanged(transactional_id=name) if name in prepared_us:
-                waited_us = traced.time_us - prepared_us.pop(name)
-                has_late_markers |= is_recent and waited_us > timeout_us and bool(prepared_us)
+                del prepared_us[name]
                 has_late_successor |= inherited_us.pop(name, traced.time_us) < long_ago_us and is_recent
     if has_stuck_commit:
         yield "if a commit is not replicated within transaction.timeout.ms, Kafka may abort the transaction"
     if has_late_successor or any(at_us < trace[-1].time_us - _CATCH_UP_US for at_us in inherited_us.values()):
         yield "after a failover, Kafka's transaction coordinator writes markers before its log is replicated"
-    if has_late_markers:
-        yield f"Kafka resends all queued transaction markers together after {_REQUEST_TIMEOUT}, which can be faster"
 
 
 def _restarted_with_undated_records(trace: Sequence[Traced], since_us: int) -> bool:

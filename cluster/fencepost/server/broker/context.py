@@ -128,7 +128,7 @@ class BrokerContext:
         self.verification_queues = PeerQueues(self.spawn, is_batched=True)
         self.shares = ShareCoordinator(self)
         self.share_partitions = SharePartitions(self)
-        self.share_sessions = ShareSessions(self.configs, self.runtime.clock)
+        self.share_sessions = ShareSessions(self.configs)
 
     def for_caller(self, listener: Listener, host: str, certificate: Mapping[str, Any] | None = None) -> BrokerContext:
         """Return a view for one client. It shares all state but the caller and the response cache."""

@@ -147,11 +147,6 @@
   why: A second failover could lose the decision after some markers are written
   risk: While the coordinator's partition cannot commit, `read_committed` consumers wait longer than with Kafka. The result says so
 
-- kafka: Transaction markers that have waited for `request.timeout.ms` are sent again together
-  fencepost: They keep their order in the queue of their broker
-  why: The queue has one rule
-  risk: If several transactions are stuck on one broker, each can delay the others by that timeout. The result says so
-
 - kafka: A queued verification is replaced by a later one with the same transactional ID
   fencepost: Both are sent
   why: The later one gets the same response
@@ -198,11 +193,6 @@
     - {api: "ShareGroupHeartbeat", field: "assignment.topic_partitions", kafka: "[]"}
     - {api: "ShareGroupHeartbeat", field: "member_epoch"}
     - {api: "ShareGroupDescribe", field: "*_epoch"}
-
-- kafka: A share session ends with its connection, which releases unacknowledged records
-  fencepost: It ends when the member closes it; otherwise records are released when their locks expire. At the session limit, a session idle for `group.share.max.session.timeout.ms` is evicted
-  why: A member can continue after a connection fault
-  risk: After a consumer crashes, Kafka redelivers its records sooner. The result says so
 
 - kafka: If a log loses records that a share group has read, the group stalls until the log reaches its old length
   fencepost: The group continues at the new end of the log

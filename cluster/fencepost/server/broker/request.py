@@ -23,6 +23,7 @@ class ClientChannel(Protocol):
     """The part of a client connection that response slots and handlers use."""
 
     trace: ConnectionTrace
+    on_disconnect: Callable[[], None] | None
 
     @property
     def client_host(self) -> str:
@@ -113,6 +114,10 @@ class ResponseSlot:
     def hold(self) -> Callable[[], None]:
         """Block later requests until the returned function is called. The request's buffer stays valid until then."""
         return self._connection.hold()
+
+    def on_disconnect(self, callback: Callable[[], None]) -> None:
+        """Set the function to call when the connection closes, even after this request."""
+        self._connection.on_disconnect = callback
 
     def abandon(self) -> None:
         """Cancel the request's delayed operation, because the client has disconnected."""

@@ -1,14 +1,17 @@
-"""Share sessions (KIP-932). Epoch 0 opens a session, each request increments it, and -1 closes it."""
+"""Share sessions (KIP-932). Epoch 0 opens a session, each request increments it, and -1 closes it.
+
+A session also ends with the connection that opened it (Kafka: `ShareSessionCache`).
+"""
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from fencepost.base.config.configs import Configs
 from fencepost.base.errors import ErrorCode
 from fencepost.base.ids import TopicId
-from fencepost.base.ports import Clock
 
 INITIAL_EPOCH = 0
 FINAL_EPOCH = -1
@@ -19,12 +22,13 @@ SharedPartition = tuple[TopicId, int]
 
 @dataclass(slots=True)
 class ShareSession:
-    """One member's session. `partitions` are read round-robin."""
+    """One member's session. `partitions` are read round-robin. A request holds `in_use` while it is served."""
 
     group_id: str
     member_id: str
+    connection: int
     epoch: int = 1
-    used_ms: int = 0
+    in_use: asyncio.Lock = field(default_factory=asyncio.Lock)
     partitions: dict[SharedPartition, None] = field(default_factory=dict)
 
     def update(self, named: Iterable[SharedPartition], forgotten: Iterable[SharedPartition]) -> list[SharedPartition]:
@@ -43,32 +47,38 @@ class ShareSession:
 
 
 class ShareSessions:
-    """A broker's share sessions, least recently used first, up to `group.share.max.share.sessions`."""
+    """A broker's share sessions, up to `group.share.max.share.sessions`."""
 
-    def __init__(self, configs: Configs, clock: Clock) -> None:
+    def __init__(self, configs: Configs) -> None:
         self._sessions_max = configs.integer("group.share.max.share.sessions")
-        self._idle_ms_max = configs.integer("group.share.max.session.timeout.ms")
-        self._clock = clock
         self._sessions: dict[tuple[str, str], ShareSession] = {}
 
     def has_group(self, group_id: str) -> bool:
         """Whether a member of the group has a session."""
         return any(group == group_id for group, _ in self._sessions)
 
-    def find(self, group_id: str, member_id: str, epoch: int) -> ShareSession | ErrorCode:
+    def opened_by(self, connection: int) -> list[ShareSession]:
+        """Return the sessions that a connection opened."""
+        return [session for session in self._sessions.values() if session.connection == connection]
+
+    def remove(self, session: ShareSession) -> bool:
+        """Remove a session. Return False if its member has already closed or replaced it."""
+        key = session.group_id, session.member_id
+        if self._sessions.get(key) is not session:
+            return False
+        del self._sessions[key]
+        return True
+
+    def find(self, group_id: str, member_id: str, epoch: int, connection: int) -> ShareSession | ErrorCode:
         """Return the request's session and advance its epoch. Epoch 0 creates a new session.
 
         After SHARE_SESSION_NOT_FOUND or INVALID_SHARE_SESSION_EPOCH, the member must create a new one.
         """
-        now_ms = self._clock.monotonic_ms()
         session = self._sessions.pop((group_id, member_id), None)
         if epoch == INITIAL_EPOCH:
             if len(self._sessions) >= self._sessions_max:
-                oldest = next(iter(self._sessions))
-                if now_ms - self._sessions[oldest].used_ms < self._idle_ms_max:
-                    return ErrorCode.SHARE_SESSION_LIMIT_REACHED
-                del self._sessions[oldest]
-            session = ShareSession(group_id, member_id, used_ms=now_ms)
+                return ErrorCode.SHARE_SESSION_LIMIT_REACHED
+            session = ShareSession(group_id, member_id, connection)
             self._sessions[group_id, member_id] = session
             return session
         if session is None:
@@ -76,7 +86,6 @@ class ShareSessions:
         if epoch == FINAL_EPOCH:
             return session
         self._sessions[group_id, member_id] = session
-        session.used_ms = now_ms
         if epoch != session.epoch:
             return ErrorCode.INVALID_SHARE_SESSION_EPOCH
         session.epoch = 1 if epoch == _EPOCH_MAX else epoch + 1

@@ -76,12 +76,12 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
         super().__init__(host, TRANSACTION_STATE, lambda: TransactionShard(settings, host.tracer))
         self._broker = host
         self._ending: dict[tuple[str, Hosted], None] = {}
-        self._marker_queues = PeerQueues(host.spawn, is_batched=False)
         self._timeout_check_interval_ms = host.configs.integer(
             "transaction.abort.timed.out.transaction.cleanup.interval.ms"
         )
         self._expiry_interval_ms = host.configs.integer("transaction.remove.expired.transaction.cleanup.interval.ms")
         self._call_timeout_ms = host.configs.integer("request.timeout.ms")
+        self._marker_queues = PeerQueues(host.spawn, is_batched=False, expiry_ms=self._call_timeout_ms)
 
     # --- requests ---------------------------------------------------------------------------------
 

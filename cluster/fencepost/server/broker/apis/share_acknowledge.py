@@ -23,21 +23,25 @@ from fencepost.server.broker.apis.share_fetch import (
 )
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader
+from fencepost.server.broker.request import Request
 from fencepost.server.broker.share_sessions import FINAL_EPOCH, INITIAL_EPOCH
 
 
-async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
+async def handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     if not message.member_id:
         return _error_response(ErrorCode.INVALID_REQUEST)
     if message.share_session_epoch == INITIAL_EPOCH:
         return _error_response(ErrorCode.INVALID_SHARE_SESSION_EPOCH)
     if not message.group_id:
         return _error_response(ErrorCode.INVALID_REQUEST)
-    session = context.share_sessions.find(message.group_id, message.member_id, message.share_session_epoch)
+    session = context.share_sessions.find(
+        message.group_id, message.member_id, message.share_session_epoch, request.connection
+    )
     if isinstance(session, ErrorCode):
         return _error_response(session)
     may_renew = getattr(message, "is_renew_ack", False)
-    errors = await acknowledge(context, session, acknowledgements_of(message), may_renew=may_renew)
+    async with session.in_use:
+        errors = await acknowledge(context, session, acknowledgements_of(message), may_renew=may_renew)
     if message.share_session_epoch == FINAL_EPOCH:
         await release(context, session)
     leaders = {

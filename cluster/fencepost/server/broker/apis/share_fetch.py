@@ -3,7 +3,7 @@
 The response has whole batches, and `acquired_records` lists the offsets that are locked for the member. The
 request waits for `min_bytes`, at most `max_wait_ms`; a partition has no records until the share coordinator has
 returned its state. Acknowledgements in the request are applied first. Epoch 0 opens the member's session, and -1 closes
-it and releases what was not acknowledged.
+it and releases what was not acknowledged. So does the end of the connection.
 
 Version 2 adds lock renewal (KIP-1222) and the acquire mode `record_limit` (KIP-1206).
 """
@@ -23,6 +23,7 @@ from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.context import BrokerContext
 from fencepost.server.broker.controller_calls import milliseconds
 from fencepost.server.broker.partitions import LEADER_HINT_ERRORS, current_leader, endpoints_of
+from fencepost.server.broker.request import Request, ResponseSlot, serve_async_with_header
 from fencepost.server.broker.share_partitions import (
     NO_BATCHES,
     AcquiredBatches,
@@ -45,13 +46,27 @@ ERROR_MESSAGES: Mapping[ErrorCode, str] = {
 """The messages for rejected acknowledgements."""
 
 
-async def handle(context: BrokerContext, version: int, message: Message) -> Fields:
+def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
+    """Serve a request, and end its session when the connection closes."""
+    connection = request.connection
+    slot.on_disconnect(lambda: context.spawn(_end_sessions(context, connection)))
+    serve_async_with_header(_handle, fetched_ranges)(context, request, slot)
+
+
+async def _end_sessions(context: BrokerContext, connection: int) -> None:
+    for session in context.share_sessions.opened_by(connection):
+        async with session.in_use:  # Kafka notices a closed connection only after the request in progress
+            if context.share_sessions.remove(session):
+                await release(context, session)
+
+
+async def _handle(context: BrokerContext, request: Request, message: Message) -> Fields:
     """Apply the acknowledgements, then acquire records, waiting for them if necessary."""
     group_id, member_id = message.group_id, message.member_id
     renews = getattr(message, "is_renew_ack", False)
     if not group_id or not member_id or (renews and _has_fetch_limits(message)):
         return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
-    session = context.share_sessions.find(group_id, member_id, message.share_session_epoch)
+    session = context.share_sessions.find(group_id, member_id, message.share_session_epoch, request.connection)
     if session is ErrorCode.SHARE_SESSION_LIMIT_REACHED:  # delayed, so that the client does not retry in a tight loop
         await asyncio.sleep(message.max_wait.total_seconds())
     if isinstance(session, ErrorCode):
@@ -59,15 +74,16 @@ async def handle(context: BrokerContext, version: int, message: Message) -> Fiel
     by_partition = acknowledgements_of(message)
     if message.share_session_epoch == INITIAL_EPOCH and by_partition:
         return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
-    acknowledged = await acknowledge(context, session, by_partition, may_renew=renews)
-    if message.share_session_epoch == FINAL_EPOCH:
-        await release(context, session)
-        return _response(context, session, acknowledged, {})
-    requested = [(topic.topic_id, part.partition_index) for topic in message.topics for part in topic.partitions]
-    forgotten = [(topic.topic_id, number) for topic in message.forgotten_topics_data for number in topic.partitions]
-    _refresh_states(context, session, session.update(requested, forgotten))
-    found = {} if renews else await _fetch(context, session, message)
-    return _response(context, session, acknowledged, found)
+    async with session.in_use:
+        acknowledged = await acknowledge(context, session, by_partition, may_renew=renews)
+        if message.share_session_epoch == FINAL_EPOCH:
+            await release(context, session)
+            return _response(context, session, acknowledged, {})
+        requested = [(topic.topic_id, part.partition_index) for topic in message.topics for part in topic.partitions]
+        forgotten = [(topic.topic_id, number) for topic in message.forgotten_topics_data for number in topic.partitions]
+        _refresh_states(context, session, session.update(requested, forgotten))
+        found = {} if renews else await _fetch(context, session, message)
+        return _response(context, session, acknowledged, found)
 
 
 def _has_fetch_limits(message: Message) -> bool:

@@ -71,6 +71,7 @@ class KafkaConnection(asyncio.BufferedProtocol):
         self._transport: asyncio.Transport | None = None
         self._peer = "a client"
         self.client_host = ""
+        self.on_disconnect: Callable[[], None] | None = None
         self._serving = False
         self._budget = 0  # requests that may still be served in this loop iteration
         self._has_yielded = False
@@ -377,6 +378,8 @@ class KafkaConnection(asyncio.BufferedProtocol):
             if slot.trace is not None:
                 slot.trace.finish(self._loop.time(), responded=False)
         self.trace.closed(reason)
+        if self.on_disconnect is not None:
+            self.on_disconnect()
 
 
 def _write(transport: asyncio.Transport, chunks: Sequence[Buffer]) -> None:
