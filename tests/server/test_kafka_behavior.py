@@ -9,7 +9,15 @@ import pytest
 
 from fencepost.analysis.report import RunResult, terminal_text
 from fencepost.base.trace.clients import ClientConnected, ProduceAppended
-from fencepost.base.trace.events import CoordinatorLoaded, LogStartMoved, NodeConfigured, NodeStarted, Traced
+from fencepost.base.trace.events import (
+    BrokerStateChanged,
+    CoordinatorLoaded,
+    LogStartMoved,
+    NodeConfigured,
+    NodeStarted,
+    StepFired,
+    Traced,
+)
 from fencepost.base.trace.groups import OffsetFetched
 from fencepost.base.trace.transactions import TransactionStateChanged
 from fencepost.scenario import make_plan, read_document, run_in
@@ -336,12 +344,6 @@ def test_result_notes_offset_fetch_right_after_a_coordinator_failover(library: s
     assert not kafka_notes(trace[:2] + trace[3:], ())
 
 
-@pytest.mark.parametrize("has_disk_limit", [True, False])
-def test_result_notes_deleted_segments_only_on_a_limited_disk(has_disk_limit: bool) -> None:
-    trace = [Traced(0, "b1", NodeConfigured(())), Traced(1, "b1", LogStartMoved("orders", 0, "leader", 5))]
-    assert bool(kafka_notes(trace, (), has_disk_limit=has_disk_limit)) == has_disk_limit
-
-
 def notes_on(*events_by_second: tuple[float, object]) -> str:
     trace = [Traced(int(at * 1e6), "b1", event) for at, event in ((0, NodeConfigured(())), *events_by_second)]
     return " ".join(kafka_notes(trace, ()))
@@ -380,3 +382,91 @@ def test_result_notes_late_markers_of_a_new_coordinator(loaded_s: float, end_s: 
         (end_s, TransactionStateChanged("a", "CompleteCommit", 0, 0)),
     ]
     assert ("before its log is replicated" in notes_on(*sorted(events, key=lambda one: one[0]))) == is_noted
+
+
+@pytest.mark.parametrize(
+    ("fault", "note"),
+    [
+        ("disk-slow: NODE, latency: 50ms, for: 1s", "a slow disk also delays"),
+        ("wipe: NODE, for: 1s", "Kafka's brokers may exit"),
+        ("disk-lie: NODE, for: 1s", "Kafka's brokers may exit"),
+    ],
+)
+@pytest.mark.parametrize("node", ["c2", "b2"])
+def test_result_notes_disk_faults_of_a_controller(fault: str, note: str, node: str) -> None:
+    result = run(
+        f"""
+        clients: {{p1: {{produce: orders, rate: 5/s}}}}
+        steps:
+          - {{id: disk, at: 500ms, optional: true, {fault.replace("NODE", node)}}}
+          - {{id: write, at: 600ms, config: {{topic: orders, set: {{retention.ms: 9000000}}}}}}
+        """,
+        duration="2s",
+        nodes="controllers: 3",
+        config=SHORT_SESSIONS,
+    )
+    assert (note in differences(result)) == (node == "c2")
+
+
+@pytest.mark.parametrize("verb", ["damage", "bit-rot", "disk-misread"])
+def test_result_notes_corrupt_files(verb: str) -> None:
+    result = run(
+        f'steps: [{{id: corrupt, at: 1s, {verb}: b2, files: ["orders-0/*.log"], for: 1s, optional: true}}]',
+        duration="3s",
+        orders="{replicas: [[b1, b2, b3]], records: 10}",
+        config=SHORT_SESSIONS,
+    )
+    assert "batches that Kafka sends unchecked" in differences(result)
+
+
+@pytest.mark.parametrize(
+    ("library", "fenced", "is_noted"), [("librdkafka", 2, True), ("librdkafka", 1, False), ("aiokafka", 2, False)]
+)
+def test_result_notes_librdkafka_client_while_all_brokers_are_fenced(library: str, fenced: int, is_noted: bool) -> None:
+    events = [
+        (1, ClientConnected("r1", 1, software=library)),
+        *((1, BrokerStateChanged(broker, 1, "unfenced", 1)) for broker in range(2)),
+        *((2, BrokerStateChanged(broker, 1, "fenced", 2)) for broker in range(fenced)),
+    ]
+    assert ("lists no brokers" in notes_on(*events)) == is_noted
+
+
+@pytest.mark.parametrize(("verb", "is_noted"), [("power-off", True), ("kill", False)])
+def test_result_notes_share_group_whose_log_lost_records(verb: str, is_noted: bool) -> None:
+    result = run(
+        f"""
+        clients:
+          p1: {{produce: orders, rate: 20/s, count: 5}}
+          w1: {{consume: orders, share-group: workers, library: java}}
+        steps: [{{id: crash, when: consumed(w1) == 5, {verb}: b1, for: 1s}}]
+        """,
+        duration="12s",
+        orders="{replicas: [[b1]]}",
+        config=f"{SHORT_SESSIONS}, group.share.auto.offset.reset: earliest",
+    )
+    assert ("Kafka skips the records" in differences(result)) == is_noted
+
+
+@pytest.mark.parametrize(
+    ("storage", "steps", "is_noted"),
+    [
+        (", storage: {capacity: 50MB}", "", True),
+        ("", "{id: small, at: 0s, disk-full: b1, capacity: 50MB, optional: true}", True),
+        ("", "", False),
+    ],
+)
+def test_result_notes_retention_on_a_disk_that_can_fill(storage: str, steps: str, is_noted: bool) -> None:
+    result = run(
+        f"steps: [{steps}]",
+        duration="3s",
+        nodes=f"controllers: 1{storage}",
+        orders="{replicas: [[b1]], records: 5, config: {retention.ms: 500}}",
+        config="log.initial.task.delay.ms: 1000",
+    )
+    assert ("fill sooner" in differences(result)) == is_noted
+
+
+@pytest.mark.parametrize(("reason", "is_noted"), [("delete-records", True), ("retention", False)])
+def test_result_notes_crash_after_a_client_deleted_records(reason: str, is_noted: bool) -> None:
+    events = [(1, LogStartMoved("orders", 0, "leader", 5, reason)), (2, StepFired("crash", "kill", ("b1",)))]
+    assert ("bring deleted records back" in notes_on(*events)) == is_noted

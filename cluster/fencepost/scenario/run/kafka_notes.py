@@ -19,7 +19,6 @@ from fencepost.base.trace.events import (
     CoordinatorLoaded,
     LogCompacted,
     LogStartMoved,
-    LogTruncated,
     NodeConfigured,
     NodeStarted,
     PartitionMetadataApplied,
@@ -29,11 +28,12 @@ from fencepost.base.trace.events import (
 )
 from fencepost.base.trace.groups import OffsetFetched
 from fencepost.base.trace.selection import select
-from fencepost.base.trace.shares import ShareRecordsAcquired
+from fencepost.base.trace.shares import SharePartitionLoaded, ShareRecordsAcquired
 from fencepost.base.trace.transactions import TransactionStateChanged
 
 _CORRUPTING = frozenset(("damage", "bit-rot", "disk-misread"))
-_DESTROYING = _CORRUPTING | {"wipe", "power-off", "torn-write", "disk-lie"}
+_LOSING_SYNCED_DATA = _CORRUPTING | {"wipe", "disk-lie"}
+_DESTROYING = _LOSING_SYNCED_DATA | {"power-off", "torn-write"}
 
 _LOSING_RESPONSES = frozenset(("lose-reply", "hold", "drop", "blackhole", "partition", "isolate", "disconnect"))
 _STOPPING_CLEANLY = frozenset(("stop", "restart", "rolling-restart", "readdress"))
@@ -72,13 +72,15 @@ def kafka_notes(
     if ("flush.ms" in topic or "log.flush.interval.ms" in broker) and _FLUSH_SCHEDULER not in broker:
         notes.append(f"flush.ms has no effect without {_FLUSH_SCHEDULER}, as in Kafka")
     differences = [
-        *_fault_differences(trace, controllers, broker, since_us),
+        *_fault_differences(trace, controllers, broker, since_us, has_disk_limit),
         *_client_differences(trace, since_us),
         *_coordinator_differences(trace, since_us),
         *_internal_topic_differences(trace, broker),
     ]
-    if has_disk_limit and any(one.time_us >= since_us for one in select(trace, LogStartMoved, LogCompacted)):
-        differences.append("Kafka frees the space of a deleted segment a minute later, so its disk can fill sooner")
+    if _lost_records_of_share_group(trace, since_us):
+        differences.append(
+            "if a log loses records that a share group has read, Kafka skips the records that replace them"
+        )
     if _restarted_with_undated_records(trace, since_us):
         differences.append("after a restart, Kafka deletes old records without timestamps sooner")
     if _restart_ended_outage(trace, since_us):
@@ -89,7 +91,7 @@ def kafka_notes(
 
 
 def _fault_differences(
-    trace: Sequence[Traced], controllers: Sequence[str], configs: Mapping[str, str], since_us: int
+    trace: Sequence[Traced], controllers: Sequence[str], configs: Mapping[str, str], since_us: int, has_disk_limit: bool
 ) -> Iterator[str]:
     targets: dict[str, set[str]] = {}
     for traced in select(trace, StepFired):
@@ -104,9 +106,13 @@ def _fault_differences(
     has_slow_voter = any(not targets.get(verb, set()).isdisjoint(controllers) for verb in _SLOWING)
     if has_slow_voter and _controller_changed(trace, since_us):
         yield "on slow links between controllers, Kafka elects a new one up to 3 s sooner"
-    if not targets.get("wipe", set()).isdisjoint(controllers):
-        yield "a controller lost the metadata log. If committed metadata is lost with it, Kafka's brokers may exit"
-    if "delete-records" in targets and not _CRASHING.isdisjoint(targets):
+    if any(not targets.get(verb, set()).isdisjoint(controllers) for verb in _LOSING_SYNCED_DATA):
+        yield "a controller may have lost its metadata log. If committed metadata is lost, Kafka's brokers may exit"
+    deletions = [one.event for one in select(trace, LogStartMoved, LogCompacted) if one.time_us >= since_us]
+    if deletions and (has_disk_limit or "disk-full" in targets):
+        yield "Kafka frees the space of a deleted segment a minute later, so its disk can fill sooner"
+    has_deleted_records = any(isinstance(one, LogStartMoved) and one.reason == "delete-records" for one in deletions)
+    if has_deleted_records and not _CRASHING.isdisjoint(targets):
         yield "Kafka saves the log start offset only once a minute, so a crash can bring deleted records back"
     has_lost_responses = not _LOSING_RESPONSES.isdisjoint(targets)
     if has_lost_responses and not _STOPPING_CLEANLY.isdisjoint(targets):
@@ -128,10 +134,6 @@ def _client_differences(trace: Sequence[Traced], since_us: int) -> Iterator[str]
         yield "a former leader redirected a consumer. If that sends no leader epoch, Kafka lets it read a stale replica"
     if any(not libraries.get(client, "").startswith(_LIKE_JAVA) for client in _early_offset_readers(trace, since_us)):
         yield "right after a failover, Kafka may return an older committed offset to a client without require_stable"
-    if any(one.time_us >= since_us for one in select(trace, LogTruncated)) and any(
-        True for _ in select(trace, ShareRecordsAcquired)
-    ):
-        yield "if a log loses records that a share group has read, Kafka skips the records that replace them"
 
 
 def _coordinator_differences(trace: Sequence[Traced], since_us: int) -> Iterator[str]:
@@ -154,6 +156,20 @@ def _coordinator_differences(trace: Sequence[Traced], since_us: int) -> Iterator
         yield "if a commit is not replicated within transaction.timeout.ms, Kafka may abort the transaction"
     if has_late_successor or any(at_us < trace[-1].time_us - _CATCH_UP_US for at_us in inherited_us.values()):
         yield "after a failover, Kafka's transaction coordinator writes markers before its log is replicated"
+
+
+def _lost_records_of_share_group(trace: Sequence[Traced], since_us: int) -> bool:
+    """Whether a leader loaded a share partition whose log no longer had a record that was delivered."""
+    delivered: dict[tuple[str, str, int], int] = {}
+    for traced in select(trace, ShareRecordsAcquired, SharePartitionLoaded):
+        event = traced.event
+        assert isinstance(event, ShareRecordsAcquired | SharePartitionLoaded)
+        key = event.group, event.topic_id, event.partition
+        if isinstance(event, ShareRecordsAcquired):
+            delivered[key] = max(event.last_offset, delivered.get(key, -1))
+        elif traced.time_us >= since_us and event.log_end_offset <= delivered.get(key, -1):
+            return True
+    return False
 
 
 def _restarted_with_undated_records(trace: Sequence[Traced], since_us: int) -> bool:

@@ -116,7 +116,7 @@
 - kafka: A deleted segment's file remains for `file.delete.delay.ms`
   fencepost: It is removed immediately
   why: No reader still uses it
-  risk: With `storage.capacity`, Kafka's disk can fill sooner. The result says so
+  risk: With `storage.capacity` or `disk-full`, Kafka's disk can fill sooner. The result says so
 
 - kafka: A segment without record timestamps ages from its file's modification time
   fencepost: It ages from its last append, or from the broker's start if that is later
