@@ -17,7 +17,7 @@ from fencepost.server.groups import shard as group_shard
 from fencepost.server.groups.classic.operation import ClassicOperation
 from fencepost.server.replication import Partition
 from fencepost.server.storage import Log
-from fencepost.server.transactions import rules
+from fencepost.server.transactions import TransactionShard, rules
 from fencepost.server.transactions.transaction import Transaction
 
 
@@ -41,6 +41,7 @@ def commit_offsets_unreplicated(patch: pytest.MonkeyPatch) -> None:
 def write_markers_before_the_decision_is_durable(patch: pytest.MonkeyPatch) -> None:
     """A transaction coordinator writes markers before PrepareCommit is committed."""
     respond_at_once(patch, TRANSACTION_STATE.name)
+    patch.setattr(TransactionShard, "set_position", lambda shard, position: None)  # no write is ever pending
 
 
 def give_a_partition_to_two_members(patch: pytest.MonkeyPatch) -> None:

@@ -1,4 +1,4 @@
-# Slow members of a share group read one partition. One keeps restarting, and one dies while it holds locks.
+# Slow members of a share group read one partition. One keeps restarting, and one freezes while it holds locks.
 lab: v2
 name: shared-partition
 duration: 10s
@@ -18,7 +18,7 @@ clients:
   w2: {consume: jobs, share-group: s1, work: 200ms, on-poison: release, lifetime: 1500ms}
   w3: {consume: jobs, share-group: s1, work: 400ms, on-poison: release}
 steps:
-  - {id: crash, at: 3s, kill: w3, for: 5s}
+  - {id: freeze, at: 3s, pause: w3, for: 5s}
 expect:
   - {id: share-locks-exclusive, always: share-locks-exclusive}
   - {id: share-delivery-limit, always: share-delivery-limit}
