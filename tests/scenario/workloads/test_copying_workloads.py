@@ -174,3 +174,20 @@ def test_copier_waits_for_the_marker_of_the_last_commit(monkeypatch: pytest.Monk
     text = LATE_WRITER.replace("LATENCY", "1ms").replace("isolate: p1", "pause: t2, for: 1s")
     run = run_in_simulation(make_plan(read_document(text)), 1, "")
     assert run.result.verdict == "as-expected", run.result.checks
+
+
+def test_copier_that_skips_every_record_fails_beside_one_that_works(monkeypatch: pytest.MonkeyPatch) -> None:
+    copy_batch = TransactionalCopy._copy_batch
+
+    async def skip_in_t2(self: TransactionalCopy, producer: object, consumer: JavaConsumer) -> bool:
+        if self.name == "t2":
+            return bool(await consumer.getmany(timeout_ms=200))
+        return await copy_batch(self, producer, consumer)
+
+    monkeypatch.setattr(TransactionalCopy, "_copy_batch", skip_in_t2)
+    assert failed_checks(run_late_writer()) == {"exactly-once"}
+
+
+def test_copier_that_never_starts_owes_no_copies() -> None:
+    text = LATE_WRITER.replace("LATENCY", "1ms").replace("to: archive", "to: archive, starts: 100s")
+    assert not failed_checks(run_in_simulation(make_plan(read_document(text)), 1, ""))

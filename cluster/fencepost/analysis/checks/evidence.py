@@ -82,6 +82,9 @@ class Evidence:
     is_running: bool = False
     since_us: int = 0
     workloads: Sequence[str] = ()
+    copied_topics: Sequence[tuple[str, str]] = ()
+    """The input and output topic of each `transact` workload that ran."""
+
     stalled: Mapping[str, str] = field(default_factory=dict)
 
     trace: Sequence[Traced] = ()

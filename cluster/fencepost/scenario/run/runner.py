@@ -186,6 +186,7 @@ class _Runner:
             high_watermarks=self._read_back.high_watermarks(),
             stable_offsets=self._read_back.stable_offsets,
             workloads=tuple(self._plan.clients),
+            copied_topics=self._workloads.copied_topics(),
             stalled=self._workloads.stalled() if has_recovered else {},
         )
 

@@ -42,6 +42,7 @@ class Workload(CoroutineClient, ABC):
         self.client = client
         self.seed = seed
         self.problem = ""
+        self.has_run = False
         self.is_run_ending = False
         self._is_stop_requested = False
         self._delay_us = client.starts
@@ -184,5 +185,6 @@ class Workload(CoroutineClient, ABC):
             await self.idle(delay_us / US_PER_SECOND)
             if self.is_run_ending:
                 self.problem = ""  # it never started, so it has nothing to recover from
+        self.has_run |= self.should_run
         await self.run()
         self._on_exit("cancelled")

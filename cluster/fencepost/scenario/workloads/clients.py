@@ -47,6 +47,10 @@ class Workloads:
             await asyncio.gather(*(one.finish(timeout_s) for one in ready))
             waiting = [one for one in waiting if one not in ready]
 
+    def copied_topics(self) -> list[tuple[str, str]]:
+        """Return the input and output topic of each copier that ran."""
+        return [(one.client.topic, one.client.to) for one in self.controls.values() if one.client.to and one.has_run]
+
     def stalled(self) -> dict[str, str]:
         """After `finish`, return the clients that did not recover, each with its symptom."""
         return {name: workload.problem for name, workload in self.controls.items() if workload.problem}

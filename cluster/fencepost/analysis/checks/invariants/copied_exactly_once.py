@@ -70,6 +70,8 @@ class CopiedExactlyOnce(Invariant):
             if event.value not in self._stored and evidence.ledger.writes.is_cleaned(event, time_us):
                 self._add_copy(time_us, event)
         outputs: defaultdict[str, dict[str, None]] = defaultdict(dict)
+        for topic, output in evidence.copied_topics:  # a copier that skips every record leaves no attempt
+            outputs[topic][output] = None
         for name, output in self._copies:
             if name in self._acknowledged:
                 outputs[self._acknowledged[name][1].topic][output] = None
