@@ -35,6 +35,9 @@ _BATCH_SIZE = 1000
 _FORECAST_AFTER = 0.1
 """The share of PLAYED_EVENTS_MAX that the fault phase must have produced before its length is extrapolated."""
 
+_FORECAST_RATE = 2 / 3
+"""The share of their rate so far that events are assumed to keep. Faults slow a run, and a wrong forecast is costly."""
+
 
 class ReplayWorker:
     """Builds the replay of one run. Pass `on_event` and `on_message` to the run, and always call `close`."""
@@ -81,12 +84,12 @@ class ReplayWorker:
         del events[:], self._messages[:message_count]
 
     def _forecast(self, now_us: int) -> float:
-        """Return the length of the trace if events keep their rate until the fault phase ends."""
+        """Return a low estimate of the trace's length at the end of the fault phase."""
         before, began_us = self._faults_began or (self._sent, now_us)
         count, elapsed_us = self._sent - before, now_us - began_us
         if count < _FORECAST_AFTER * PLAYED_EVENTS_MAX or not 0 < elapsed_us < self._duration_us:
             return self._sent
-        return before + count * self._duration_us / elapsed_us
+        return self._sent + _FORECAST_RATE * count * (self._duration_us - elapsed_us) / elapsed_us
 
     def finish(self, result: RunResult, trace: Sequence[Traced]) -> Callable[[], Replay | None]:
         """Send the remaining events. Return a function that waits for the replay, or raises the worker's error.
