@@ -182,7 +182,7 @@ def error_response(context: BrokerContext, request: Request, error: ErrorCode) -
         results = [{"error_code": error, "log_dir": context.replicas.disk_space().path}]
         response |= {"error_code": NO_ERROR, "results": results}
     elif api_key == ApiKey.SHARE_FETCH and error in _TOPIC_ERRORS:
-        response |= _share_fetch_error(context, message, error)
+        response |= _share_fetch_error(context, request.connection, message, error)
     return [encode_response(api_key, version, response)]
 
 
@@ -221,9 +221,9 @@ def _metadata_error(context: BrokerContext, version: int, message: Message, sche
     return {**response, "error_code": NO_ERROR if error in _TOPIC_ERRORS else error, "topics": topics}
 
 
-def _share_fetch_error(context: BrokerContext, message: Message, error: ErrorCode) -> Fields:
+def _share_fetch_error(context: BrokerContext, connection: int, message: Message, error: ErrorCode) -> Fields:
     """Set the error on every partition of the share session. Its epoch advances, as it does in the client."""
-    session = context.share_sessions.find(message.group_id, message.member_id, message.share_session_epoch)
+    session = context.share_sessions.find(message.group_id, message.member_id, message.share_session_epoch, connection)
     if isinstance(session, ErrorCode):
         return {"error_code": session, "responses": ()}
     named = [(topic.topic_id, part) for topic in message.topics for part in topic.partitions]
