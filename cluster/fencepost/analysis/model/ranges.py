@@ -79,7 +79,7 @@ class Ranges:
     def __sub__(self, other: Ranges) -> Ranges:
         found = Ranges()
         found._bounds = self._bounds.copy()
-        for span in other:
+        for span in other.within(self.first, self.end) if self else ():
             found.remove(span.start, span.stop)
         return found
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from itertools import islice
 from typing import Any, NamedTuple
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
@@ -25,6 +26,9 @@ from fencepost.base.trace.transactions import TransactionAcknowledged, Transacti
 
 _TRANSACTIONAL_BATCHES_KEPT = 1000
 """Per partition. A new leader that lacks an older marker also lacks these batches, so the loss does not go unseen."""
+
+_RANGES_KEPT = 10_000
+"""Per leader, whose markers each end a range. A log is truncated from its end, so a loss also includes these."""
 
 _ByLeader = defaultdict[Leadership, Ranges]
 
@@ -76,16 +80,17 @@ class Acknowledgements:
 
     def lost_total(self) -> int | None:
         """Count the lost records. None if nothing was acknowledged, or a partition with such records has no leader."""
-        keys = [log.key for log in self._accounts if log.removal is None]
-        if not keys or any(self._timeline.model.acting_leader(key) is None for key in keys):
+        keys = (log.key for log in self._accounts if log.removal is None)
+        if not self._accounts or any(self._timeline.model.acting_leader(key) is None for key in keys):
             return None
-        return sum(one.end - one.first for key in keys for one in self.lost(key))
+        return sum(one.end - one.first for log in self._accounts for one in self._lost(log))
 
     def lost(self, key: TopicPartition, elected: EpochRuns | None = None) -> list[LostRange]:
         """Return a partition's lost records. `elected` is the log of a replica that is about to lead."""
         log = self._timeline.current(key)
-        if log is None or log not in self._accounts:
-            return []
+        return [] if log is None or log not in self._accounts else self._lost(log, elected)
+
+    def _lost(self, log: PartitionLog, elected: EpochRuns | None = None) -> list[LostRange]:
         account = self._accounts[log]
         missing = {
             leader: offsets - log.surviving(leader, elected) - account.aborted_offsets[leader]
@@ -125,13 +130,17 @@ class Acknowledgements:
 
     def compact(self) -> None:
         """Release the batches that no later query needs, so that memory does not grow with the number of records."""
-        for account in self._accounts.values():
+        for log, account in self._accounts.items():
             for leader, offsets in account.aborted_offsets.items():
                 account.acknowledged[leader] -= offsets
             recent = (one for one in account.transactional[-_TRANSACTIONAL_BATCHES_KEPT:] if one not in account.aborted)
             account.transactional = list(dict.fromkeys([*account.unsettled_batches(), *recent]))
             account.aborted.clear()
             account.aborted_offsets.clear()
+            for leader, offsets in account.acknowledged.items():
+                if newest_dropped := next(islice(reversed(offsets), _RANGES_KEPT, None), None):
+                    needed = Ranges(*(one.offsets for one in account.transactional if one.leader is leader))
+                    account.acknowledged[leader] -= log.surviving(leader).below(newest_dropped.stop) - needed
         self._writes.compact([batch for account in self._accounts.values() for batch in account.transactional])
         self._timeline.compact()
 
