@@ -1,5 +1,7 @@
 """`processed(...)` accepts the records of the common clients, and puts one event into the trace."""
 
+import asyncio
+
 import pytest
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer
 from confluent_kafka import KafkaError, Message
@@ -60,3 +62,15 @@ def test_simulated_report_reaches_the_trace():
 
     test()
     assert [one for one in events if isinstance(one, RecordProcessed)] == [RecordProcessed("billing", "orders", 0, 0)]
+
+
+def test_queued_record_can_be_reported_after_its_topic_was_deleted():
+    @fencepost.simulated(brokers=1, topics={"orders": 1}, seeds=1, profile="fast")
+    async def test(sim):
+        await sim.fault("delete-topic", "orders")
+        await asyncio.sleep(1)
+        sim.processed("orders", 0, 0)
+        with pytest.raises(fencepost.LabError, match="no partition 'orders-1'"):
+            sim.processed("orders", 1, 0)
+
+    test()

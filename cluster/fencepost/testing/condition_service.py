@@ -153,9 +153,10 @@ class ConditionService:
     async def _processed(self, request: dict[str, Any]) -> dict[str, Any]:
         """Add an application's report that it has finished a record to the trace."""
         event = RecordProcessed(request["group"], request["topic"], request["partition"], request["offset"])
-        if (event.topic, event.partition) not in self.state.partitions:
+        partitions = self._log.ledger.timeline.logs  # a queued record may belong to a deleted topic
+        if (event.topic, event.partition) not in partitions:
             await self._target.settle()  # the topic may be new
-        require_partition(event, self.state.partitions)
+        require_partition(event, partitions)
         self._target.emit(LAB, event)
         return {}
 

@@ -1,6 +1,7 @@
 """The outcomes of records, the causes of moves, and the evidence that a check needs for each client."""
 
 import pytest
+from msgspec.structs import replace
 from tests.analysis.checks.traced_partition import BEGUN, append, check_invariant, commit, metadata, role
 from tests.scenario.run.test_evidence import document
 
@@ -420,3 +421,27 @@ def test_exploration_needs_a_record_of_each_workload_in_some_run():
     assert missing_evidence([trial(p1=0)])
     assert missing_evidence([trial(p1=3, r1=0)]).startswith("r1")
     assert not missing_evidence([trial(p1=3, r1=0), trial(p1=0, r1=2)])
+
+
+@pytest.mark.parametrize("name", ["worked-at-least-once", "worked-at-most-once"])
+@pytest.mark.parametrize(
+    "steps",
+    [[*processed(*range(4, 10)), committed(10)], processed(500), [*processed(10), *stored(10, 11), fetch(4, 11)]],
+    ids=["never fetched", "never written", "written later"],
+)
+def test_report_of_a_record_that_no_client_fetched_is_no_evidence(name, steps):
+    result = evaluate(name, [*STARTED, *steps])
+    assert (result.checks[0].outcome, result.groups[0].processed) == ("unknown", 4)
+    assert "as processed, but no " in result.checks[0].detail
+
+
+@pytest.mark.parametrize(("member", "outcome"), [("m1", "unknown"), ("m2", "holds")], ids=["running", "new"])
+def test_late_start_in_a_topic_that_is_newer_than_its_member_may_be_a_skip(member, outcome):
+    def in_new_topic(steps):
+        return [(node, replace(event, topic="orders-eu")) for node, event in steps]
+
+    created = [metadata("b1", 1, 0, at=5), role("b1", "leader", 0, 0), *stored(0, 3)]
+    assigned = "b1", groups.GroupAssigned("billing", 2, member, ("orders-eu-0",), "app")
+    steps = [*STARTED, *in_new_topic(created), assigned, *in_new_topic([join(-1)[1], lookup(-1, 3)])]
+    result = evaluate("worked-at-least-once", steps)
+    assert (result.checks[0].outcome, result.groups[0].before_subscription) == (outcome, 3)

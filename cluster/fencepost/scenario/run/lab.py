@@ -261,7 +261,7 @@ class Lab(FaultVerbs[Coroutine[Any, Any, Broken]]):
     @property
     def partitions(self) -> Collection[TopicPartition]:
         """Every partition that the cluster has or had."""
-        return self._observer.view.partitions.keys()
+        return self._observer.ledger.timeline.logs.keys()
 
     @property
     def locked_out(self) -> Collection[str]:

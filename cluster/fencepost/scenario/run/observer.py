@@ -19,6 +19,7 @@ from functools import partial
 from fencepost.analysis.checks import Invariant, InvariantSet
 from fencepost.analysis.model import ClusterState
 from fencepost.analysis.model.leader_gaps import LeaderGaps
+from fencepost.analysis.model.ledger import Ledger
 from fencepost.base.trace.events import PhaseBegan, StepEnded, StepFired, Traced
 from fencepost.base.trace.selection import Trace
 from fencepost.lab.operations.operator import REFUSED
@@ -93,6 +94,11 @@ class Observer:
     def leader_gaps(self) -> LeaderGaps:
         """The periods in which partitions had no leader."""
         return self.view.leader_gaps
+
+    @property
+    def ledger(self) -> Ledger:
+        """The record ledger."""
+        return self._panel.ledger
 
     def consult(self, invariant: Invariant) -> None:
         """Add an invariant, and replay the trace so far to it."""

@@ -124,6 +124,8 @@ class _Account:
         for run in cursor.repeats:
             self._report_repeat(run)
         self._doubt_reused_offsets()
+        if cursor.unwritten_report is not None:
+            self._doubt_report(cursor.unwritten_report, "no record had that offset")
         if not self._progress.is_reported and cursor.group not in self._evidence.setting.clients:
             self._doubt_processing()
         records = GroupRecords(cursor.group, **self._counts, is_reported=self._progress.is_reported)
@@ -137,18 +139,42 @@ class _Account:
         if found.overtaken:
             first = found.overtaken.first
             self._doubt(f"processed later records than {cursor.key}@{first}, but not that one", is_pending=True)
+        if found.before_subscription and self._may_have_subscribed_earlier(log):
+            count = len(found.before_subscription)
+            self._doubt(
+                f"started {cursor.key} after {count:,} earlier records. Its member is older than the topic, and "
+                "skipped them if it had already subscribed, such as by a pattern"
+            )
         if found.ambiguous:
             client = shown(next(iter(cursor.clients)))
             self._doubt(f"shares the client ID {client} with another reader of {cursor.key}: give each its own")
-        self._counts["processed" if self._progress.is_reported else "delivered"] += len(found.done) - len(
-            found.repeated
-        )
-        self._counts["repeated"] += len(found.repeated)
+        unfetched = self._unfetched(origin)
+        if unfetched:
+            self._doubt_report(unfetched.first, "no client had fetched it")
+        once = found.done - found.repeated - unfetched
+        self._counts["processed" if self._progress.is_reported else "delivered"] += len(once)
+        self._counts["repeated"] += len(found.repeated - unfetched)
         self._counts["before_subscription"] += len(found.before_subscription)
         self._counts["skipped"] += len(found.skipped)
-        self._counts["unknown"] += len(found.unknown)
+        self._counts["unknown"] += len(found.unknown) + len(found.done & unfetched)
         self._counts["pending"] += len(found.pending)
         self._report_skips(log, origin, found.skipped, found.done)
+
+    def _may_have_subscribed_earlier(self, log: PartitionLog) -> bool:
+        """Whether a topic was created while its first member was in the group. The trace has no subscriptions."""
+        since_us = self._ledger.reads.members.first_member_us.get((self._cursor.group, log.key.topic))
+        return since_us is not None and bool(log.versions) and since_us < log.versions[0].time_us
+
+    def _unfetched(self, origin: Leadership) -> Ranges:
+        """Return the reported offsets that no client has fetched. Older records may have been, before the mark."""
+        cursor, reads = self._cursor, self._ledger.reads
+        if self._progress.is_built_in or not self._ledger.writes.is_traced:
+            return Ranges()
+        found = cursor.processed.get(origin, Ranges()).within(origin.end_before(self._evidence.since_us))
+        for reader in (*reads.cursors[cursor.key].values(), *reads.ungrouped[cursor.key].values()):
+            for offsets in reader.delivered.values():
+                found -= offsets
+        return found
 
     def _compacted(self, log: PartitionLog, candidates: Ranges) -> tuple[Ranges, Ranges]:
         """Return the records that compaction has replaced, which no consumer needs, and those that it may have."""
@@ -217,6 +243,11 @@ class _Account:
             owners=self._clients,
         )
         self._evidence.findings.add(finding)
+
+    def _doubt_report(self, offset: int, flaw: str) -> None:
+        reason = f"reported {self._cursor.key}@{offset} as processed, but {flaw}. Report the consumed record's offset"
+        for anomaly in ("group-skip", "group-repeat"):
+            self._doubt(reason, anomaly=anomaly)
 
     def _doubt_reused_offsets(self) -> None:
         """Add a doubt if an outcome depends on which of two records at one offset a report was for."""

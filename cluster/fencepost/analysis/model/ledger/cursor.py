@@ -134,6 +134,8 @@ class ReadCursor:
     deliveries: list[RecordRange] = field(default_factory=list)
     redeliveries: list[RecordRange] = field(default_factory=list)
     repeats: list[RecordRange] = field(default_factory=list)
+    unwritten_report: int | None = None
+    """An offset that was reported as processed when no record had it. Such a report is ignored."""
     possible_repeat: int | None = None
     """A reused offset whose second report was attributed to another record, and may be for the same one."""
     possible_skips: dict[int, int] = field(default_factory=dict)
@@ -168,7 +170,7 @@ class ReadCursor:
         self.deliveries, self.redeliveries, self.repeats, self.moves, self.commits = [], [], [], [], []
         self.is_active = self.has_plain_commit = self.has_transactional_commit = False
         self.first_commit_us = self.replaced_us = self.vanished_us = None
-        self.possible_repeat, self.possible_skips = None, {}
+        self.unwritten_report, self.possible_repeat, self.possible_skips = None, None, {}
 
     def move(self, move: Move, log: PartitionLog) -> None:
         """Set the position."""

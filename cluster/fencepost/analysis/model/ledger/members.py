@@ -33,6 +33,9 @@ class Members:
         """When each group was first assigned a partition of each topic."""
         self.joined_us: dict[tuple[str, str], int] = {}
         """Like `assigned_us`, but the time at which the group joined if it had to wait for its first partition."""
+        self.first_member_us: dict[tuple[str, str], int] = {}
+        """Like `assigned_us`, but the time of that member's first assignment in any topic."""
+        self._member_us: dict[tuple[str, str], int] = {}
         self.idle: dict[str, int] = {}
         """The groups that have joined and never had a partition, and since when."""
         self.end_us: int | None = None
@@ -81,7 +84,9 @@ class Members:
         if not event.partitions and not self._assigned[event.group]:
             self.idle.setdefault(event.group, traced.time_us)
         waiting_us = self.idle.pop(event.group, traced.time_us) if event.partitions else traced.time_us
+        member_us = self._member_us.setdefault((event.group, event.member), traced.time_us)
         for key in parse_partitions(event.partitions):
+            self.first_member_us.setdefault((event.group, key.topic), member_us)
             self.assigned_us.setdefault((event.group, key.topic), traced.time_us)
             self.joined_us.setdefault((event.group, key.topic), waiting_us)
             cursor = self._cursor(event.group, *key)

@@ -341,6 +341,9 @@ class LedgerReads:
         self.reporting.add(cursor.group)
         cursor.is_active = True
         run = cursor.latest_delivery(offset, client)
+        if run is None and not client and not self._was_written(cursor.key, offset):
+            cursor.unwritten_report = offset
+            return
         if run is not None and offset in cursor.processed[run.origin]:
             run = self._attribute_second_report(cursor, run, offset)
         elif run is not None and not client:  # a built-in consumer has no queue
@@ -350,6 +353,9 @@ class LedgerReads:
             cursor.process(run.origin, offset, time_us, run.client)
         elif (log := self._log(cursor.key)) is not None and log.leaders:  # fetched before the mark, or not traced yet
             cursor.process((log.appenders(offset) or log.leaders)[-1], offset, time_us, client)
+
+    def _was_written(self, key: TopicPartition, offset: int) -> bool:
+        return any(offset < leader.end for log in self._timeline.logs.get(key, ()) for leader in log.leaders)
 
     def _attribute_second_report(self, cursor: ReadCursor, run: RecordRange, offset: int) -> RecordRange:
         """Return the fetch that a report is for, if the latest one at its offset has been reported already."""
