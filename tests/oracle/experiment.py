@@ -235,6 +235,7 @@ class _Experiment:
     async def _rewind_group(self):
         async with self._without_members():
             await self._fault("reset-offsets", {"group": GROUP, "topic": TOPIC, "to": "earliest"})
+            self._facts.rewound_to = await self._log_starts() | self._facts.rewound_to
 
     async def _advance_group(self):
         async with self._without_members():

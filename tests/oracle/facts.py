@@ -32,6 +32,8 @@ class Facts:
     """The partition and offset of a position that a consumer left by seeking forward. Its library may fetch it."""
     backlog_ends: dict = field(default_factory=dict)
     """The end offsets before the group first subscribed."""
+    rewound_to: dict = field(default_factory=dict)
+    """The offsets to which an operator first rewound the group."""
     frontiers: dict = field(default_factory=dict)
     """Where the group would continue: its member's position at the end, or else its committed offset."""
     has_drained: bool = False

@@ -81,7 +81,8 @@ def _group_outcome(design, facts, record):
     if facts.processed[record]:
         return "processed" if facts.processed[record] == 1 else "repeated"
     is_backlog = offset < facts.backlog_ends.get(partition, 0)
-    if is_backlog and design.consumer.reset == "latest" and not facts.delivered[record]:
+    is_wanted = facts.delivered[record] or offset >= facts.rewound_to.get(partition, offset + 1)
+    if is_backlog and design.consumer.reset == "latest" and not is_wanted:
         return "before_subscription"
     frontier = facts.frontiers[partition]
     if frontier > max(facts.logs[partition], default=-1) + 1 and not facts.has_drained:

@@ -302,6 +302,13 @@ def test_repeat_is_not_explained_by_a_move_before_the_first_delivery():
     assert [one.cause for one in evaluate("worked-at-most-once", steps).anomalies] == ["seek"]
 
 
+def test_older_records_can_be_skipped_once_an_operator_has_rewound_the_group():
+    steps = [*stored(0, 4), *join(-1), lookup(-1, 4), *stored(4, 6), fetch(4, 6), *processed(4, 5), committed(6)]
+    steps += [("lab", OffsetsReset("billing", "orders", 0, 0)), *join(0, "m2"), fetch(0, 4, 2), committed(6)]
+    (group,) = evaluate("worked-at-least-once", steps).groups
+    assert (group.skipped, group.before_subscription) == (4, 0)
+
+
 def test_retry_of_an_aborted_batch_is_counted_once():
     batch = {"transactional_id": "shop", "producer_id": 0, "checksum": 7}
     steps = [transaction("Ongoing"), *write(0, 2, **batch)[:2], *FAILOVER, *write(0, 2, node="b2", epoch=1, **batch)]

@@ -157,7 +157,8 @@ class GroupProgress:
         is_seek = move is not None and move.cause == "seek" and not self._was_listed(move)
         is_skip = is_seek and self.is_reported and not self.is_built_in
         start = deleted if move is None or is_skip else move.offset
-        return _passed(origin, TimedOffset(start, subscribed_us))
+        rewinds = (one.offset for one in self.moves if one.cause == "operator-reset")  # they ask for older records
+        return _passed(origin, TimedOffset(min([start, *rewinds]), subscribed_us))
 
     def _was_listed(self, move: Move) -> bool:
         return move.offset in self._ledger.reads.listed[move.client, self._cursor.key]
