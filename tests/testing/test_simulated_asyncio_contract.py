@@ -7,8 +7,10 @@ import signal
 import sys
 import weakref
 from asyncio import all_tasks
+from contextvars import Context, ContextVar
 
 import pytest
+from aiokafka import AIOKafkaProducer
 
 import fencepost
 from fencepost.runtime.sim import SimEscape, run_simulation
@@ -101,6 +103,28 @@ async def test_task_keeps_the_name_that_it_is_given(sim):
     assert unnamed.get_name().startswith("Task-")
     unnamed.set_name("renamed")
     assert unnamed.get_name() == "renamed"
+
+
+@simulated
+async def test_task_with_an_empty_context_belongs_to_its_process(sim):
+    ticks, variable = [], ContextVar("variable", default="unset")
+
+    async def tick():
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap):
+            while True:
+                ticks.append(variable.get())
+                await asyncio.sleep(1)
+
+    async def application():
+        variable.set("inherited")
+        await asyncio.create_task(tick(), context=Context())
+
+    running = asyncio.create_task(sim.client("shop", application))
+    await asyncio.sleep(1.5)
+    await sim.fault("kill", "shop")
+    await asyncio.sleep(3)
+    assert ticks == ["unset", "unset"]
+    running.cancel()
 
 
 @simulated

@@ -153,7 +153,7 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
     # --- tasks and futures ---
 
     get_debug: Any = bool
-    """Returns False without running Python code, because every future calls it."""
+    """Returns False without running Python code, because every future calls it. The debug mode measures real time."""
 
     def create_future(self) -> asyncio.Future[Any]:
         """Return a future with a deterministic hash."""
@@ -168,7 +168,11 @@ class SimLoop(asyncio.base_events.BaseEventLoop):
         **options: Any,
     ) -> asyncio.Task[_T]:
         """Start a task of the current process, or of the process of the given context."""
-        process = PROCESS.get(None) if context is None else context.get(PROCESS)
+        process = PROCESS.get(None)
+        if context is not None and PROCESS in context:
+            process = context[PROCESS]
+        elif context is not None and process is not None:  # an empty context does not take a task out of its process
+            process.adopt(context)
         origin = Origin(self.next_number(), process)
         if process is None or process.task_factory is None:
             return self.make_task(coro, origin, loop=self, name=name, context=context, **options)

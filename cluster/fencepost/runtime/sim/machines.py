@@ -71,6 +71,10 @@ class Process:
         assert self.state is not ProcessState.DEAD
         return self._scheduler.create_task(main, name=name, context=self.context.copy())
 
+    def adopt(self, context: Context) -> None:
+        """Make the code that runs in a context part of this process."""
+        context.run(PROCESS.set, self)
+
     def send_signal(self, number: int) -> None:
         """Run the signal's handler. Without one, cancel the main task, as `asyncio.run` does for SIGINT."""
         if (handler := self.signal_handlers.get(number)) is None:
