@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import re
 from base64 import urlsafe_b64encode
 from functools import lru_cache
 from typing import NamedTuple, NewType
 from uuid import UUID
+
+from fencepost.base.limits import TOPIC_NAME_LENGTH_MAX
 
 NodeId = NewType("NodeId", int)
 """A broker or a controller; ids are unique over both roles (Kafka's `node.id`)."""
@@ -22,11 +25,19 @@ NO_EPOCH = -1
 NO_OFFSET = -1
 """An unknown or nonexistent offset."""
 
+LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
+"""The characters of a topic's name."""
+
 METADATA_TOPIC = "__cluster_metadata"
 """The name of the controllers' metadata log. No topic may use it."""
 
 TRANSACTION_TOPIC = "__transaction_state"
 """The transaction coordinators' log."""
+
+
+def is_legal_topic_name(name: str | None) -> bool:
+    """Whether Kafka accepts a topic of that name (`Topic.validate`)."""
+    return bool(name and len(name) <= TOPIC_NAME_LENGTH_MAX and name not in (".", "..") and LEGAL_NAME.fullmatch(name))
 
 
 def id_text(uuid: UUID) -> str:

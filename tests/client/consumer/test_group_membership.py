@@ -5,6 +5,7 @@ import asyncio
 import pytest
 from consumer_apps import ORDERS, Member, new_consumer, offsets, produce, read, simulated, until
 
+from fencepost.client.consumer.config import ConsumerConfig
 from fencepost.client.consumer.positions import FetchPosition
 from fencepost.client.errors import CommitFailed
 
@@ -146,3 +147,9 @@ async def test_retried_commit_before_a_rebalance_has_the_current_positions(sim, 
     await until(lambda: ("revoked", [2, 3]) in first.changes)
     assert (await first.consumer.committed(ORDERS))[ORDERS[0]].offset == 3
     await asyncio.gather(first.close(), second.close())
+
+
+@pytest.mark.parametrize("instance", ["", "a/b", "..", "a" * 250])
+def test_instance_id_must_be_a_legal_topic_name(instance):
+    with pytest.raises(ValueError, match=r"group\.instance\.id"):
+        ConsumerConfig.from_properties({"group.id": "g", "group.instance.id": instance})

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from fencepost.base.config.types import reset_duration_ms
+from fencepost.base.ids import is_legal_topic_name
 from fencepost.client.config import ClientConfig
 from fencepost.client.consumer.assignors import ASSIGNORS, COOPERATIVE_STICKY
 
@@ -73,8 +74,8 @@ class ConsumerConfig(FetchConfig):
         reset = self.auto_offset_reset
         if reset.startswith("by_duration") and reset_duration_ms(reset) is None:
             raise ValueError(f"auto.offset.reset: {reset!r}: write an ISO 8601 duration, as in by_duration:PT1H")
-        if self.group_instance_id == "":
-            raise ValueError("group.instance.id: must not be empty")
+        if (instance := self.group_instance_id) is not None and not is_legal_topic_name(instance):
+            raise ValueError(f"group.instance.id: {instance!r}: use 1 to 249 letters, digits, '.', '_' and '-'")
 
     @property
     def assignors(self) -> list[str]:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from uuid import UUID
 
 from fencepost.base.config.configs import TOPIC_DEFINITIONS, Configs, check_config, check_together
 from fencepost.base.errors import ErrorCode, KafkaError
-from fencepost.base.ids import METADATA_TOPIC, NodeId, TopicId
+from fencepost.base.ids import LEGAL_NAME, METADATA_TOPIC, NodeId, TopicId
 from fencepost.base.limits import PARTITIONS_PER_CLUSTER_MAX, PARTITIONS_PER_TOPIC_MAX, TOPIC_NAME_LENGTH_MAX
 from fencepost.base.ports import Rng
 from fencepost.rpc import controller_pb2 as rpc
@@ -26,8 +25,6 @@ from fencepost.server.metadata import (
 )
 
 Records = list[pb.MetadataRecord]
-
-_LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 
 def create_topics(
@@ -104,7 +101,7 @@ def check_topic_name(name: str) -> None:
         problem = "'.' or '..' is not allowed"
     elif len(name) > TOPIC_NAME_LENGTH_MAX:
         problem = f"the length of '{name}' is longer than the max allowed length {TOPIC_NAME_LENGTH_MAX}"
-    elif not _LEGAL_NAME.fullmatch(name):
+    elif not LEGAL_NAME.fullmatch(name):
         problem = f"'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"
     if problem:
         raise KafkaError(ErrorCode.INVALID_TOPIC_EXCEPTION, f"Topic name is invalid: {problem}")

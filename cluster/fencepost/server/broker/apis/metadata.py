@@ -20,12 +20,10 @@ Auto-created topics get only the broker's default configs. Encoded responses are
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 
 from fencepost.base.errors import ErrorCode
-from fencepost.base.ids import NO_NODE
-from fencepost.base.limits import TOPIC_NAME_LENGTH_MAX
+from fencepost.base.ids import NO_NODE, is_legal_topic_name
 from fencepost.protocol.wire import Fields, Message, decode_request, encode_response
 from fencepost.rpc import controller_pb2
 from fencepost.server.broker.context import BrokerContext
@@ -46,8 +44,6 @@ TOPIC_OPERATIONS = 0b1101_1111_1000
 
 CLUSTER_OPERATIONS = 0b1_1111_1010_0000
 """CREATE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS and IDEMPOTENT_WRITE."""
-
-_LEGAL_NAME = re.compile(r"[a-zA-Z0-9._-]+")
 
 
 def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
@@ -163,11 +159,6 @@ def _requested_topics(
             error = ErrorCode.INVALID_TOPIC_EXCEPTION
         found.append({"error_code": error, "name": name, "is_internal": name in INTERNAL_TOPICS})
     return found, missing
-
-
-def is_legal_topic_name(name: str | None) -> bool:
-    """Whether Kafka accepts a topic of that name (`Topic.validate`)."""
-    return bool(name and len(name) <= TOPIC_NAME_LENGTH_MAX and name not in (".", "..") and _LEGAL_NAME.fullmatch(name))
 
 
 def _topic(image: MetadataImage, topic: TopicState, version: int) -> dict[str, object]:
