@@ -9,12 +9,12 @@ INVALID_REQUEST. A leaderless partition is not an error.
 from __future__ import annotations
 
 from fencepost.base.errors import ErrorCode
+from fencepost.base.ids import is_legal_topic_name
 from fencepost.base.security.acls import Operation, Resource
 from fencepost.protocol.wire import Fields, Message
 from fencepost.server.broker.apis.metadata import (
     OPERATIONS_OMITTED,
     TOPIC_OPERATIONS,
-    is_legal_topic_name,
     partition_fields,
 )
 from fencepost.server.broker.context import BrokerContext
