@@ -369,3 +369,20 @@ def test_requests_that_expire_in_the_queue_are_sent_together() -> None:
         assert await asyncio.gather(*(call() for _ in range(5))) == [3, 6, 9, 9, 9]
 
     on_broker(run)
+
+
+def test_transaction_times_out_while_another_write_is_pending() -> None:
+    async def run(broker: LoneBroker) -> None:
+        producer = TransactionalClient(broker)
+        await producer.prepare(timeout_s=12)
+        assert (await producer.add(), await producer.send(b"a")) == ("NONE", "NONE")
+        await broker.wait_for_metadata()
+        stall(broker, TRANSACTIONS)
+        other = {"transactional_id": "other", "transaction_timeout": timedelta(seconds=60)}
+        broker.client().send(INIT_PRODUCER_ID, 0, other)
+        await asyncio.sleep(14)
+        assert await producer.end(is_commit=True) == "CONCURRENT_TRANSACTIONS"
+        recover(broker, TRANSACTIONS)
+        assert await producer.end(is_commit=True) == "PRODUCER_FENCED"
+
+    on_broker(run, {**ONE_TRANSACTION_SHARD, "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"})

@@ -118,22 +118,20 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
         await hosted.load()
         expiry_ms = self._broker.clock.monotonic_ms() + self._expiry_interval_ms
         while hosted.state is ShardState.ACTIVE:
-            backoff_ms = self._timeout_check_interval_ms
             try:
-                await self._check_transactions(hosted)
-            except KafkaError as error:  # retry soon: producers wait for unfinished transactions
-                log.info("%s: transaction expiry will be retried: %s", hosted.partition.topic_partition, error)
-                backoff_ms = min(backoff_ms, RETRY_MS_MAX)
+                self._check_transactions(hosted)
             except Exception as error:  # noqa: BLE001 - report the bug, and keep checking other transactions
                 context = {"message": "transaction expiry failed", "exception": error}
                 asyncio.get_running_loop().call_exception_handler(context)
             if self._broker.clock.monotonic_ms() >= expiry_ms and hosted.state is ShardState.ACTIVE:
                 expiry_ms += self._expiry_interval_ms
                 hosted.submit_background(lambda shard: shard.expire(self._broker.clock.wall_ms()))
-            await asyncio.sleep(backoff_ms / 1000)
+            await asyncio.sleep(self._timeout_check_interval_ms / 1000)
 
-    async def _check_transactions(self, hosted: Hosted) -> None:
-        await self._complete_prepared(hosted)
+    def _check_transactions(self, hosted: Hosted) -> None:
+        """Never waits: a write that cannot be committed must not let other transactions outlive their timeouts."""
+        if hosted.shard.has_ending:
+            self._broker.spawn(self._complete_prepared(hosted))
         for transactional_id in hosted.shard.timed_out(self._broker.clock.wall_ms()):
             log.info("the transaction of %s timed out and is being aborted", transactional_id)
             self._broker.spawn(self._fence(hosted, transactional_id))
@@ -153,23 +151,20 @@ class TransactionCoordinator(CoordinatorRuntime[TransactionShard]):
     # --- completing transactions ------------------------------------------------------------------
 
     async def _complete_prepared(self, hosted: Hosted) -> None:
-        """Start completing all prepared transactions, once their states are committed. Raises KafkaError."""
-        ending: Sequence[Transaction] = await hosted.submit(lambda shard, token, now: shard.ending(token))
+        """Start completing all prepared transactions, once their states are committed."""
+        try:
+            ending: Sequence[Transaction] = await hosted.submit(lambda shard, token, now: shard.ending(token))
+        except KafkaError as error:  # the next periodic check retries
+            log.info("%s: completing transactions will be retried: %s", hosted.partition.topic_partition, error)
+            return
         for transaction in ending:
             self._start_completion(hosted, transaction)
 
     def _resume_once_committed(self, hosted: Hosted, transactional_id: str) -> None:
         """After a write timeout, do not leave a prepared transaction to the next periodic check."""
-
-        async def resume() -> None:
-            try:
-                await self._complete_prepared(hosted)
-            except KafkaError as error:
-                log.info("completing the transaction of %s will be retried: %s", transactional_id, error)
-
         transaction = hosted.shard.get(transactional_id)
         if transaction is not None and transaction.is_ending:
-            self._broker.spawn(resume())
+            self._broker.spawn(self._complete_prepared(hosted))
 
     def _start_completion(self, hosted: Hosted, transaction: Transaction) -> None:
         """Write a transaction's markers in the background, unless that is in progress or done.

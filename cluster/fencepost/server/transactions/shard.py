@@ -142,6 +142,11 @@ class TransactionShard(Shard):
             return reply_now(token, TransactionResponse(ErrorCode.NONE))
         return self._decide(token, ended.transactional_id, RuleResult(ErrorCode.NONE, complete(current, now.wall_ms)))
 
+    @property
+    def has_ending(self) -> bool:
+        """Whether any transaction is in a Prepare state, which may not be committed."""
+        return any(each.is_ending for each in self._transactions.values())
+
     def ending(self, token: int) -> Decision:
         """Respond with the transactions that need markers, once their Prepare states are committed."""
         found = tuple(each for _, each in sorted(self._transactions.items()) if each.is_ending)
