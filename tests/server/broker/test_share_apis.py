@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from datetime import timedelta
+from random import Random
 from uuid import UUID
 
 from lone_broker import EPOCH_MS, LoneBroker, batch, error_of, on_broker
@@ -21,6 +22,7 @@ from share_client import (
 )
 
 from fencepost.base.ids import NodeId
+from fencepost.base.request_faults import RequestFaults, RequestRule
 from fencepost.protocol.records import EndMarker, build_batch
 from fencepost.server.metadata import GROUP_RESOURCE
 from fencepost.server.share import ACCEPT, REJECT, RELEASE, RENEW
@@ -327,6 +329,20 @@ def test_full_session_cache_has_room_only_after_a_disconnect() -> None:
         await first.acquire()
         await asyncio.sleep(61)
         assert error_of(await second.fetch()) == "SHARE_SESSION_LIMIT_REACHED"
+        first.client.transport.close()
+        await asyncio.sleep(0.1)
+        assert error_of(await second.fetch()) == "NONE"
+
+    on_broker(run, {**PROPERTIES, "group.share.max.share.sessions": "1"})
+
+
+def test_disconnect_ends_a_session_that_only_got_injected_errors() -> None:
+    async def run(broker: LoneBroker) -> None:
+        faults = broker.context.request_faults = RequestFaults(Random(1))
+        first, second = await prepared(broker, "m1", "m2")
+        faults.replace([RequestRule("b1", "f1", apis=("ShareFetch",), error="NOT_LEADER_OR_FOLLOWER")])
+        assert error_of((await first.fetch()).responses[0].partitions[0]) == "NOT_LEADER_OR_FOLLOWER"
+        faults.replace([])
         first.client.transport.close()
         await asyncio.sleep(0.1)
         assert error_of(await second.fetch()) == "NONE"

@@ -48,9 +48,13 @@ ERROR_MESSAGES: Mapping[ErrorCode, str] = {
 
 def serve(context: BrokerContext, request: Request, slot: ResponseSlot) -> None:
     """Serve a request, and end its session when the connection closes."""
-    connection = request.connection
-    slot.on_disconnect(lambda: context.spawn(_end_sessions(context, connection)))
+    end_sessions_on_disconnect(context, request.connection, slot)
     serve_async_with_header(_handle, fetched_ranges)(context, request, slot)
+
+
+def end_sessions_on_disconnect(context: BrokerContext, connection: int, slot: ResponseSlot) -> None:
+    """Call this for every request that can open a session."""
+    slot.on_disconnect(lambda: context.spawn(_end_sessions(context, connection)))
 
 
 async def _end_sessions(context: BrokerContext, connection: int) -> None:

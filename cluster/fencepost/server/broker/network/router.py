@@ -12,8 +12,8 @@ from collections.abc import Callable
 from fencepost.base.errors import ErrorCode
 from fencepost.base.plain_text import shown
 from fencepost.base.request_faults import RequestVerdict
-from fencepost.protocol.wire import API_VERSIONS_KEY, MalformedMessage, body_of, read_request_header
-from fencepost.server.broker.apis import produce
+from fencepost.protocol.wire import API_VERSIONS_KEY, ApiKey, MalformedMessage, body_of, read_request_header
+from fencepost.server.broker.apis import produce, share_fetch
 from fencepost.server.broker.apis.api_versions import unsupported_version_response
 from fencepost.server.broker.apis.sasl_authenticate import serve_token
 from fencepost.server.broker.authorization import serve_authorized
@@ -82,6 +82,8 @@ def serve_frame(
                 slot.trace.is_injected = True
                 if header.api_key == produce.API_KEY:
                     produce.trace_rejected(context, request, slot.trace, ErrorCode[verdict.error])
+            if header.api_key == ApiKey.SHARE_FETCH:
+                share_fetch.end_sessions_on_disconnect(context, request.connection, slot)
             error_body = error_response(context, request, ErrorCode[verdict.error])
             slot.skip_response() if error_body is None else slot.respond(error_body)
         elif context.access is None:
