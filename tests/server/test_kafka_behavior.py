@@ -245,16 +245,17 @@ def test_result_notes_redirect_of_a_consumer_without_leader_epochs(library: str,
     assert ("stale replica" in differences(result)) == is_noted
 
 
-def test_result_notes_retries_across_a_clean_restart() -> None:
+@pytest.mark.parametrize("is_idempotent", [True, False])
+def test_result_notes_idempotent_retries_across_a_clean_restart(is_idempotent: bool) -> None:
     result = run(
-        """
-        clients: {p1: {produce: orders, rate: 5/s, config: {enable.idempotence: true}}}
-        steps: [{id: lose, at: 1s, lose-reply: b1, apis: [Produce], for: 1s}, {id: again, at: 2s, restart: b1}]
+        f"""
+        clients: {{p1: {{produce: orders, rate: 5/s, config: {{enable.idempotence: {str(is_idempotent).lower()}}}}}}}
+        steps: [{{id: lose, at: 1s, lose-reply: b1, apis: [Produce], for: 1s}}, {{id: again, at: 2s, restart: b1}}]
         """,
         duration="4s",
         config=SHORT_SESSIONS,
     )
-    assert "only the last batch" in differences(result)
+    assert ("only the last batch" in differences(result)) == is_idempotent
 
 
 def test_result_notes_crash_after_delete_records() -> None:

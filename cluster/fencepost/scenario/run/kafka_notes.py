@@ -11,6 +11,7 @@ from itertools import takewhile
 
 from fencepost.base.config.configs import DEFINITIONS, SAFEGUARDS, TOPIC_DEFINITIONS, ignored_configs
 from fencepost.base.ids import NO_NODE
+from fencepost.base.own_clients import PROBE
 from fencepost.base.trace.clients import ClientConnected, ProduceAppended, RequestFailed
 from fencepost.base.trace.events import (
     BrokerConfigApplied,
@@ -115,7 +116,7 @@ def _fault_differences(
     if has_deleted_records and not _CRASHING.isdisjoint(targets):
         yield "Kafka saves the log start offset only once a minute, so a crash can bring deleted records back"
     has_lost_responses = not _LOSING_RESPONSES.isdisjoint(targets)
-    if has_lost_responses and not _STOPPING_CLEANLY.isdisjoint(targets):
+    if has_lost_responses and not _STOPPING_CLEANLY.isdisjoint(targets) and _has_idempotent_producer(trace):
         yield "after a clean restart, Kafka recognizes a retry of only the last batch of each producer, not of five"
 
 
@@ -176,6 +177,11 @@ def _restarted_with_undated_records(trace: Sequence[Traced], since_us: int) -> b
     started_us = max((one.time_us for one in select(trace, NodeStarted)), default=0)
     earlier = takewhile(lambda one: since_us <= started_us > one.time_us, select(trace, ProduceAppended))
     return any(isinstance(one.event, ProduceAppended) and one.event.first_timestamp < 0 for one in earlier)
+
+
+def _has_idempotent_producer(trace: Sequence[Traced]) -> bool:
+    batches = (one.event for one in select(trace, ProduceAppended))
+    return any(isinstance(one, ProduceAppended) and one.producer_id >= 0 and one.client != PROBE for one in batches)
 
 
 def _controller_changed(trace: Sequence[Traced], since_us: int) -> bool:
