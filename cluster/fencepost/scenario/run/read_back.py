@@ -33,6 +33,7 @@ from fencepost.lab.targets.producers import new_producer
 from fencepost.lab.targets.reader import read_partitions
 from fencepost.scenario.language.keyed_records import consumed
 from fencepost.scenario.run.observer import Observer
+from fencepost.server.broker.coordinator import INTERNAL_TOPICS
 
 RECOVERY_US_MAX = {"kafka": 180 * US_PER_SECOND, "fast": 60 * US_PER_SECOND}
 """The recovery timeout by profile. It covers several session timeouts, elections and replica lag times in a row."""
@@ -87,7 +88,7 @@ class ReadBack:
         planned = (one for one in self._target.spec.topics if not view.last_life(one.name))
         keys = [TopicPartition(topic.name, number) for topic in planned for number in range(topic.partitions)]
         keys += [key for key, known in view.partitions.items() if known.metadata and not key.topic.startswith("__")]
-        return list(dict.fromkeys(keys))
+        return [key for key in dict.fromkeys(keys) if key.topic not in INTERNAL_TOPICS]
 
     def _own(self) -> list[TopicPartition]:
         """Return the partitions of the topics that the scenario declares or its workloads wrote to."""
