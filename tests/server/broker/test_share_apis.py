@@ -350,6 +350,17 @@ def test_disconnect_ends_a_session_that_only_got_injected_errors() -> None:
     on_broker(run, {**PROPERTIES, "group.share.max.share.sessions": "1"})
 
 
+def test_initial_fetch_with_acknowledgements_leaves_the_session_unchanged() -> None:
+    async def run(broker: LoneBroker) -> None:
+        (member,) = await prepared(broker, "m1")
+        write(broker, 2)
+        assert (await member.acquire(), await member.acquire()) == ([(0, 1, 1)], [])
+        assert error_of(await member.fetch((0, 1, ACCEPT), epoch=0)) == "INVALID_REQUEST"
+        assert await member.acknowledge(0, 1, ACCEPT) == "NONE"
+
+    on_share_broker(run)
+
+
 def test_disconnect_ends_the_session_and_releases_its_records() -> None:
     async def run(broker: LoneBroker) -> None:
         first, second = await prepared(broker, "m1", "m2")

@@ -70,14 +70,14 @@ async def _handle(context: BrokerContext, request: Request, message: Message) ->
     renews = getattr(message, "is_renew_ack", False)
     if not group_id or not member_id or (renews and _has_fetch_limits(message)):
         return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
+    by_partition = acknowledgements_of(message)
+    if message.share_session_epoch == INITIAL_EPOCH and by_partition:
+        return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
     session = context.share_sessions.find(group_id, member_id, message.share_session_epoch, request.connection)
     if session is ErrorCode.SHARE_SESSION_LIMIT_REACHED:  # delayed, so that the client does not retry in a tight loop
         await asyncio.sleep(message.max_wait.total_seconds())
     if isinstance(session, ErrorCode):
         return {"error_code": session, "responses": (), "node_endpoints": ()}
-    by_partition = acknowledgements_of(message)
-    if message.share_session_epoch == INITIAL_EPOCH and by_partition:
-        return {"error_code": ErrorCode.INVALID_REQUEST, "responses": (), "node_endpoints": ()}
     async with session.in_use:
         acknowledged = await acknowledge(context, session, by_partition, may_renew=renews)
         if message.share_session_epoch == FINAL_EPOCH:
