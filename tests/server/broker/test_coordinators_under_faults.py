@@ -371,7 +371,10 @@ def test_requests_that_expire_in_the_queue_are_sent_together() -> None:
     on_broker(run)
 
 
-def test_transaction_times_out_while_another_write_is_pending() -> None:
+@pytest.mark.parametrize(("version", "error"), [("1", "PRODUCER_FENCED"), ("2", "CONCURRENT_TRANSACTIONS")])
+def test_transaction_times_out_while_another_write_is_pending(version: str, error: str) -> None:
+    """Before transaction version 2, the producer is fenced even before the abort is committed."""
+
     async def run(broker: LoneBroker) -> None:
         producer = TransactionalClient(broker)
         await producer.prepare(timeout_s=12)
@@ -379,10 +382,12 @@ def test_transaction_times_out_while_another_write_is_pending() -> None:
         await broker.wait_for_metadata()
         stall(broker, TRANSACTIONS)
         other = {"transactional_id": "other", "transaction_timeout": timedelta(seconds=60)}
-        broker.client().send(INIT_PRODUCER_ID, 0, other)
+        starting = asyncio.create_task(broker.client().request(INIT_PRODUCER_ID, 0, other))
         await asyncio.sleep(14)
-        assert await producer.end(is_commit=True) == "CONCURRENT_TRANSACTIONS"
+        assert await producer.end(is_commit=True) == error
         recover(broker, TRANSACTIONS)
+        assert error_of(await starting) == "NONE"
         assert await producer.end(is_commit=True) == "PRODUCER_FENCED"
 
-    on_broker(run, {**ONE_TRANSACTION_SHARD, "transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"})
+    often = {"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000"}
+    on_broker(run, {**ONE_TRANSACTION_SHARD, **often, "initial.transaction.version": version})

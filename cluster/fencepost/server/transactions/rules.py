@@ -114,6 +114,13 @@ def fence(ongoing: Transaction, transaction_version: int, wall_ms: int) -> Trans
     )
 
 
+def visible_while_pending(before: Transaction | None, after: Transaction | None) -> Transaction | None:
+    """Return what clients see until a write is committed. Before version 2, fencing bumps the epoch at once."""
+    if before is None or after is None or after.client_version >= EPOCH_PER_TRANSACTION:
+        return before
+    return replace(before, epoch=after.epoch) if after.state is TransactionState.PREPARE_ABORT else before
+
+
 # --- AddPartitionsToTxn, AddOffsetsToTxn --------------------------------------------------------------
 
 

@@ -33,6 +33,7 @@ from fencepost.server.transactions.rules import (
     fence,
     init_producer_id,
     verify_partitions,
+    visible_while_pending,
 )
 from fencepost.server.transactions.states import TransactionState
 from fencepost.server.transactions.transaction import Transaction
@@ -44,7 +45,7 @@ class _PendingWrite(NamedTuple):
     """The high watermark that commits a write, and the state that clients see until then."""
 
     required_offset: int
-    before: Transaction | None
+    visible: Transaction | None
 
 
 class TransactionShard(Shard):
@@ -87,7 +88,8 @@ class TransactionShard(Shard):
             if after is not None:
                 self._transactions[transactional_id] = after
             if self._position.committed < self._position.written:
-                self._pending[transactional_id] = _PendingWrite(self._position.written, before)
+                visible = visible_while_pending(before, after)
+                self._pending[transactional_id] = _PendingWrite(self._position.written, visible)
             if self._tracer.enabled:
                 self._trace(transactional_id, before, after)
 
@@ -120,7 +122,7 @@ class TransactionShard(Shard):
     def end(self, token: int, request: EndRequest, now: Moment) -> Decision:
         """Handle EndTxn. Responds once the Prepare state is committed."""
         if write := self._pending.get(request.transactional_id):
-            return self._decide(token, request.transactional_id, end_while_pending(write.before, request))
+            return self._decide(token, request.transactional_id, end_while_pending(write.visible, request))
         current = self._transactions.get(request.transactional_id)
         return self._decide(token, request.transactional_id, end(current, request, now.wall_ms))
 
@@ -187,7 +189,7 @@ class TransactionShard(Shard):
     def committed(self, transactional_id: str) -> Transaction | None:
         """Return the metadata of a transactional ID without its pending write; None if it is unknown."""
         write = self._pending.get(transactional_id)
-        return self._transactions.get(transactional_id) if write is None else write.before
+        return self._transactions.get(transactional_id) if write is None else write.visible
 
     def listed(self) -> list[Transaction]:
         """Handle ListTransactions. Returns every transaction, sorted by transactional ID."""
