@@ -1,8 +1,8 @@
 """Every scenario and lesson that can run on Apache Kafka has the same verdicts there as in the simulator.
 
 A different outcome fails the test, unless the configuration or `scenario_differences.yaml` explains it.
-`make parity` runs all of them and writes build/parity.md; PARITY=lessons runs the lessons, and PARITY=A,B those whose
-name contains A or B.
+`make parity` runs all of them, with those in `coordinators/`, and writes build/parity.md. PARITY=lessons runs the
+lessons, and PARITY=A,B those whose name contains A or B.
 """
 
 from __future__ import annotations
@@ -24,12 +24,13 @@ from fencepost.scenario.language.target_support import unsupported_features
 pytestmark = [pytest.mark.live, pytest.mark.java]
 
 ROOT = Path(__file__).resolve().parents[2] / "scenarios"
+COORDINATORS = Path(__file__).parent / "coordinators"
 LISTED: dict[str, Any] = yaml.safe_load((Path(__file__).parent / "scenario_differences.yaml").read_text()) or {}
 WANTED = os.environ.get("PARITY", "")
 
 
 def _plans() -> Iterator[Plan]:
-    for file in sorted([*ROOT.glob("*.yaml"), *(ROOT / "lessons").glob("*.yaml")]):
+    for file in sorted([*ROOT.glob("*.yaml"), *(ROOT / "lessons").glob("*.yaml"), *COORDINATORS.glob("*.yaml")]):
         for plan in make_all_plans(read_document(file.read_text())):
             if not plan.scenario.only and not unsupported_features(plan, "kafka"):
                 yield plan
