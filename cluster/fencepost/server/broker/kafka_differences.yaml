@@ -155,6 +155,10 @@
   fencepost: It keeps the new ID
   why: The new instance retries, and fences the old one in both
 
+- kafka: A classic group is `CompletingRebalance` until its assignment is replicated
+  fencepost: It is described as `Stable` once the assignment is written
+  why: Its members get the assignment only after that in both
+
 - kafka: Consumer and share groups are described as of the last replicated write
   fencepost: They are described as of the last write
   why: Only admin tools see the difference
