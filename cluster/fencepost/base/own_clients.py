@@ -30,3 +30,8 @@ OWN_CLIENTS = frozenset({OPERATOR, PROBE, READER, INPUT_WRITER, OUTPUT_READER, P
 """Client IDs whose activity is never evidence about a user's application."""
 
 RESERVED_NAMES = OWN_CLIENTS | {LAB}
+
+
+def probe_value(partition: str) -> str:
+    """Return the value of the record that `PROBE` writes to a partition."""
+    return f"{PROBE}-{partition}"

@@ -5,8 +5,12 @@ from msgspec.structs import replace
 from tests.analysis.checks.traced_partition import BEGUN, append, check_invariant, commit, metadata, role
 from tests.scenario.run.test_evidence import document
 
+from fencepost.analysis.checks import Evidence
+from fencepost.analysis.checks.accounts.groups import account_for_workloads
+from fencepost.analysis.checks.history import check_trace
 from fencepost.analysis.checks.scope import CheckScope
 from fencepost.analysis.model import Frames
+from fencepost.analysis.model.setting import ClientSetting, Setting
 from fencepost.analysis.report import terminal_text
 from fencepost.base.trace import clients, groups, transactions
 from fencepost.base.trace.events import (
@@ -18,7 +22,7 @@ from fencepost.base.trace.events import (
     Traced,
 )
 from fencepost.base.trace.faults import OffsetsReset
-from fencepost.scenario import ScenarioError, make_plan
+from fencepost.scenario import ScenarioError, make_plan, run_in_simulation
 from fencepost.scenario.explore.trial import Trial, missing_evidence
 from fencepost.scenario.language.plan import PlannedCheck
 from fencepost.scenario.run.evaluation import evaluate_trace
@@ -452,3 +456,12 @@ def test_late_start_in_a_topic_that_is_newer_than_its_member_may_be_a_skip(membe
     steps = [*STARTED, *in_new_topic(created), assigned, *in_new_topic([join(-1)[1], lookup(-1, 3)])]
     result = evaluate("worked-at-least-once", steps)
     assert (result.checks[0].outcome, result.groups[0].before_subscription) == (outcome, 3)
+
+
+def test_probe_record_is_not_pending_where_brokers_are_not_traced():
+    plan = make_plan(document("clients: {p1: {produce: orders, rate: 10/s}, w1: {consume: orders, group: g}}"))
+    trace = run_in_simulation(plan, 1, "").trace
+    assert any(getattr(one.event, "value", "") == "fencepost-probe-orders-0" for one in trace)
+    setting = Setting(clients={"w1": ClientSetting(group="g")})
+    consumption = account_for_workloads(Evidence(0, setting=setting), check_trace(trace, setting))
+    assert [(one.records.processed > 0, one.records.pending) for one in consumption] == [(True, 0)]

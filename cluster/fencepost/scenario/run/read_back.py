@@ -11,7 +11,7 @@ from typing import Any
 
 from fencepost.analysis.model import ClusterState
 from fencepost.base.ids import TopicPartition
-from fencepost.base.own_clients import PROBE, READER
+from fencepost.base.own_clients import PROBE, READER, probe_value
 from fencepost.base.trace.events import (
     BatchAppended,
     ControllerActivated,
@@ -205,7 +205,7 @@ class ReadBack:
 
 async def _probe(producer: Producer, partition: TopicPartition) -> str:
     """Write a record and return the error, or an empty string. It has a key, because compacted topics require one."""
-    value = f"{PROBE}-{partition}".encode()
+    value = probe_value(str(partition)).encode()
     try:
         await (await producer.send(partition.topic, value, PROBE.encode(), partition=partition.partition))
     except ClientError as error:

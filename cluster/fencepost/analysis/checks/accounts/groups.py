@@ -21,6 +21,7 @@ from fencepost.analysis.model.outcomes import GROUP_OUTCOMES, GroupRecords
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.analysis.model.wording import span
 from fencepost.base.ids import TopicPartition
+from fencepost.base.own_clients import probe_value
 from fencepost.base.plain_text import shown
 
 
@@ -63,7 +64,8 @@ def account_for_workloads(evidence: Evidence, history: HistoryReport) -> list[Co
     skipped = Counter((one.consumer_group, one.key) for one in evidence.findings.kept.get("group-skip", ()))
     found = []
     for (group, key), offsets in processed.items():
-        stored, first, last = history.versions[key].final_at, min(offsets), max(offsets)
+        stored = [offset for offset, value in history.versions[key].final_at.items() if value != probe_value(key)]
+        first, last = min(offsets), max(offsets)
         repeated = sum(count > 1 for count in offsets.values())
         outcomes = GroupRecords(
             group,
