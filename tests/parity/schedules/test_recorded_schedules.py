@@ -8,7 +8,7 @@ from tests.parity.schedules.tolerances import differences, loss_differences, var
 from fencepost.scenario.language.document import patched
 from fencepost.scenario.language.planner import make_plan
 
-RACES = [f"generated-{seed:03}" for seed in (9, 17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68, 73, 74)]
+RACES = [f"generated-{seed:03}" for seed in (9, 17, 18, 20, 27, 29, 33, 37, 45, 62, 63, 68, 73, 74, 101, 107)]
 """Schedules whose recorded leaders and ISRs are one of many possible outcomes."""
 
 
@@ -26,11 +26,16 @@ def test_simulator_reproduces_loss_and_duplicates_of_a_race(name):
     assert found == []
 
 
-@pytest.mark.parametrize("name", ["generated-018", "generated-029"])
-def test_second_recording_of_a_race_differs_from_the_first(name):
+@pytest.mark.parametrize("name", ["generated-018", "generated-029", "generated-102"])
+def test_two_recordings_of_a_race_differ(name):
     first, second = fixtures.load(name), fixtures.load(name, fixtures.REPEATED)
     assert first["scenario"] == second["scenario"]
     assert differences(make_plan(first["scenario"]), first["outcome"], second["outcome"])
+
+
+def test_order_in_which_kafka_fences_two_brokers_changes_no_verdict():
+    found, _ = closest_run(fixtures.load("generated-102", fixtures.REPEATED), compare=loss_differences)
+    assert found == []
 
 
 @pytest.mark.parametrize(

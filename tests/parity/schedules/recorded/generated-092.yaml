@@ -1,0 +1,80 @@
+# Recorded on Apache Kafka by `python -m tests.parity.schedules`. Do not edit.
+kafka: 4.2.0
+load: 0.9
+scenario:
+  lab: v2
+  name: generated-092
+  duration: 26s
+  cluster:
+    brokers: 3
+    controllers: 1
+    config: {broker.heartbeat.interval.ms: 1000, broker.session.timeout.ms: 4000, replica.lag.time.max.ms: 6000}
+    topics:
+      orders:
+        replicas:
+        - [b1, b2, b3]
+        config: {min.insync.replicas: 2, unclean.leader.election.enable: false}
+      archive:
+        replicas:
+        - [b2, b3]
+        records: 100
+        record-size: 1KB
+  clients:
+    retrying:
+      produce: orders
+      rate: 4/s
+      count: 104
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false}
+    acks-all:
+      produce: orders
+      rate: 4/s
+      count: 104
+      acks: all
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+    acks-1:
+      produce: orders
+      rate: 4/s
+      count: 104
+      acks: 1
+      config: {batch.size: 0, request.timeout.ms: 3000, enable.idempotence: false, retries: 0}
+  steps:
+  - {id: fault-1, at: 2s, kill: b1, for: 2s, optional: true}
+  - {id: fault-2, at: 4s, kill: b2, for: 11s, optional: true}
+  - {id: fault-3, at: 10s, slow: clients -> brokers, latency: 1s, for: 14s, optional: true}
+  - id: operator
+    at: 12.5s
+    reassign:
+      partition: archive-0
+      to: [b1]
+    optional: true
+returns: {fault-1: 6.0, fault-2: 16.7}
+outcome:
+  partitions:
+    orders-0:
+    - [0.0, 'leader b1, isr b1 b2 b3, replicas b1 b2 b3']
+    - [5.8, 'leader b2, isr b2 b3, replicas b1 b2 b3']
+    - [7.8, 'leader b3, isr b3, elr b2, replicas b1 b2 b3']
+    - [8.0, 'leader b3, isr b1 b3, replicas b1 b2 b3']
+    - [17.3, 'leader b3, isr b1 b2 b3, replicas b1 b2 b3']
+    archive-0:
+    - [0.0, 'leader b2, isr b2 b3, replicas b2 b3']
+    - [7.8, 'leader b3, isr b3, replicas b2 b3']
+    - [12.6, 'leader b3, isr b3, replicas b1 b2 b3']
+    - [12.8, 'leader b1, isr b1, replicas b1']
+  producers:
+    retrying:
+      acknowledged: 104
+      lost: 0
+      duplicates: 0
+      errors: {}
+    acks-all:
+      acknowledged: 99
+      lost: 0
+      duplicates: 0
+      errors: {NotLeaderOrFollowerException: 5}
+    acks-1:
+      acknowledged: 104
+      lost: 0
+      duplicates: 0
+      errors: {}
