@@ -9,9 +9,16 @@ from typing import Any
 
 import pytest
 
-from fencepost.analysis.model import ClusterState, Frames, read_trace
+from fencepost.analysis.model import Frames, read_trace
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted, RecordsFetched
-from fencepost.base.trace.events import BatchAppended, FollowerProgressed, HighWatermarkAdvanced, LogTruncated
+from fencepost.base.trace.events import (
+    BatchAppended,
+    FollowerProgressed,
+    HighWatermarkAdvanced,
+    LogTruncated,
+    PartitionRoleChanged,
+    Traced,
+)
 from fencepost.lab.home import TRACE_DIRECTORY
 from fencepost.lab.spec import TopicSpec, numbered_cluster
 from fencepost.lab.supervisor.manual_faults import ManualFaults
@@ -77,10 +84,9 @@ def test_merged_client_events_count_the_same_records(tmp_path: Path) -> None:
 
     asyncio.run(main())
     assert len(reported(path)) < 20
-    state = ClusterState()
-    for traced in read_trace(path.read_text().splitlines()):
-        state.apply(traced)
-    app = state.observed["app"]
+    frames = Frames()
+    frames.take(read_trace(path.read_text().splitlines()))
+    app = frames.cluster.observed["app"]
     assert (app.sent, app.acked, app.consumed, app.size_bytes) == (2000, 2000, 2000, 80_000)
 
 
@@ -130,3 +136,27 @@ def test_watching_running_cluster_starts_from_its_current_state(tmp_path: Path) 
             await target.close()
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize("lag", [2, 30, 500])
+def test_records_of_a_merged_append_are_acknowledged_only_by_their_response(tmp_path: Path, lag: int) -> None:
+    path = tmp_path / "trace.jsonl"
+
+    async def main() -> None:
+        trace = WatchedTrace(path, "b1")
+        trace.begin()
+        for offset in range(0, 2000, 2):
+            trace.emit(BatchAppended(*ORDERS, "leader", offset, offset + 1, 1))
+            trace.emit(ProduceAppended("app", *ORDERS, offset, 2, 1, -1, checksum=offset))
+            if offset >= lag:
+                trace.emit(ProduceCompleted("app", *ORDERS, offset - lag, 2, 1, -1, checksum=offset - lag))
+            if offset % 200 == 0:
+                trace.flush()
+        trace.close()
+
+    asyncio.run(main())
+    frames = Frames()
+    frames.take(read_trace(path.read_text().splitlines()))
+    frames.take([Traced(frames.cluster.now_us + 1, "b2", PartitionRoleChanged(*ORDERS, "leader", 2, 0, 0))])
+    assert frames.cluster.observed["app"].acked == 2000 - lag
+    assert frames.state["partition/orders-0/lost"] == [[0, 2000 - lag, 1, 2000 - lag]]

@@ -287,7 +287,7 @@ def test_compacted_ledger_stops_growing_and_still_counts_losses(history: History
         commit_transactions(history, first, 1280)
         history.ledger.acknowledgements.compact()
         gc.collect()
-        sizes.append(sum(type(one).__module__.startswith(Ledger.__module__) for one in gc.get_objects()))
+        sizes.append(sum(str(type(one).__module__).startswith(Ledger.__module__) for one in gc.get_objects()))
     assert sizes[2] <= sizes[1]
     history.add("b2", events.BatchAppended(*ORDERS, "follower", 0, 7670, 0))
     history.elect(2, epoch=1, end=7671)

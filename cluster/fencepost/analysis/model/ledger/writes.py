@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from bisect import bisect_left, bisect_right
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable
@@ -173,9 +174,17 @@ class Writes:
             return
         if event.duplicate and self._is_mistaken_for_retry(batch, event):
             self._discard(traced, event, batch)
+        elif not (self._keeps_history or event.duplicate or _is_whole(batch, event)):
+            self._acknowledge_merged(traced, event, batch)
         elif batch.acknowledged_us is None and (event.duplicate or not self._was_resent(batch)):
             batch.acknowledged_us = traced.time_us
             self.on_acknowledgement(batch)
+
+    def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
+        """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
+        batch.acknowledged_us = traced.time_us
+        records = replace(batch.event, base_offset=event.base_offset, count=event.count)
+        self.on_acknowledgement(dataclasses.replace(batch, event=records))
 
     def _is_mistaken_for_retry(self, original: LedgerBatch, event: ProduceCompleted) -> bool:
         """Whether a new producer reused a batch's sequence, because a coordinator that lost state repeated an epoch."""
@@ -199,6 +208,10 @@ class Writes:
             return False
         later = (one for leader in leaders if leader is not batch.leader for one in self._by_leader[leader])
         return any(one.event.leader_epoch > batch.event.leader_epoch and _is_retry(batch, one) for one in later)
+
+
+def _is_whole(batch: LedgerBatch, response: ProduceCompleted) -> bool:
+    return (response.base_offset, response.count) == (batch.event.base_offset, batch.event.count)
 
 
 def _is_retry(batch: LedgerBatch, again: LedgerBatch) -> bool:
