@@ -234,8 +234,11 @@ class _Experiment:
 
     async def _rewind_group(self):
         async with self._without_members():
-            await self._fault("reset-offsets", {"group": GROUP, "topic": TOPIC, "to": "earliest"})
-            self._facts.rewound_to = await self._log_starts() | self._facts.rewound_to
+            reset = {"group": GROUP, "topic": TOPIC, "to": "earliest"}
+            step = await self._sim.fault("reset-offsets", reset, optional=True)
+            starts = await self._log_starts()
+            if step.id not in self._lab._observer.moments.refused:  # it is while a killed member is still in the group
+                self._facts.rewound_to = starts | self._facts.rewound_to
 
     async def _advance_group(self):
         async with self._without_members():
