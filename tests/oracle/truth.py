@@ -111,8 +111,9 @@ def _causes(design, facts, lost, serials_by_value):
     deletes = any(facts.deleted.values())
     may_reassign = may_truncate or happened("reassignment", "pause-consumer", "add-partition", "reject-commits")
     commits_early = design.consumer.commit == "before" or design.consumer.queues
+    commits_its_seek = happened("seek") and (design.consumer.seek, design.consumer.commit) == ("forward", "before")
     conditions = {
-        "committed-offset": may_reassign or (commits_early and not facts.has_drained),
+        "committed-offset": may_reassign or commits_its_seek or (commits_early and not facts.has_drained),
         "no-offset": may_reassign or bool(design.backlog),
         "offset-expired": happened("expire-offsets"),
         "offset-lost": happened("power-loss", "unclean-election"),
