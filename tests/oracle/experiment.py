@@ -237,7 +237,7 @@ class _Experiment:
             reset = {"group": GROUP, "topic": TOPIC, "to": "earliest"}
             step = await self._sim.fault("reset-offsets", reset, optional=True)
             starts = await self._log_starts()
-            if step.id not in self._lab._observer.moments.refused:  # it is while a killed member is still in the group
+            if step.id not in self._lab._observer.moments.refused:  # a killed member may still be in the group
                 self._facts.rewound_to = starts | self._facts.rewound_to
 
     async def _advance_group(self):
