@@ -153,3 +153,12 @@ async def test_retried_commit_before_a_rebalance_has_the_current_positions(sim, 
 def test_instance_id_must_be_a_legal_topic_name(instance):
     with pytest.raises(ValueError, match=r"group\.instance\.id"):
         ConsumerConfig.from_properties({"group.id": "g", "group.instance.id": instance})
+
+
+@simulated()
+async def test_member_with_a_heartbeat_interval_of_zero_consumes(sim):
+    member = Member(sim, "w1", heartbeat_interval_ms=0)
+    await produce(sim, 3)
+    await until(lambda: len(member.records) == 3)
+    assert member.errors == []
+    await member.close()

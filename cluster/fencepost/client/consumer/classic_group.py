@@ -150,7 +150,7 @@ class ClassicMembership(Membership):
                 background.spawn(self._send_leave())
                 return
             elif now >= self._next_heartbeat_ms:  # heartbeats do not wait for the previous response
-                self._next_heartbeat_ms = now + config.heartbeat_interval_ms
+                self._next_heartbeat_ms = now + max(config.heartbeat_interval_ms, 1)  # 0 would block the event loop
                 background.spawn(self._heartbeat())
             else:
                 due_ms = min(self._next_heartbeat_ms, self._session_deadline_ms, background.next_poll_check_ms())
