@@ -232,6 +232,12 @@ def test_result_notes_internal_topic_that_kafka_would_not_create(config: str, is
     assert ("unless offsets.topic.replication.factor is set" in differences(result)) == is_noted
 
 
+def test_internal_topic_that_is_declared_with_few_replicas_has_no_note() -> None:
+    topics = "{partitions: 1}, __consumer_offsets: {partitions: 1, replication-factor: 1}"
+    result = run("clients: {r1: {consume: orders, group: g1}}", duration="2s", orders=topics)
+    assert "so few brokers" not in differences(result)
+
+
 @pytest.mark.parametrize(("library", "is_noted"), [("aiokafka", True), ("java", False)])
 def test_result_notes_redirect_of_a_consumer_without_leader_epochs(library: str, is_noted: bool) -> None:
     result = run(

@@ -240,10 +240,15 @@ def _all_were_fenced(trace: Sequence[Traced], since_us: int) -> bool:
 
 def _internal_topic_differences(trace: Sequence[Traced], configs: Mapping[str, str]) -> Iterator[str]:
     unset = {topic: name for topic, name in _REPLICATION_CONFIGS.items() if name not in configs}
-    for traced in select(trace, PartitionMetadataApplied):
+    brokers: set[int] = set()
+    for traced in select(trace, BrokerStateChanged, PartitionMetadataApplied):
+        if isinstance(traced.event, BrokerStateChanged):
+            brokers.add(traced.event.broker)
+            continue
         assert isinstance(traced.event, PartitionMetadataApplied)
         name = unset.pop(traced.event.topic, None)
-        if name is not None and len(traced.event.replicas) < int(DEFINITIONS[name].default):
+        # With fewer replicas than brokers, the topic was created explicitly, which Kafka allows too.
+        if name is not None and len(brokers) <= len(traced.event.replicas) < int(DEFINITIONS[name].default):
             yield f"on so few brokers, Kafka cannot create an internal topic that this run used unless {name} is set"
 
 
