@@ -30,15 +30,6 @@ def is_same_attempt(one: ProduceAppended | ProduceCompleted, other: ProduceAppen
     return 0 <= one.first_timestamp == other.first_timestamp and (contents[0] == contents[1] or -1 in contents)
 
 
-def is_full_retry(one: ProduceAppended, other: ProduceAppended) -> bool:
-    """Whether `other` resends all of a batch. A wrong match would hide a loss, so equal timestamps are not enough."""
-    is_comparable = one.first_record >= 0 and other.first_record >= 0
-    has_new_header = (one.producer_id, one.producer_epoch) != (other.producer_id, other.producer_epoch)
-    may_be_rebuilt = is_comparable and (other.count > one.count or has_new_header)  # or else it keeps its checksum
-    is_same = 0 != one.checksum == other.checksum or (may_be_rebuilt and is_same_attempt(one, other))
-    return is_same and other.count >= one.count
-
-
 def _end(batch: ProduceAppended | ProduceCompleted) -> int:
     return batch.base_offset + batch.count
 

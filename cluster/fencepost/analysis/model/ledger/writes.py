@@ -15,7 +15,7 @@ from fencepost.analysis.model.ledger.batch import LedgerBatch
 from fencepost.analysis.model.ledger.connections import Connections, ObservedConnection
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
 from fencepost.analysis.model.ledger.transactions import LedgerTransactions
-from fencepost.analysis.model.observed_clients import RETRYABLE_BATCHES_MAX, is_full_retry
+from fencepost.analysis.model.observed_clients import RETRYABLE_BATCHES_MAX, is_same_attempt
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.base.ids import TopicPartition, partition_key
 from fencepost.base.own_clients import OWN_CLIENTS, PROBE
@@ -217,4 +217,13 @@ def _is_whole(batch: LedgerBatch, response: ProduceCompleted) -> bool:
 def _is_retry(batch: LedgerBatch, again: LedgerBatch) -> bool:
     """Whether `again` resends all of a batch."""
     is_same_client = (batch.event.client, batch.host) == (again.event.client, again.host)
-    return is_same_client and is_full_retry(batch.event, again.event)
+    return is_same_client and _is_full_retry(batch.event, again.event)
+
+
+def _is_full_retry(one: ProduceAppended, other: ProduceAppended) -> bool:
+    """Whether `other` resends all of a batch. A wrong match would hide a loss, so equal timestamps are not enough."""
+    is_comparable = one.first_record >= 0 and other.first_record >= 0
+    has_new_header = (one.producer_id, one.producer_epoch) != (other.producer_id, other.producer_epoch)
+    may_be_rebuilt = is_comparable and (other.count > one.count or has_new_header)  # or else it keeps its checksum
+    is_same = 0 != one.checksum == other.checksum or (may_be_rebuilt and is_same_attempt(one, other))
+    return is_same and other.count >= one.count
