@@ -204,7 +204,7 @@ def serve_async_with_header(handler: AsyncHeaderHandler, events: ResponseEvents 
                 has_responded = True
             finally:
                 if not has_responded:
-                    slot.close_on_error("its handler failed")
+                    slot.close_on_error("a request was cancelled or its handler failed")
 
         context.spawn(run())
 

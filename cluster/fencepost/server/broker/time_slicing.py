@@ -39,7 +39,7 @@ def start_time_sliced(context: BrokerContext, slot: ResponseSlot, work: LongWork
             is_done = True
         finally:
             if not is_done:
-                slot.close_on_error("its handler failed")
+                slot.close_on_error("a request was cancelled or its handler failed")
             release()
 
     context.spawn(resume())

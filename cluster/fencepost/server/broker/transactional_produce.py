@@ -80,7 +80,7 @@ async def produce_later(
         has_appended = True
     finally:
         if not has_appended:
-            slot.close_on_error("its handler failed")
+            slot.close_on_error("a request was cancelled or its handler failed")
         context.producer_queues.leave(ticket)
 
 

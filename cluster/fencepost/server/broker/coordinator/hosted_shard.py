@@ -4,7 +4,7 @@ Records are appended and applied at once, so that requests pipeline. Unless its 
 waits until the high watermark covers everything written before it, so that it shows nothing a failover could lose:
 
     OffsetCommit   appends at log offset 7 and updates the shard; waits for high watermark 8
-    Heartbeat      writes nothing, but also waits for high watermark 8
+    OffsetFetch    writes nothing, but with `require_stable` also waits for high watermark 8
 
 A rejected append changes nothing. A write that times out stays in the log, and is committed if the ISR recovers. When
 leadership is lost, the shard is discarded and waiting requests fail with NOT_COORDINATOR.
