@@ -160,7 +160,8 @@ class TransactionalCopy(Workload):
         probe = Consumer(*connection_of(ConsumerConfig, self.target, PROBE, {}))
         try:
             return any(end > offsets[partition] for partition, end in (await probe.end_offsets(offsets)).items())
-        except ClientError:
+        except ClientError as error:
+            self.problem = f"cannot get the end offsets of {self.client.topic}: {error}"
             return True
         finally:
             await probe.close(0)
