@@ -12,6 +12,9 @@ from tests.oracle.libraries import GROUP, TOPIC
 from tests.oracle.segment_files import read_log
 
 from fencepost.base.own_clients import OPERATOR
+from fencepost.base.trace.events import StepEnded
+from fencepost.base.trace.selection import select
+from fencepost.lab.operations.operator import REFUSED
 from fencepost.scenario import run_story
 from fencepost.testing.sim import Sim
 
@@ -237,8 +240,12 @@ class _Experiment:
             reset = {"group": GROUP, "topic": TOPIC, "to": "earliest"}
             step = await self._sim.fault("reset-offsets", reset, optional=True)
             starts = await self._log_starts()
-            if step.id not in self._lab._observer.moments.refused:  # a killed member may still be in the group
+            if not self._was_rejected(step.id):  # a killed member may still be in the group
                 self._facts.rewound_to = starts | self._facts.rewound_to
+
+    def _was_rejected(self, step):
+        ends = (one.event for one in select(self._lab.trace, StepEnded))
+        return any(end.step == step and end.outcome.startswith(REFUSED) for end in ends)
 
     async def _advance_group(self):
         async with self._without_members():
