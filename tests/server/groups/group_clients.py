@@ -33,7 +33,8 @@ class Brokers:
                  "--config", "default.replication.factor=3", "--config", f"num.partitions={PARTITIONS}")  # fmt: skip
         self.bootstrap: str = json.loads(self.run("ps", "--json"))["bootstrap"]
         self.admin = self.new_admin()
-        self._producer = Producer({"bootstrap.servers": self.bootstrap, "acks": "all", "linger.ms": 0})
+        # The tests compare exact offsets, so a retry after a leader change must not append a duplicate.
+        self._producer = Producer({"bootstrap.servers": self.bootstrap, "enable.idempotence": True, "linger.ms": 0})
 
     def new_admin(self) -> AdminClient:
         return AdminClient({"bootstrap.servers": self.bootstrap})
