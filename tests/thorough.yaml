@@ -22,7 +22,7 @@
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
-- {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_last_value_of_every_key, keeps: '\[1\]', instead: one seed}
+- {tests: tests/runtime/sim/test_compaction_in_simulation.py::test_last_value_of_every_key, instead: tests/server/storage/test_compaction.py}
 - {tests: tests/server/controller/test_controller_in_simulation.py::test_controller_failover_loses_no_acknowledged_change, instead: tests/server/raft/test_raft_schedules.py checks the same for the Raft log}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_transaction_results, keeps: leader-kill, instead: one fault}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_response_before_commit, instead: tests/mutants has similar bugs}
@@ -38,9 +38,9 @@
 - {tests: tests/analysis/report/test_run_folder.py::test_the_report_of_three_thousand, instead: smaller runs in that file}
 - {tests: tests/scenario/run/test_run_command.py::test_explore_without_failures_can_replay_seed_and_continue, instead: tests/scenario/explore/test_exploring.py}
 - {tests: tests/server/controller/test_reassignments_in_simulation.py::test_reassignment_with_node_kills_loses_no_acknowledged_record, instead: tests/server/replication has the rules}
-- {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
-- {tests: tests/protocol/wire/test_codec_against_kio.py::test_produce_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
-- {tests: tests/protocol/wire/test_codec_against_kio.py::test_fetch_request, keeps: '\[(3|4|9|12|13|18)\]', instead: 'the oldest, the newest and the first with tags'}
+- {tests: tests/protocol/wire/test_codec_against_kio.py::test_kio_reads, keeps: '\[(3|4|13|18)\]', instead: the oldest and the newest versions}
+- {tests: tests/protocol/wire/test_codec_against_kio.py::test_produce_request, keeps: '\[(3|4|13|18)\]', instead: the oldest and the newest versions}
+- {tests: tests/protocol/wire/test_codec_against_kio.py::test_fetch_request, keeps: '\[(3|4|13|18)\]', instead: the oldest and the newest versions}
 - {tests: tests/scenario/run/test_run_command.py, named: [printed_replay_command, invalid_scenario_is_usage, run_is_saved_under, replay_rejects_malformed_result, unwritable_report_path_is, without_topics, variant_and_all_variants], instead: exit codes and one replay}
 - {tests: tests/server/groups/test_server_side_assignors.py, named: [uniform_is_balanced, uniform_is_stable], instead: the other tests of that file}
 - {tests: tests/server/groups/test_groups_in_simulation.py, keeps: 'coordinator\[kill|member_is_killed', instead: one coordinator crash and one member crash}
@@ -60,7 +60,7 @@
 - {tests: tests/server/broker/test_share_coordination.py, named: [timely_acknowledgement, wait_concurrently], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py, named: [list_shows_each_summary, runs_by_name, local_file_takes_precedence, unknown_scenario_name_is_rejected], keeps: 'arguments0', instead: the other tests of that file}
 - {tests: tests/cli/test_learn_command.py, named: [list_shows_every_lesson, user_file_can_be_a_lesson, terminal_session], instead: one lesson with --answer}
-- {tests: tests/cli/test_command_line.py, named: [schema_covers_every_fault, unencodable_characters_are_escaped, closed_output_pipe], instead: tests/lab/faults/test_catalogue.py}
+- {tests: tests/cli/test_command_line.py, named: [schema_covers_every_fault, unencodable_characters_are_escaped, closed_output_pipe, new_writes_a_valid], instead: tests/lab/faults/test_catalogue.py}
 - {tests: tests/cli/test_check_command.py, named: [options_supply_settings, invalid_history_is_rejected], instead: tests/analysis/checks/test_history_format.py}
 - {tests: tests/lab/faults/test_faults_in_simulation.py, named: [with_corrupt_log, on_write_failure, clock_skew, controllers_wiped], keeps: '\[cut|options0', instead: one case of each fault}
 - {tests: tests/analysis/checks/test_generated_runs.py, named: [seeds_that_exposed], instead: the sample of generated runs}
@@ -68,31 +68,43 @@
 - {tests: tests/runtime/sim/test_determinism.py, named: [across_processes], keeps: 'cluster', instead: one program}
 - {tests: tests/runtime/sim/test_simulated_cluster.py, named: [leader_failure_loses], keeps: 'kill', instead: one fault}
 - {tests: tests/runtime/sim/test_compaction_in_simulation.py, named: [drops_last_values], instead: tests/analysis/checks/test_compaction_invariant.py}
-- {tests: tests/scenario/run/test_metrics_manual.py, named: [an_outage_shows, observed_client], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_metrics_manual.py, named: [an_outage_shows, observed_client, example_scenario_holds], instead: the other tests of that file}
 - {tests: tests/scenario/run/test_lab_in_python.py, named: [lost_connections_print_nothing], instead: the other tests of that file}
 - {tests: tests/scenario/run/test_recovery.py, named: [metadata_change_during_read], instead: the other tests of that file}
 - {tests: tests/scenario/explore/test_exploring.py, named: [all_fault_kinds_are], instead: the other tests of that file}
-- {tests: tests/scenario/workloads/test_copying_workloads.py, named: [copier_keeps_up_on, duplicates_in_input_are], instead: the other tests of that file}
+- {tests: tests/scenario/workloads/test_copying_workloads.py, named: [copier_keeps_up_on, duplicates_in_input_are, producer_is_replaced, under_network_faults], instead: the other tests of that file}
 - {tests: tests/testing/test_python_page.py, instead: tests/application}
 - {tests: tests/testing/test_simulated_application.py, named: [seed_is_reproducible_in_script], instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/ui/test_exported_course.py::test_custom_exercise_is_exported_with_its_file_and_notes, instead: the other tests of that file}
-- {tests: tests/ui/test_page_server.py, named: [what_if_run_matches, saved_scenario_expects_the, invalid_request_reports_its], instead: the other tests of that file}
+- {tests: tests/ui/test_page_server.py, named: [saved_run_streams, what_if_run_matches, saved_scenario_expects_the, invalid_request_reports_its], instead: the other tests of that file}
 - {tests: tests/scenario/run/test_run_command.py::test_saved_run_replays_identically, instead: tests/analysis/report/test_run_folder.py}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_leaders_are_killed_during_compaction, instead: tests/runtime/sim/test_compaction_in_simulation.py}
 - {tests: tests/server/transactions/test_epochs_in_simulation.py::test_stale_coordinator, instead: the other test of that file}
-- {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_tolerates, one_way_partition_blocks], instead: the other tests of that file}
+- {tests: tests/lab/faults/test_link_faults_in_simulation.py, named: [raft_tolerates, one_way_partition_blocks, on_one_kafka_api, stops_after_its_count, recovers_from_retriable, from_one_broker_only, throttled_link], instead: the other tests of that file}
 - {tests: tests/cli/test_known_scenarios.py::test_copied_scenario_is_renamed_and_valid, instead: tests/cli/test_command_line.py}
 - {tests: tests/runtime/sim/test_simulated_time.py::test_livelock, instead: the other tests of that file}
+- {tests: tests/testing/test_simulated_in_pytest.py, instead: tests/testing/test_simulated_application.py}
+- {tests: tests/tidy/test_tidy.py, named: [iterates_over_a_set, has_a_docstring], instead: '`make check` lints every file'}
+- {tests: tests/tidy/test_imports.py::test_package_has_no_import_cycles, instead: tests/tidy/test_tidy.py checks the layers}
+- {tests: tests/scenario/workloads/test_compacted_topics.py::test_producers_share_keys, instead: the other tests of that file}
+- {tests: tests/ui/test_exported_course.py::test_invalid_arguments, instead: the other tests of that file}
+- {tests: tests/cli/test_grade_command.py::test_folder_is_regraded, instead: the other tests of that file}
+- {tests: tests/analysis/report/test_run_folder.py::test_saved_scenario_reproduces_the_run, instead: the other tests of that file}
+- {tests: tests/scenario/run/test_intended_stalls.py::test_intended_stall_violates, instead: the other test of that file}
+- {tests: tests/server/storage/test_log_recovery.py::test_recovery_keeps_all_batches, instead: the other tests of that file}
+- {tests: tests/scenario/course/test_lesson_review.py::test_exercise_mistake_is_reported, instead: the other tests of that file}
+- {tests: tests/ui/test_playground_session.py, named: [link_replays_every_kind, scenario_has_the_trace, saved_scenario_passes], instead: the other tests of that file}
+- {tests: tests/scenario/run/test_saving_runs.py, named: [built_in_background, compressed_run_opens, template_cache, worker_dies], instead: the other tests of that file}
+- {tests: tests/runtime/sim/test_simulated_cluster.py, named: [isolated_leader_is_replaced], instead: the other tests of that file}
 
 # --- live clusters --------------------------------------------------------------------------------------------------------
 
 - {tests: tests/testing/test_installed.py, instead: the other tests run from the checkout}
 - {tests: tests/testing/test_pytest_fixtures.py, instead: tests/application uses the fixtures}
 - {tests: tests/testing/test_cluster_in_python.py, keeps: outlive_their_leader|awaited|sys.exit, instead: one kind of exit}
-- {tests: tests/parity, keeps: 'planted|simulator_agrees.*\[(generated-00|[^g])', instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
+- {tests: tests/parity, keeps: 'simulator_agrees.*\[(generated-00[1-5]|[^g])', instead: 'tests/server/broker, tests/server/groups and tests/server/transactions assert the responses of Kafka'}
 - {tests: tests/lab/targets/kafka, instead: tests/scenario runs the same scenarios in the simulation}
 - {tests: tests/ui/test_playground_in_browser.py, instead: tests/ui/test_playground_session.py}
-- {tests: tests/ui/test_playground_session.py, named: [scenario_has_the_trace], instead: the other tests of that file}
 - {tests: tests/ui/test_assignment_page.py, instead: tests/scenario/assignments/test_assignment_grading.py}
 - {tests: tests/ui/test_site_with_simulator.py, instead: tests/base/test_portable_fallbacks.py}
 - {tests: tests/ui/test_jobs_and_sessions.py, named: [disconnect], instead: the other tests of that file}
@@ -144,3 +156,7 @@
 - {tests: tests/scenario/importer/test_import_command.py, named: [running_cluster_is_imported], instead: imports from files}
 - {tests: tests/cli/test_live_cluster.py::test_killed_leader_loses_nothing_and_rejoins_the_isr, instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/cli/test_several_listeners.py::test_advertised_address_defaults_to_the_listener_host, instead: tests/server/broker/test_listeners.py}
+- {tests: tests/clients/test_tls_failures.py::test_java_client, instead: the same cases with the built-in client}
+- {tests: tests/testing/test_selector_interfaces.py, instead: tests/testing/test_cluster_in_python.py}
+- {tests: tests/tools/test_console_tools_live.py::test_console_consumer_prints_keys, instead: the other tests of that file}
+- {tests: tests/clients/test_acls_tool.py::test_invalid_acl_options, instead: tests/server/broker/test_acls.py}
