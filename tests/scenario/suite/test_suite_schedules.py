@@ -237,6 +237,16 @@ def test_summary_lists_schedules_that_did_not_run():
     assert report(ServiceResult(was_killed=True)).headline == "2 of 2 schedules passed."
 
 
+@pytest.mark.parametrize(
+    ("keys", "names"), [({"results": ["ids"]}, ["sigterm-working"]), ({"output": ["out"]}, ["sigterm-writing"])]
+)
+def test_every_consumer_gets_a_sigterm_after_which_it_can_commit(suite, keys, names):
+    service, profile = service_of(input="in", **keys), Profile(capabilities=("input", "commits", *keys))
+    steps = {name: each.document["steps"] for name, each in suite.items() if not each.skip_reason(service, profile)}
+    stops = [name for name in steps if any(step.get("stop") == "service" and "after" in step for step in steps[name])]
+    assert [name for name in stops if "OffsetCommit" not in str(steps[name])] == names
+
+
 def test_producer_gets_sigkill_schedules_and_single_address_skips_bootstrap_down(suite):
     service, profile = service_of(output=["out"]), Profile(capabilities=("output", "no-commits"))
     applicable = {name for name, each in suite.items() if not each.skip_reason(service, profile)}

@@ -29,6 +29,7 @@ Capability = Literal[
     "input",
     "input-topic",
     "output",
+    "results",
     "group",
     "commits",
     "no-commits",

@@ -128,6 +128,7 @@ class Assessment:
             "input": self._verify.has_input,
             "input-topic": self._verify.input,
             "output": self._verify.output or self._verify.via,
+            "results": self._verify.results,
             "group": is_member,
             "scale-out": is_member,
             "no-commits": not activity.commits,

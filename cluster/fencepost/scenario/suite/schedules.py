@@ -42,6 +42,7 @@ _LACKING: dict[Capability, str] = {
     "input": "the service has no input topic",
     "input-topic": "the service has no input topic",
     "output": "the service has no output topic",
+    "results": "sigterm-writing covers this for a service that writes only to Kafka",
     "group": "the service joins no consumer group",
     "scale-out": "the service joins no consumer group",
     "commits": "the service commits no offsets",
