@@ -1,7 +1,7 @@
 """The rule that decides whether missing output is lost or late."""
 
 import pytest
-from service_histories import COMMIT, FETCH, OUTPUT_US, activity_of, appended, submitted, tracker_of
+from service_histories import COMMIT, FETCH, OUTPUT_US, RESTART, activity_of, appended, submitted, tracker_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetCommitted
 from fencepost.base.trace.transactions import TransactionEnded
@@ -81,6 +81,27 @@ def test_record_in_a_retry_topic_is_late_until_the_service_has_consumed_it(later
 
 def test_unconsumed_topic_cannot_hold_pending_output():
     assert decide(tracker_of([0, 1]), [FETCH, appended(0, topic="retry"), COMMIT]) == {"lost": [2]}
+
+
+def assigned(group):
+    return GroupAssigned(group, 1, f"{group}-member", ("in-0",), "app")
+
+
+def audit_commit(offset):
+    return OffsetCommitted("audit", 1, "in", 0, offset, 0, "app")
+
+
+@pytest.mark.parametrize(
+    ("events", "fate"),
+    [
+        ([assigned("g")], "late"),
+        ([assigned("g"), audit_commit(2), *RESTART, assigned("g")], "late"),
+        ([assigned("g"), audit_commit(3)], "lost"),
+        ([audit_commit(2), *RESTART, assigned("g")], "lost"),
+    ],
+)
+def test_input_is_late_until_each_group_has_committed_it_unless_a_new_group_took_over(events, fate):
+    assert decide(tracker_of([0, 1]), [assigned("audit"), *events, COMMIT]) == {fate: [2]}
 
 
 def test_acknowledged_input_is_lost_once_a_later_one_has_output():

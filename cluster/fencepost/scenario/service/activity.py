@@ -148,6 +148,23 @@ class Activity:
         index = bisect_right(commits, offset, key=lambda commit: commit.offset)
         return commits[index] if index < len(commits) else None
 
+    def has_group_behind(self, partition: TopicPartition, offset: int, at_us: int) -> bool:
+        """Whether one of several groups in a partition had yet to commit a record or, if it never has, to fetch it.
+
+        A group that another one has succeeded does not count: some programs choose a new name on each start.
+        """
+        cursors = [one for one in self.cursors(partition) if one.first_assigned_us is not None]
+        newest_us = max((one.first_assigned_us or 0 for one in cursors), default=0)
+        restarts_us = [time_us for time_us, _, _ in self.timed(ProgramExited) if time_us < newest_us]
+
+        def is_behind(cursor: ReadCursor) -> bool:
+            if cursor.commits:
+                return not any(one.offset > offset and one.time_us <= at_us for one in cursor.commits)
+            return cursor.position <= offset
+
+        current = [one for one in cursors if one.owner and one.owner.since_us > max(restarts_us, default=0)]
+        return len(current) > 1 and any(map(is_behind, current))
+
     # --- writes ------------------------------------------------------------------------------------
 
     def is_transactional(self) -> bool:

@@ -2,8 +2,8 @@
 
 An input without output is lost only if the service has moved past it, and nothing can still hold the output:
 
-    moved past    It committed a later offset. Where there are no commits, because the service makes none or the input
-                  was submitted to it directly, a later input of the same partition has output.
+    moved past    Each of its groups committed a later offset. Where there are no commits, because the service makes
+                  none or the input was submitted to it directly, a later input of the same partition has output.
     nothing holds No transaction from before the heal is open, and the service has consumed what it wrote to its own
                   topics, such as retry topics.
 
@@ -49,7 +49,7 @@ def lost_or_late(
     is_hidden = activity.has_open_transaction(healed_us, ended_us)
 
     def passed_us(entry: TrackedInput) -> int | None:
-        times_us = [_passed_us(tracker, activity, one) for one in tracker.round_of(entry) if one.copies]
+        times_us = [_passed_us(tracker, activity, one, ended_us) for one in tracker.round_of(entry) if one.copies]
         known_us = [time_us for time_us in times_us if time_us is not None and time_us <= ended_us]
         return max(known_us) if not is_hidden and len(known_us) == len(times_us) else None
 
@@ -69,7 +69,9 @@ def lost_or_late(
     return MissingOutput(lost, late, stalled, retry_topic)
 
 
-def _passed_us(tracker: InputTracker, activity: Activity, entry: TrackedInput) -> int | None:
+def _passed_us(tracker: InputTracker, activity: Activity, entry: TrackedInput, ended_us: int) -> int | None:
+    if entry.offsets and activity.has_group_behind(entry.source, entry.offsets[-1], ended_us):
+        return None
     if not entry.offsets or not activity.commits:
         return tracker.overtaken_us(entry)
     commit = activity.commit_past(entry.source, entry.offsets[-1])
