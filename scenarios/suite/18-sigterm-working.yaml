@@ -1,4 +1,5 @@
 # Finds a shutdown that commits input which is still in a buffer or a queue. Writes to a data store cannot be blocked.
+# A buffer is empty right after each flush, so the signal is repeated with different delays.
 lab: v2
 name: sigterm-working
 description: SIGTERM during normal processing
@@ -20,3 +21,7 @@ clients:
 steps:
   - {id: started, when: working(service), timeout: 10m}
   - {id: signal, after: started + 1500ms, stop: service, for: 100ms}
+  - {id: restarted, after: signal.end, when: working(service), timeout: 10m}
+  - {id: signal-2, after: restarted + 300ms, stop: service, for: 100ms}
+  - {id: restarted-2, after: signal-2.end, when: working(service), timeout: 10m}
+  - {id: signal-3, after: restarted-2 + 900ms, stop: service, for: 100ms}
