@@ -72,7 +72,7 @@ GROUPS: dict[str, tuple[ServiceSetting, ...]] = {
     "Output": (
         _define("output", "names", "TOPIC", "A topic that the service writes. Repeatable.", "invoices",
                 "verify/output"),
-        _define("results", "command", "COMMAND", "Instead of a topic: a command that prints the processed IDs.",
+        _define("results", "command", "COMMAND", "A command that prints the IDs in the service's data store.",
                 "sqlite3 {dir}/orders.db 'SELECT id FROM orders'", "verify/results"),
         _define("via", "names", "TOPIC", "A topic between two parts of the service. Repeatable.", "payments",
                 "verify/via"),

@@ -62,6 +62,25 @@ def test_input_that_reached_an_intermediate_topic_was_lost_by_its_consumer():
     assert cause_of(tracker, [appended(0, topic="other"), fetch, commit, *RESTART], HTTP) == "commit-before-write"
 
 
+def test_row_that_disappeared_is_not_attributed_to_a_commit():
+    tracker = tracker_of([0, 1, 2])
+    tracker.inputs[2].outputs.clear()
+    assert cause_of(tracker, [FETCH, COMMIT, *RESTART], {"input": "in"}) == "rows-disappeared"
+
+
+@pytest.mark.parametrize(
+    ("events", "output", "is_named"),
+    [
+        ([DOWN, FETCH, appended(0, topic="other"), COMMIT], [], True),
+        ([DOWN, FETCH, appended(0, topic="other"), COMMIT], ["other"], False),
+        ([DOWN, FETCH, COMMIT, appended(0, topic="other")], [], False),
+    ],
+)
+def test_advice_names_a_dead_letter_topic_that_is_not_listed(events, output, is_named):
+    tracker, verify = tracker_of([0, 1]), Verify(input="in", results=["ids"], output=output)
+    assert ("wrote to other" in explain_loss(verify, with_db(events), tracker, tracker.inputs[2]).fix) == is_named
+
+
 def test_crash_names_the_failing_dependency():
     activity = with_db([ClientFaulted("db-responses", "killed"), CRASH])
     assert explain_crash(activity, 2).text == "the service exited while responses of db were being lost."

@@ -15,7 +15,13 @@ from fencepost.base.trace.clients import (
     RequestFailed,
 )
 from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, PartitionRoleChanged, StepFired
-from fencepost.base.trace.groups import OffsetCommitted, OffsetFetched, TxnOffsetCommitted, TxnOffsetResolved
+from fencepost.base.trace.groups import (
+    JoinRequested,
+    OffsetCommitted,
+    OffsetFetched,
+    TxnOffsetCommitted,
+    TxnOffsetResolved,
+)
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.base.trace.transactions import TransactionEnded, TransactionStateChanged
 from fencepost.scenario.language.program import Verify
@@ -31,6 +37,7 @@ ABORT = [appended(0, producer_id=7, transactional_id="t"), TransactionEnded("out
 EXIT = ProgramExited("service-1", -9, True)
 REJECTED = ProduceCompleted("app", "out", 0, -1, 1, -1, -1, error="NOT_ENOUGH_REPLICAS", first_record=zlib.crc32(b"x"))
 ACKED_BY_LEADER = [appended(0), appended(1), *acknowledged(2, acks=1)]
+JOIN = JoinRequested("g", "app", 6000, 6000)
 RESET = [OffsetFetched("g", "in", 0, -1, 0, "app"), OffsetListed("app", "in", 0, -1, 3)]
 
 
@@ -58,6 +65,9 @@ def check(tracker, events, **keys):
         ([REJECTED, FETCH, COMMIT], "unknown"),
         ([FETCH, REJECTED, COMMIT, EXIT], "commit-before-write"),
         ([FETCH, StepFired("s", "stop", ("service",)), COMMIT, EXIT], "commit-on-shutdown"),
+        ([FETCH, COMMIT, JOIN], "dropped-on-revoke"),
+        ([FETCH, JOIN, COMMIT], "dropped-on-revoke"),
+        ([FETCH, JOIN, FETCH, COMMIT], "unknown"),
         ([*RESET, COMMIT], "offset-reset"),
         ([FETCH, *acknowledged(0), NodeFaulted("b2", "killed"), COMMIT], "delivery-error"),
         ([FETCH, *acknowledged(0), NodeFaulted("b3", "killed"), COMMIT], "unknown"),
@@ -88,6 +98,12 @@ def test_without_commits_a_skipped_record_is_lost():
 def test_at_most_once_allows_loss_and_filtered_input_is_not_lost():
     assert check(tracker_of([0, 2]), [FETCH, COMMIT], guarantee="at-most-once") == [("lost", 1, "allowed", "unknown")]
     assert check(tracker_of([0, 2], yields=(1, 0)), [FETCH, COMMIT]) == []
+
+
+def test_second_output_is_still_due_while_later_inputs_lack_theirs():
+    tracker = tracker_of([0, 1, 2], yields=(2, 2, 1))
+    tracker.inputs[1].output_us = 2
+    assert check(tracker, [FETCH, REJECTED, COMMIT, EXIT]) == [("lost", 2, "fail", "commit-before-write")]
 
 
 def test_duplicate_does_not_replace_missing_second_output():
@@ -263,6 +279,18 @@ def test_order_check_needs_two_records_of_a_key_in_one_partition():
     assert comparison.order_doubt() == ""
     tracker.add_output(ServiceRecord(None, b"2", (), "out", 1, 0), [2], 99)
     assert "spread" in comparison.order_doubt()
+
+
+def test_dead_letters_count_beside_a_data_store_but_do_not_replace_it():
+    tracker = tracker_of([0, 1])
+    tracker.add_output(ServiceRecord(None, b"a row of another run"), [], 99)
+    comparison = Comparison(Verify(input="in", output=["out"], results=["ids"]), tracker, activity_of([]))
+    assert "the results have no input's ID" in comparison.main_output_doubt()
+    for _ in range(2):
+        tracker.clear_outputs(rows_only=True)
+        tracker.add_output(ServiceRecord(None, b"2"), [2], 99)
+    assert comparison.main_output_doubt() == ""
+    assert check(tracker, [FETCH, COMMIT], results=["ids"], guarantee="exactly-once") == []
 
 
 def test_a_skipped_backlog_is_not_a_filter():

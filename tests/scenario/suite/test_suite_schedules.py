@@ -19,7 +19,7 @@ from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.suite.naming import service_name
 from fencepost.scenario.suite.options import make_service, read_samples
 from fencepost.scenario.suite.report import ScheduleOutcome, SuiteReport
-from fencepost.scenario.suite.runner import choose_jobs
+from fencepost.scenario.suite.runner import choose_jobs, topics_without_output
 from fencepost.scenario.suite.schedules import STANDARD_SUITE, ServiceUnderTest, load_suite, select
 
 
@@ -48,6 +48,11 @@ def test_options_change_partitions_and_the_outage(suite):
     plan = make_plan(suite["full-outage"].bind(service))
     assert {topic.name: topic.partitions for topic in plan.cluster.topics} == {"in": 5, "out": 1, "extra": 2}
     assert [step.after.plus_us for step in plan.steps if step.id == "outage"] == [120_000_000]
+
+
+def test_faults_target_an_inner_topic_and_not_the_dead_letters_of_a_data_store(suite):
+    service = service_of(input="in", results=["ids"], output=["dead"], via=["inner"])
+    assert "leader(inner-0)" in str(suite["leader-loss"].bind(service)["steps"])
 
 
 def test_a_schedule_file_cannot_supply_commands(tmp_path):
@@ -176,6 +181,12 @@ def test_output_fits_80_columns(suite, capsys, monkeypatch):
     assert max(map(len, printed.splitlines())) <= 80
 
 
+@pytest.mark.parametrize(("yields", "topics"), [((1,), []), ((1, 0), ["b"]), ((1, 0, 1), []), ((0, 1, 0, 0), ["a"])])
+def test_input_topic_that_is_filtered_entirely_is_named(yields, topics):
+    service = service_of(input="a", inputs={"b": {}}, output=["out"])
+    assert topics_without_output(service, Profile(yields=yields)) == topics
+
+
 def test_runs_that_share_state_are_sequential():
     assert choose_jobs(service_of(output=["out"]), Profile(shared_resources=("port 8080",)))[0] == 1
     assert choose_jobs(service_of(input="in", results=["cat", "ids"]), Profile())[0] == 1
@@ -240,8 +251,9 @@ def test_summary_lists_schedules_that_did_not_run():
 @pytest.mark.parametrize(
     ("keys", "names"), [({"results": ["ids"]}, ["sigterm-working"]), ({"output": ["out"]}, ["sigterm-writing"])]
 )
-def test_every_consumer_gets_a_sigterm_after_which_it_can_commit(suite, keys, names):
-    service, profile = service_of(input="in", **keys), Profile(capabilities=("input", "commits", *keys))
+def test_consumer_with_one_address_gets_a_sigterm_after_which_it_can_commit(suite, keys, names):
+    service = make_service({"run": ["app", "{broker}"], "verify": {"input": "in", **keys}}, [])
+    profile = Profile(capabilities=("input", "commits", *keys))
     steps = {name: each.document["steps"] for name, each in suite.items() if not each.skip_reason(service, profile)}
     stops = [name for name in steps if any(step.get("stop") == "service" and "after" in step for step in steps[name])]
     assert [name for name in stops if "OffsetCommit" not in str(steps[name])] == names

@@ -148,6 +148,11 @@ class Verify(Strict):
         return [] if self.input is None else list(dict.fromkeys([self.input, *self.inputs]))
 
     @property
+    def main_output(self) -> str:
+        """The topic that must get output, or an empty string for the rows that `results` prints."""
+        return self.output[0] if self.results is None else ""
+
+    @property
     def is_baseline(self) -> bool:
         """Whether this is a run without faults, in which the program's normal behavior can be measured."""
         return self.backlog or self.yields == "learn"
@@ -166,8 +171,8 @@ class Verify(Strict):
 
     @model_validator(mode="after")
     def _has_consistent_sources(self) -> Verify:
-        if bool(self.output) == (self.results is not None):
-            raise ValueError("give either output, a topic, or results, a command that prints the processed IDs")
+        if not self.output and self.results is None:
+            raise ValueError("give output, a topic, or results, a command that prints the processed IDs")
         if self.input is not None and self.feed is not None:
             raise ValueError("give either input, a topic, or a feed that submits to the service")
         if self.feed is not None and self.compare == "values":

@@ -127,7 +127,7 @@ class Assessment:
         has: dict[Capability, object] = {
             "input": self._verify.has_input,
             "input-topic": self._verify.input,
-            "output": self._verify.output or self._verify.via,
+            "output": self._verify.via or self._verify.main_output or self._writes_beside_store(),
             "results": self._verify.results,
             "group": is_member,
             "scale-out": is_member,
@@ -231,6 +231,10 @@ class Assessment:
         used = {output.topic for output in self._tracker.outputs}
         return tuple(topic for topic in self._verify.output if topic not in used)
 
+    def _writes_beside_store(self) -> bool:
+        """Whether a service with a data store also uses its first topic, as opposed to keeping it for dead letters."""
+        return any(topic not in self._unused_outputs() for topic in self._verify.output[:1])
+
     def _value_doubt(self) -> str:
         """Return why the final values cannot be compared with the baseline's, or an empty string."""
         learned, inputs = self._verify.learned, self._tracker.inputs
@@ -239,7 +243,7 @@ class Assessment:
             return "Fencepost could not write the same input as in the baseline"
         if not self.final_values() and not learned.final_values:
             return "the service has no final values to compare"
-        is_guessed = self._verify.compare == "auto" and self._verify.output and self._traffic.has_only_values
+        is_guessed = self._verify.compare == "auto" and self._verify.main_output and self._traffic.has_only_values
         if is_guessed and not aggregates.has_updates(self._tracker.unmatched):  # a duplicate would go unnoticed
             return f"the output carries no input's ID, and no key was updated. {startup.ID_HINT}"
         if aggregates.final_values(self._traffic.earlier_results, self._traffic.records) == learned.final_values:
@@ -265,11 +269,8 @@ class Assessment:
             return f"{counted(len(missing.late), 'record')} without output may be late or lost"
         if not outputs or (verify.has_input and not self._traffic.has_only_values and not self._tracker.has_matches):
             return "the service has no output to check"
-        if (unused := self._unused_outputs()) and unused[0] == verify.output[0] and verify.backlog:
-            return (  # for example, every input went to a dead-letter topic
-                f"nothing reached {unused[0]}, the first output topic. "
-                "If the service rejects the input, describe it with --template or --sample"
-            )
+        if verify.backlog and (doubt := self._comparison.main_output_doubt()):
+            return doubt
         if unused_via := sorted(set(verify.via) - {batch.event.topic for batch in self._activity.batches}):
             return f"the service wrote nothing to {unused_via[0]}; check --via"
         if not verify.has_input and not self._activity.batches:

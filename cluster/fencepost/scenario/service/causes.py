@@ -35,6 +35,7 @@ RENUMBERED = Cause(
 
 _NEVER_US = 1 << 62
 _BEFORE_CRASH_US = 10_000_000
+_REVOCATION_US = 100_000
 _TIMER_INTERVAL_US = 500_000
 """Input arrives several times a second, so a service that commits after each batch does so more often than this."""
 
@@ -74,7 +75,8 @@ def explain_unsent(error: str = "") -> Cause:
     """Explain records that were pending in a process that ended, and that its successor did not send."""
     pending = f"writes that had been rejected with {error} were pending" if error else "it had accepted these inputs"
     text = f"{pending} when the service's process ended, and the next process did not send them."
-    return Cause("not-resent", text, "store each record durably, and mark it as sent only after Kafka confirms it.")
+    fix = "acknowledge a record to its sender, or mark it as sent in an outbox, only after Kafka confirms it."
+    return Cause("not-resent", text, fix)
 
 
 def explain_retry(activity: Activity, batch: LedgerBatch) -> Cause:
@@ -106,7 +108,18 @@ def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput,
         return explain_unsent()
     if rejected := next((batch for batch in writes if batch.error != "NONE"), None):
         return explain_rejection(activity, rejected)
-    return _explain_expiry(activity, start_us, end_us) or UNKNOWN
+    return _explain_expiry(activity, start_us, end_us) or _explain_revocation(activity, entry) or UNKNOWN
+
+
+def _explain_revocation(activity: Activity, entry: TrackedInput) -> Cause | None:
+    """Explain input that was pending when a rebalance began, and was committed then or afterwards."""
+    if not entry.offsets or (commit := activity.commit_past(entry.source, entry.offsets[0])) is None:
+        return None
+    start_us, end_us = _deliveries_us(activity, entry)[-1], commit.time_us + _REVOCATION_US
+    if not any(start_us < time_us <= end_us for time_us, _, _ in activity.timed(JoinRequested)):
+        return None
+    text = "the service had fetched them when a rebalance began, and committed past them without their output."
+    return Cause("dropped-on-revoke", text, "when partitions are revoked, finish pending records before you commit.")
 
 
 def _deliveries_us(activity: Activity, entry: TrackedInput) -> list[int]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import NamedTuple
 
+from fencepost.base.trace.clients import RecordsFetched
 from fencepost.base.trace.faults import ClientFaulted
 from fencepost.base.trace.programs import ProgramExited
 from fencepost.scenario.language.program import RESPONSES, Verify
@@ -26,6 +27,27 @@ class _ChainOutage(NamedTuple):
 
 def explain_loss(verify: Verify, activity: Activity, tracker: InputTracker, entry: TrackedInput) -> Cause:
     """Explain a lost input by the last place in which it was seen."""
+    has_disappeared = entry.output_us is not None and not entry.outputs
+    if has_disappeared and verify.results is not None and not (verify.output and activity.lost_batches()):
+        text = "the results command printed their IDs during the run, but not after the service had stopped."
+        return Cause("rows-disappeared", text, "store them durably, and read them in a way that needs no service.")
+    cause = _explain_missing(verify, activity, tracker, entry)
+    if cause.code in ("unknown", "dependency-error") and (topic := _unlisted_topic(verify, activity, entry)):
+        hint = f"the service wrote to {topic} meanwhile. If that is a dead-letter topic, add it with --output."
+        return replace(cause, fix=f"{hint} Otherwise, {cause.fix}" if cause.fix else hint)
+    return cause
+
+
+def _unlisted_topic(verify: Verify, activity: Activity, entry: TrackedInput) -> str:
+    """Return a topic that nobody reads, and that the service wrote to while it was handling an input."""
+    last = _last_seen(activity, entry)
+    commit = activity.commit_past(last.source, last.offsets[0]) if last.offsets else None
+    read = {*verify.output, *verify.via, *(fetch.topic for fetch in activity.events(RecordsFetched))}
+    batches = (one for one in activity.batches if commit and last.sent_us <= one.appended_us <= commit.time_us)
+    return next((one.event.topic for one in batches if one.event.topic not in read), "")
+
+
+def _explain_missing(verify: Verify, activity: Activity, tracker: InputTracker, entry: TrackedInput) -> Cause:
     end_us, last = tracker.overtaken_us(entry) or _NEVER_US, _last_seen(activity, entry)
     outages = _outages(activity)
     if not last.offsets and verify.feed and verify.feed.url:
@@ -41,7 +63,7 @@ def explain_loss(verify: Verify, activity: Activity, tracker: InputTracker, entr
     outage = next(
         (one for one in outages if one.start_us <= due_us and start_us <= one.end_us + _AFTER_OUTAGE_US), None
     )
-    if outage is None or was_stopped or cause.code not in ("unknown", "commit-before-write"):
+    if outage is None or was_stopped or cause.code not in ("unknown", "commit-before-write", "dropped-on-revoke"):
         return cause
     text = f"the service moved on without output for them while {outage.text}."
     return Cause("dependency-error", text, "retry after an error or a timeout, or exit without committing.")

@@ -66,7 +66,7 @@ def content_findings(
 def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat) -> Iterator[tuple[TrackedInput, str]]:
     """Yield the last output of each input that was given once and should yield one. Dead letters do not count."""
     for entry in tracker.inputs[: tracker.required]:
-        outputs = [output for output in entry.outputs if output.topic not in verify.output[1:]]
+        outputs = [output for output in entry.outputs if not output.topic or output.topic == verify.main_output]
         is_single = all(one.copies == 1 for one in tracker.round_of(entry)) and tracker.expected(entry.number) == 1
         if outputs and is_single:
             last = max(outputs, key=lambda output: (output.timestamp, output.offset))

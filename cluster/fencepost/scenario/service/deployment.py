@@ -126,7 +126,8 @@ class Deployment:
     async def query(self, command: Sequence[str]) -> list[str]:
         """Run a command in the program's environment and return its lines. Raises LabError if it fails."""
         done = await run_command(self.surroundings.helper(command), _QUERY_TIMEOUT_S)
-        return done.checked("The results command", "It must print one ID per line and exit with 0.").splitlines()
+        remedy = "It must print one ID per line and exit with 0, also after the service has stopped."
+        return done.checked("The results command", remedy).splitlines()
 
     def error(self, cause: str, remedy: str) -> LabError:
         """Return an error that ends with the program's log."""

@@ -52,6 +52,16 @@ class Comparison:
             return "no two processed records share a key, so there is no order to check"
         return ""
 
+    def main_output_doubt(self) -> str:
+        """Return why the main output was not tested, as when every input went to a dead-letter topic."""
+        main, tracker = self._verify.main_output, self._tracker
+        # A data store may hold other runs' rows, so a row without an ID counts only if no output has one.
+        matched = [output for entry in tracker.inputs for output in entry.outputs]
+        if any(output.topic == main for output in (tracker.outputs if main else matched or tracker.outputs)):
+            return ""
+        problem = f"nothing reached {main}, the first output topic" if main else "the results have no input's ID"
+        return f"{problem}. If the service rejects the input, describe it with --template or --sample"
+
     def output_counts(self) -> list[int]:
         """Return each input's number of outputs. One that the service never read was not filtered, and counts as 1."""
         return [

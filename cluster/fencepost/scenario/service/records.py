@@ -109,7 +109,8 @@ class RecordFormat:
 
     def __init__(self, verify: Verify, first_id: int, registry_url: str = "") -> None:
         self.first_id = first_id
-        self._location = "value" if verify.results else verify.output_id or verify.id
+        self._location = verify.output_id or verify.id
+        self._has_results = verify.results is not None
         self._decode = make_decoder(_serialization(verify.output_encoding, registry_url))
         self.decoding_error = ""
         try:
@@ -156,7 +157,8 @@ class RecordFormat:
 
     def id_texts(self, record: ServiceRecord, *, anywhere: bool = False) -> list[str]:
         """Return the parts of an output that may hold its ID, most likely first."""
-        kind, _, name = ("auto" if anywhere else self._location).partition(":")
+        is_row = self._has_results and not record.topic
+        kind, _, name = ("auto" if anywhere else "value" if is_row else self._location).partition(":")
         if kind == "key":
             return [_text(record.key), *_integer(record.key)]
         if kind == "header":

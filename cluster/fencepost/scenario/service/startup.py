@@ -89,7 +89,7 @@ def silence_error(
     written = sorted({batch.event.topic for batch in activity.batches})
     fetched = sorted({fetch.topic for fetch in activity.events(RecordsFetched)})
     writes_elsewhere = written and activity.commits and set(written).isdisjoint([*fetched, *verify.output])
-    is_misdirected = writes_elsewhere and verify.output and "start_timeout" not in verify.model_fields_set
+    is_misdirected = writes_elsewhere and verify.main_output and "start_timeout" not in verify.model_fields_set
     if not is_late and not (is_misdirected and waited_s > _AFTER_COMMIT_S):
         return None
     if not activity.client_ids:

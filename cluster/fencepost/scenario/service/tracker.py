@@ -89,12 +89,10 @@ class InputTracker:
                 entry.output_us, is_new = now_us, True
         return is_new
 
-    def clear_outputs(self) -> None:
-        """Clear the outputs before they are read again."""
-        self.outputs.clear()
-        self.unmatched.clear()
-        for entry in self.inputs:
-            entry.outputs.clear()
+    def clear_outputs(self, *, rows_only: bool = False) -> None:
+        """Clear the outputs, or only those of the results command, before they are read again."""
+        for outputs in (self.outputs, self.unmatched, *(entry.outputs for entry in self.inputs)):
+            outputs[:] = [output for output in outputs if rows_only and output.topic]
 
     @property
     def has_matches(self) -> bool:
@@ -111,9 +109,10 @@ class InputTracker:
         return self.inputs[first : first + self.round_size]
 
     def overtaken_us(self, entry: TrackedInput) -> int | None:
-        """Return when the next input of the same partition that has output got it."""
+        """Return when the next input of the same partition that has all its output got the first."""
         later = (self.inputs[number] for number in range(entry.number + 1, len(self.inputs)))
-        return next((one.output_us for one in later if one.outputs and one.source == entry.source), None)
+        complete = (one for one in later if one.outputs and not self.lacks_output(one))
+        return next((one.output_us for one in complete if one.source == entry.source), None)
 
 
 def learn_yields(counts: Sequence[int], cycle: int) -> tuple[int, ...]:

@@ -6,7 +6,6 @@ import asyncio
 import math
 from bisect import bisect_right
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import suppress
 
 from fencepost.base.ids import TopicPartition
 from fencepost.base.trace.clients import RecordsFetched
@@ -91,12 +90,17 @@ class Traffic:
     ) -> Traffic:
         """Choose the run's IDs and register its schemas. Raises LabError."""
         earlier: list[str] = []
+        failure = None
         if verify.results is not None:
-            with suppress(LabError):  # the service has yet to create its table
+            try:
                 earlier = await deployment.query(verify.results)
+            except LabError as error:  # the service may have yet to create its table
+                failure = error
         first_id = verify.learned.first_id or choose_first_id(seed, earlier)
         records = RecordFormat(verify, first_id, deployment.registry_url)
-        return cls(verify, target, deployment, activity, records, submit=submit, earlier_results=earlier)
+        traffic = cls(verify, target, deployment, activity, records, submit=submit, earlier_results=earlier)
+        traffic.results_error = failure  # a command that hangs may not time out again before the start-up does
+        return traffic
 
     @property
     def pace(self) -> Pace:
@@ -318,7 +322,7 @@ class Traffic:
             return
         async with self._polling:
             rows = [_row(*each) for each in enumerate(await self._deployment.query(self._verify.results))]
-            self.tracker.clear_outputs()
+            self.tracker.clear_outputs(rows_only=True)
             for row in rows:
                 self._output(row)
             self._rows = {row.value for row in rows}

@@ -140,7 +140,7 @@ class Verifier:
         if has_unknown_output and self._may_aggregate() and self._has_keyed_output():
             self._fix_input()
             return
-        if has_unknown_output and verify.output and (is_late or self.traffic.total is None):
+        if has_unknown_output and verify.main_output and (is_late or self.traffic.total is None):
             raise startup.unknown_output_error(self.traffic)
         error = None if activity.batches or activity.commits else startup.exit_error(deployment, activity)
         if is_late and self._feeder is not None:

@@ -15,7 +15,7 @@ import psutil
 
 from fencepost.lab.errors import LabError
 from fencepost.runtime.worker import Worker
-from fencepost.scenario.language.program import Program
+from fencepost.scenario.language.program import Program, Verify
 from fencepost.scenario.service.result import Aggregates, Profile, ServiceResult
 from fencepost.scenario.service.startup import ID_HINT
 from fencepost.scenario.service.surroundings import shares_data_store
@@ -51,6 +51,13 @@ def choose_jobs(service: ServiceUnderTest, profile: Profile) -> tuple[int, str]:
     by_memory = psutil.virtual_memory().available // (_CLUSTER_BYTES + 2 * profile.memory_bytes)
     per_core = 1 if "compose" in service.client else _CLUSTERS_PER_CORE  # the containers' memory is unknown
     return max(1, min(per_core * cores, by_memory, _JOBS_MAX)), ""
+
+
+def topics_without_output(service: ServiceUnderTest, profile: Profile) -> list[str]:
+    """Return the input topics whose records all count as filtered."""
+    topics = Verify.model_validate(service.client["verify"]).input_topics
+    yields = profile.yields * len(topics)
+    return [topic for position, topic in enumerate(topics) if not any(yields[position :: len(topics)])]
 
 
 def unreliable_aggregates_reason(first: Aggregates, again: ServiceResult, control: ServiceResult | None = None) -> str:
@@ -99,6 +106,8 @@ class SuiteRunner:
             self._progress.note(
                 f"{share} inputs had no output and count as filtered. If that is wrong, use --no-filter."
             )
+        if ignored := ", ".join(topics_without_output(self._service, profile)):
+            self._progress.note(f"No ID from {ignored} reached the output, so a loss there shows only through a join.")
         if (most := max(profile.yields)) > 1:
             self._progress.note(f"Up to {most} outputs per input count as normal. If that is wrong, use --no-filter.")
         if profile.aggregates is not None and not blocker:

@@ -115,7 +115,8 @@ class FaultSchedule:
         document["clients"][SERVICE] = {**client, "instances": placeholder.get("instances", 1), "verify": verify}
 
         inputs = [verify["input"], *verify.get("inputs", ())] if "input" in verify else []
-        names = {"input": inputs, "output": [*verify.get("output", ()), *verify.get("via", ())]}
+        order = ("via", "output") if "results" in verify else ("output", "via")  # faults target the first topic
+        names = {"input": inputs, "output": [topic for key in order for topic in verify.get(key, ())]}
         topics = document["cluster"]["topics"]
         layouts = {role: topics.pop(role) for role in _ROLES}
         topics |= {name: copy.deepcopy(layouts[role]) for role in _ROLES for name in names[role]}
