@@ -113,6 +113,11 @@ def test_invalid_setting_is_reported_with_its_line(invoke, line, message):
     assert raised.value.exit_code == 2
 
 
+def test_empty_list_of_inputs_does_not_select_the_test_for_a_producer(invoke):
+    with pytest.raises(LabError, match="line 2: input has no value"):
+        invoke(text=MINIMAL.replace("orders", "[]"))
+
+
 def test_unquoted_placeholder_in_the_command_is_explained(invoke):
     with pytest.raises(LabError, match="line 1: run: put quotes around"):
         invoke(text=MINIMAL.replace("[app]", "[app, {bootstrap}]"))
