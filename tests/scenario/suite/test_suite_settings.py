@@ -50,6 +50,14 @@ def test_file_and_flags_give_the_same_service(invoke, tmp_path):
     assert from_file == from_flags
 
 
+@pytest.mark.parametrize(("services", "name"), [("billing", "billing"), ("orders,billing", "shop")])
+def test_report_is_named_after_the_only_compose_service(invoke, tmp_path, monkeypatch, services, name):
+    (tmp_path / "shop").mkdir()
+    monkeypatch.chdir(tmp_path / "shop")
+    service, _, _ = invoke(f"--compose compose.yaml --service {services} --input orders --output invoices")
+    assert service.name == name
+
+
 def test_each_input_topic_can_have_its_own_records(invoke, tmp_path):
     (tmp_path / "stock.txt").write_text("left {id}")
     text = MINIMAL + "inputs: {payments: {key: '{ref}', key-format: long, format: json}, stock: {sample: stock.txt}}"

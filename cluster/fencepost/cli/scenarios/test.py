@@ -97,7 +97,9 @@ def test(
         raise LabError("Only one cluster at a time can use --port.", "Remove --jobs.", USAGE)
     client = program_keys(settings)
     selected = schedules.select(available, *(values.get(name, ()) for name in ("only", "include", "skip")))
-    name = values.get("name") or (None if "run" in client else (settings.directory or Path.cwd()).name)
+    services = values.get("service", ())
+    default_name = services[0] if len(services) == 1 else (settings.directory or Path.cwd()).name
+    name = values.get("name") or (None if "run" in client else default_name)
     topics, outage = values.get("topic", ()), values.get("outage")
     service = options.make_service(
         client, selected, topics=topics, outage=outage, port=port, name=name, label=settings.label
