@@ -230,7 +230,11 @@ def test_submitted_input_needs_output_only_if_it_was_acknowledged():
 
 @pytest.mark.parametrize(
     ("software", "fix"),
-    [("apache-kafka-java", "set acks=all."), ("sarama 1.4", "set Producer.RequiredAcks = WaitForAll.")],
+    [
+        ("apache-kafka-java", "set acks=all."),
+        ("sarama 1.4", "set Producer.RequiredAcks = WaitForAll."),
+        ("", "set acks=all (or your library's equivalent)."),
+    ],
 )
 def test_fix_is_spelled_as_in_the_client_library(software, fix):
     tracker, connected = tracker_of([0, 1]), ClientConnected("app", 0, software=software)

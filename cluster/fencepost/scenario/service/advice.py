@@ -46,6 +46,11 @@ _LIBRARIES: dict[str, dict[Remedy, str]] = {
 
 def setting(activity: Activity, remedy: Remedy) -> str:
     """Return a setting for the program's library. Kafka's property names are the default."""
-    names = {(each.software or each.client).lower() for each in activity.events(ClientConnected)}
-    known = (spellings for prefix, spellings in _LIBRARIES.items() if any(name.startswith(prefix) for name in names))
-    return next(known, _PROPERTIES)[remedy]
+    connections = activity.events(ClientConnected)
+    names = {(each.software or each.client).lower() for each in connections}
+    for prefix, spellings in _LIBRARIES.items():
+        if any(name.startswith(prefix) for name in names):
+            return spellings[remedy]
+    # Java and librdkafka report their software. KafkaJS with a custom client ID cannot be recognized.
+    is_unidentified = connections and not any(each.software for each in connections)
+    return _PROPERTIES[remedy] + (" (or your library's equivalent)" if is_unidentified else "")

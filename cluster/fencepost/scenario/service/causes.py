@@ -76,7 +76,7 @@ def explain_unsent(error: str = "") -> Cause:
     pending = f"writes that had been rejected with {error} were pending" if error else "it had accepted these inputs"
     text = f"{pending} when the service's process ended, and the next process did not send them."
     fix = "acknowledge a record to its sender, or mark it as sent in an outbox, only after Kafka confirms it."
-    return Cause("not-resent", text, fix)
+    return Cause("not-resent", text, f"{fix} An outbox must retry without a limit, also at start-up.")
 
 
 def explain_retry(activity: Activity, batch: LedgerBatch) -> Cause:
