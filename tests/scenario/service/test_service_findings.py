@@ -16,6 +16,7 @@ from fencepost.base.trace.clients import (
 )
 from fencepost.base.trace.events import BrokerStateChanged, NodeFaulted, PartitionRoleChanged, StepFired
 from fencepost.base.trace.groups import (
+    GroupAssigned,
     JoinRequested,
     OffsetCommitted,
     OffsetFetched,
@@ -39,6 +40,8 @@ REJECTED = ProduceCompleted("app", "out", 0, -1, 1, -1, -1, error="NOT_ENOUGH_RE
 ACKED_BY_LEADER = [appended(0), appended(1), *acknowledged(2, acks=1)]
 JOIN = JoinRequested("g", "app", 6000, 6000)
 RESET = [OffsetFetched("g", "in", 0, -1, 0, "app"), OffsetListed("app", "in", 0, -1, 3)]
+ASSIGNED, REASSIGNED = (GroupAssigned("g", 1, member, ("in-0",), "app") for member in "mn")
+RESET_AFTER_RESTART = [*RESTART, REASSIGNED, RESET[0], OffsetListed("app", "in", 0, -1, 5)]
 
 
 def new_leader(log_end):
@@ -69,6 +72,8 @@ def check(tracker, events, **keys):
         ([FETCH, JOIN, COMMIT], "dropped-on-revoke"),
         ([FETCH, JOIN, FETCH, COMMIT], "unknown"),
         ([*RESET, COMMIT], "offset-reset"),
+        ([ASSIGNED, FETCH, REJECTED, *RESET_AFTER_RESTART, COMMIT], "offset-reset"),
+        ([ASSIGNED, FETCH, REJECTED, COMMIT, *RESET_AFTER_RESTART], "commit-before-write"),
         ([FETCH, *acknowledged(0), NodeFaulted("b2", "killed"), COMMIT], "delivery-error"),
         ([FETCH, *acknowledged(0), NodeFaulted("b3", "killed"), COMMIT], "unknown"),
         ([*acknowledged(0), NodeFaulted("b2", "killed"), *acknowledged(1), FETCH, COMMIT], "unknown"),

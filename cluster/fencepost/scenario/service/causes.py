@@ -93,8 +93,10 @@ def explain_loss(activity: Activity, tracker: InputTracker, entry: TrackedInput,
     # The output was due between the delivery of the input and the next output of the same partition.
     start_us, end_us = entry.sent_us, end_us or tracker.overtaken_us(entry) or _NEVER_US
     if entry.offsets:
+        if cause := _explain_reset(activity, entry):
+            return cause
         if not (deliveries_us := _deliveries_us(activity, entry)):
-            return _explain_skip(activity, entry)
+            return UNKNOWN
         start_us = deliveries_us[0]
     if lost := [batch for batch in activity.lost_batches() if start_us <= batch.appended_us <= end_us]:
         return explain_lost_batch(activity, lost[0])
@@ -128,12 +130,16 @@ def _deliveries_us(activity: Activity, entry: TrackedInput) -> list[int]:
     return [max(run.time_us, entry.sent_us) for run in runs]
 
 
-def _explain_skip(activity: Activity, entry: TrackedInput) -> Cause:
+def _explain_reset(activity: Activity, entry: TrackedInput) -> Cause | None:
+    """Explain an input that an offset reset skipped. An earlier process may have fetched it without committing it."""
+    commit, deliveries_us = activity.commit_past(entry.source, entry.offsets[0]), _deliveries_us(activity, entry)
+    start_us, end_us = max(deliveries_us, default=0), commit.time_us if commit and deliveries_us else _NEVER_US
     moves = (move for cursor in activity.cursors(entry.source) for move in activity.ledger.reads.moves(cursor))
-    if not any(move.lookup == LATEST and move.offset > entry.offsets[0] for move in moves):
-        return UNKNOWN
-    text = f"the service looked up the latest offset of {entry.record.topic} and started there."
-    return Cause("offset-reset", f"{text} It never fetched these records.", f"set {setting(activity, 'earliest')}.")
+    resets_us = (move.time_us for move in moves if move.lookup == LATEST and move.offset > entry.offsets[0])
+    if not any(start_us <= time_us <= end_us for time_us in resets_us):
+        return None
+    text = f"the service looked up the latest offset of {entry.record.topic} and started there, past these records."
+    return Cause("offset-reset", text, f"set {setting(activity, 'earliest')}.")
 
 
 def _explain_commit(activity: Activity, entry: TrackedInput, end_us: int, *, is_joined: bool) -> Cause | None:
