@@ -312,6 +312,13 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
+@pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])
+def test_summary_says_that_a_running_total_is_not_checked(compare, is_named):
+    outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(has_running_total=True)))]
+    report = SuiteReport("app", Verify(input="in", output=["out"], compare=compare), [], [], outcomes, 1.0)
+    assert any("--compare values" in line for line in report.footer(Path())) == is_named
+
+
 def test_steps_wait_for_a_long_commit_interval(suite):
     document = suite["sigkill-writing"].bind(service_of(input="in", output=["out"]), Profile(commit_interval_s=60))
     steps = {step.id: step for step in make_plan(document).steps}

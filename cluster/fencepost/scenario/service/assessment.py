@@ -184,6 +184,7 @@ class Assessment:
                 commit_interval_s=measured.commit_interval_s,
                 aggregates=self._aggregates(),
                 contents=contents.learn_contents(self._verify, tracker, traffic.records) if is_learning else (),
+                has_running_total=is_learning and contents.has_running_total(self._verify, tracker, traffic.records),
             ),
             was_killed=self._activity.was_killed(),
         )

@@ -13,7 +13,7 @@ One that is explained but lasts is a warning: it may be state that a restart has
 from __future__ import annotations
 
 import math
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
@@ -25,6 +25,7 @@ from fencepost.scenario.service.result import ServiceFinding
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 
 _LENGTH_MAX = 1_000
+_GROWTH_MIN = 1.5
 
 
 def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat) -> tuple[str, ...]:
@@ -39,6 +40,23 @@ def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat)
     if not has_values or max(map(len, cycle)) > _LENGTH_MAX:
         return ()
     return tuple(next(cycle[:size] for size in range(1, len(cycle) + 1) if cycle[size:] + cycle[:size] == cycle))
+
+
+def has_running_total(verify: Verify, tracker: InputTracker, records: RecordFormat) -> bool:
+    """Whether a number in a fault-free run's output accumulates. Only `compare: values` can check such a number.
+
+    The second cycle repeats the first, so it about doubles a total, unlike a timestamp. It also doubles a row number,
+    which may differ after a fault, so the comparison cannot be chosen automatically.
+    """
+    numbers = {entry.number: _numbers(text) for entry, text in _final_outputs(verify, tracker, records)}
+    pairs = [(first, numbers[later]) for at, first in numbers.items() if (later := at + records.cycle) in numbers]
+    grown = Counter(
+        field
+        for first, second in pairs
+        for field, (then, now) in enumerate(zip(first, second, strict=False))
+        if 0 < _GROWTH_MIN * abs(then) <= abs(now)
+    )
+    return any(2 * count > len(pairs) for count in grown.values())
 
 
 def content_findings(

@@ -90,6 +90,7 @@ class Profile:
     commit_interval_s: float = 0.0
     aggregates: Aggregates | None = None
     contents: tuple[str, ...] = ()
+    has_running_total: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -127,12 +127,16 @@ class SuiteReport:
 
     @property
     def blind_spot(self) -> str:
-        """A sentence about losses that the settings keep the schedules from finding, or an empty string."""
+        """The errors that the settings keep the schedules from finding, or an empty string."""
+        gaps = []
         if not self.verify.has_input:
-            return "Not checked: records that the service drops before it sends them. Give it input with --feed."
-        if self.verify.results is not None and not self.has_dependencies:
-            return "Not checked: a slow or failing data store. If it is a server, name it with --dependency."
-        return ""
+            gaps.append("records that the service drops before it sends them. Give it input with --feed.")
+        elif self.verify.results is not None and not self.has_dependencies:
+            gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
+        if self.verify.compare == "auto" and any(each.result.profile.has_running_total for each in self.outcomes):
+            options = "--compare values" if self.verify.feed is None else "--input and --compare values"
+            gaps.append(f"a number that grows in the output. If it is a count or a sum, use {options}.")
+        return " ".join(f"Not checked: {gap}" for gap in gaps)
 
     def rerun(self, name: str) -> str:
         """Return the command that runs one schedule again."""
