@@ -96,6 +96,15 @@
 - {tests: tests/ui/test_playground_session.py, named: [link_replays_every_kind, scenario_has_the_trace, saved_scenario_passes], instead: the other tests of that file}
 - {tests: tests/scenario/run/test_saving_runs.py, named: [built_in_background, compressed_run_opens, template_cache, worker_dies], instead: the other tests of that file}
 - {tests: tests/runtime/sim/test_simulated_cluster.py, named: [isolated_leader_is_replaced], instead: the other tests of that file}
+- {tests: tests/server/test_kafka_behavior.py::test_result_notes, keeps: internal_topic, instead: one warning}
+- {tests: tests/scenario/run/test_intended_stalls.py::test_intended_stall_is_a_warning, named: [password], instead: the other causes}
+- {tests: tests/ui/test_page_server.py::test_stream_resumes, instead: the other tests of that file}
+- {tests: tests/scenario/run/test_secured_clusters.py::test_expired_certificate, instead: the other tests of that file}
+- {tests: tests/scenario/language/test_client_conditions.py::test_compacted_ledger, instead: the other tests of that file}
+- {tests: tests/scenario/language/test_condition_values.py::test_values_change_only, instead: tests/scenario/run/test_batched_checks.py}
+- {tests: tests/scenario/course/test_lesson_review.py::test_lesson_mistake_is_reported, instead: the other tests of that file}
+- {tests: tests/server/storage/test_log_truncation.py::test_crash_during_any_operation, instead: the other tests of that file}
+- {tests: tests/protocol/records/test_record_chunks.py::test_chunks_end_at_record_boundaries, keeps: ZSTD, instead: one codec}
 
 # --- live clusters --------------------------------------------------------------------------------------------------------
 
@@ -141,7 +150,7 @@
 - {tests: tests/tools/test_console_tools_live.py, named: [ctrl_c, an_error_has_a_remedy], keeps: 'words0', instead: the other tests of that file}
 - {tests: tests/clients/test_transactions_tool.py, keeps: 'force_terminate_fences_the_producer', instead: one command}
 - {tests: tests/clients/test_codecs_and_positions.py, named: [each_codec_is_replicated_unchanged, every_acks_setting, null_empty], keeps: 'zstd|all\]', instead: each client with one codec and acks=all}
-- {tests: tests/clients/test_tls_clients.py, named: [java_reads, no_mapping_rule, tls_client_on_plaintext_listener], instead: the other tests of that file}
+- {tests: tests/clients/test_tls_clients.py, named: [java_reads, every_tool_authenticates, no_mapping_rule, tls_client_on_plaintext_listener], instead: the other tests of that file}
 - {tests: tests/clients/test_injected_errors.py, instead: tests/server/broker/test_error_responses.py}
 - {tests: tests/clients/test_admin_clients.py, named: [created_expanded, produce_auto_creates_the_topic], keeps: 'confluent', instead: one client}
 - {tests: tests/clients/test_acls_tool.py, named: [added_listed], instead: tests/server/broker/test_acls.py}
@@ -152,11 +161,12 @@
 - {tests: tests/cli/test_several_listeners.py, named: [clients_of_each_listener], instead: tests/server/broker/test_listeners.py}
 - {tests: tests/cli/test_command_line.py, named: [a_taken_port], instead: tests/cli/test_failed_startup.py}
 - {tests: tests/runtime/live/test_live_processes.py, named: [outlives_a_killed_parent], instead: tests/testing/test_cluster_in_python.py}
-- {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced], instead: the other tests of that file}
+- {tests: tests/scenario/explore/test_seeds.py, named: [workers_are_replaced, do_not_import_hypothesis], instead: the other tests of that file}
 - {tests: tests/scenario/importer/test_import_command.py, named: [running_cluster_is_imported], instead: imports from files}
 - {tests: tests/cli/test_live_cluster.py::test_killed_leader_loses_nothing_and_rejoins_the_isr, instead: tests/testing/test_cluster_in_python.py}
 - {tests: tests/cli/test_several_listeners.py::test_advertised_address_defaults_to_the_listener_host, instead: tests/server/broker/test_listeners.py}
 - {tests: tests/clients/test_tls_failures.py::test_java_client, instead: the same cases with the built-in client}
 - {tests: tests/testing/test_selector_interfaces.py, instead: tests/testing/test_cluster_in_python.py}
-- {tests: tests/tools/test_console_tools_live.py::test_console_consumer_prints_keys, instead: the other tests of that file}
+- {tests: tests/tools/test_console_tools_live.py, named: [consumer_prints_keys, group_is_described, are_reassigned], instead: the other tests of that file}
 - {tests: tests/clients/test_acls_tool.py::test_invalid_acl_options, instead: tests/server/broker/test_acls.py}
+- {tests: tests/scenario/run/test_results_page.py::test_example_prints, instead: tests/scenario/run/test_run_command.py}
