@@ -97,7 +97,7 @@
 - {tests: tests/scenario/run/test_saving_runs.py, named: [built_in_background, compressed_run_opens, template_cache, worker_dies], instead: the other tests of that file}
 - {tests: tests/runtime/sim/test_simulated_cluster.py, named: [isolated_leader_is_replaced], instead: the other tests of that file}
 - {tests: tests/server/test_kafka_behavior.py::test_result_notes, keeps: internal_topic, instead: one warning}
-- {tests: tests/scenario/run/test_intended_stalls.py::test_intended_stall_is_a_warning, named: [password], instead: the other causes}
+- {tests: tests/scenario/run/test_intended_stalls.py::test_intended_stall_is_a_warning, keeps: '\[(?!password)', instead: the other causes}
 - {tests: tests/ui/test_page_server.py::test_stream_resumes, instead: the other tests of that file}
 - {tests: tests/scenario/run/test_secured_clusters.py::test_expired_certificate, instead: the other tests of that file}
 - {tests: tests/scenario/language/test_client_conditions.py::test_compacted_ledger, instead: the other tests of that file}
