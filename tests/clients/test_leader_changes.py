@@ -121,7 +121,10 @@ def test_no_loss_or_duplicates_when_leader_is_killed_stopped_or_paused(
 def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_records(
     cluster: ThreeBrokers, active_controller: bool
 ) -> None:
-    """As with Kafka, a client that talks only to the old leader learns of the change only after the heal."""
+    """The writer may find the new leader before the heal, depending on which broker it asks for metadata.
+
+    It does not resend an acknowledged record, so any that the old leader acknowledged alone would be missing.
+    """
     partition, victim = partition_led_by(cluster, active_controller)
     others = [Given(b"other %d" % number) for number in range(50)]
     with IdempotentConfluentWriter(cluster.bootstrap, partition) as writer:
@@ -130,9 +133,10 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
         cluster.new_leader(partition, victim)
         # The old leader appends at offsets that the new epoch will use, and acknowledges none of them.
         cluster.until("the old leader runs ahead alone", lambda now: has_unreplicated_records(now, victim, partition))
-        acknowledged = len(writer.acknowledged)
+        before = cluster.until("the old leader responds", lambda now: replica_states(now, partition).get(victim))
         Confluent().produce(cluster.bootstrap_without(victim), partition, others)
-        assert len(writer.acknowledged) == acknowledged
+        after = cluster.until("the old leader responds", lambda now: replica_states(now, partition).get(victim))
+        assert after.high_watermark == before.high_watermark
         cluster.heal()
         write_some(cluster, partition)
     assert writer.failures == []
