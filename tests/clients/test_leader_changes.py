@@ -11,10 +11,12 @@ from collections.abc import Callable
 from concurrent.futures import Future
 
 import pytest
-from client_adapters import BEGINNING, CLIENTS, Client, Confluent, Given, Got
+from client_adapters import BEGINNING, CLIENTS, Client, Confluent, Got
+from confluent_kafka import Producer
 from steady_writers import (
     AT_LEAST_ONCE_WRITERS,
     EXACTLY_ONCE_WRITERS,
+    TIMEOUT_S,
     IdempotentConfluentWriter,
     SteadyWriter,
 )
@@ -126,7 +128,7 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
     It does not resend an acknowledged record, so any that the old leader acknowledged alone would be missing.
     """
     partition, victim = partition_led_by(cluster, active_controller)
-    others = [Given(b"other %d" % number) for number in range(50)]
+    others = [b"other %d" % number for number in range(50)]
     with IdempotentConfluentWriter(cluster.bootstrap, partition) as writer:
         write_some(cluster, partition)
         cluster.isolate(victim)
@@ -134,7 +136,11 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
         # The old leader appends at offsets that the new epoch will use, and acknowledges none of them.
         cluster.until("the old leader runs ahead alone", lambda now: has_unreplicated_records(now, victim, partition))
         before = cluster.until("the old leader responds", lambda now: replica_states(now, partition).get(victim))
-        Confluent().produce(cluster.bootstrap_without(victim), partition, others)
+        # Stale metadata can send this producer to the old leader too, so it must refresh like the writer.
+        second = Producer({"bootstrap.servers": cluster.bootstrap_without(victim), **writer.properties})
+        for value in others:
+            second.produce(partition.topic, value, partition=partition.partition)
+        assert second.flush(TIMEOUT_S) == 0
         after = cluster.until("the old leader responds", lambda now: replica_states(now, partition).get(victim))
         assert after.high_watermark == before.high_watermark
         cluster.heal()
@@ -143,7 +149,7 @@ def test_isolated_leader_acknowledges_nothing_and_truncates_its_uncommitted_reco
     assert writer.acknowledged == writer.sent
     found = written(cluster, partition)
     assert [value for value in found if not value.startswith(b"other")] == writer.sent
-    assert [value for value in found if value.startswith(b"other")] == [record.value for record in others]
+    assert [value for value in found if value.startswith(b"other")] == others
 
 
 def test_idempotent_producer_survives_two_consecutive_leader_crashes(cluster: ThreeBrokers) -> None:
