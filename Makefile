@@ -21,7 +21,8 @@ test: $(READY) ## The quick tests: first in-process tests on all cores, then tho
 
 thorough: $(READY) ## The rest: more seeds, other clients, real processes after the simulation (tests/thorough.yaml)
 	$(BIN)/python -m pytest -m "thorough and not live" -n auto --dist worksteal
-	$(BIN)/python -m pytest -m "thorough and live" -n 2 --dist loadfile
+	$(BIN)/python -m pytest -m "thorough and live and not exclusive" -n 2 --dist loadfile
+	$(BIN)/python -m pytest -m exclusive $$(grep -rl mark.exclusive tests --include='test_*.py')
 
 LOWEST := build/venv-lowest
 TESTS ?= -m "not live and not thorough" -n auto --dist worksteal --ignore tests/tidy

@@ -40,9 +40,9 @@ def oldest_allowed() -> list[str]:
 
 @pytest.mark.parametrize("kind", ["git", "oldest"])
 def test_fresh_install_runs_plugin_scenario_lesson_and_ui(tmp_path: Path, kind: str) -> None:
-    run(tmp_path, sys.executable, "-m", "venv", "venv")
+    run(tmp_path, sys.executable, "-m", "venv", "--without-pip", "venv")
     bin_ = tmp_path / "venv" / "bin"
-    pip = [str(bin_ / "python"), "-m", "pip", "install", "--quiet", "--disable-pip-version-check"]
+    pip = [sys.executable, "-m", "pip", "--python", str(bin_ / "python"), "install", "--quiet", "--no-compile"]
     if kind == "git":
         run(tmp_path, *pip, f"git+file://{ROOT}")
     else:
