@@ -5,7 +5,7 @@ from service_histories import FETCH, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.program import Verify
-from fencepost.scenario.service.contents import content_findings, has_running_total, learn_contents
+from fencepost.scenario.service.contents import content_findings, learn_contents
 from fencepost.scenario.service.records import RecordFormat, ServiceRecord, choose_first_id
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 
@@ -82,19 +82,3 @@ def test_input_that_was_written_twice_may_count_twice():
     tracker = tracker_with("1211")
     tracker.inputs[1].offsets.append(4)
     assert check(tracker, "1", FETCHED_TWICE) == []
-
-
-@pytest.mark.parametrize(
-    ("value", "is_total"),
-    [
-        (lambda number: number + 1, True),
-        (lambda number: number // 5 + 1, True),  # a count for each of five keys
-        (lambda number: -2.5 * (number + 1), True),
-        (lambda number: 1_800_000_000_000 + 100 * number, False),
-        (lambda number: number % 60, False),
-        (lambda number: 0, False),
-    ],
-)
-def test_baseline_recognizes_a_running_total(value, is_total):
-    tracker = tracker_with([f"{{id}} pid 41 value {value(number)}" for number in range(120)])
-    assert has_running_total(Verify.model_validate(KEYS), tracker, RECORDS) == is_total

@@ -117,9 +117,10 @@ def test_background_commit_ahead_of_a_database_write_is_caught(shell):
     assert causes(done, "sigkill-after-commit") == {("lost", "commit-before-write")}
 
 
-def test_sum_whose_key_is_the_id_fails_if_a_record_counts_twice(shell):
+@pytest.mark.parametrize("options", ["--results '{} --list'", "--key 'user-{{n}}' --results '{} --statement'"])
+def test_sum_beside_an_id_fails_if_a_record_counts_twice(shell, options):
     totals = 'python "$SERVICES/totals.py"'
-    options = f"""--template '{{"amount": {{n}}}}' --results '{totals} --list' --only sigkill-committing"""
+    options = f"""--template '{{"id": {{id}}, "amount": {{n}}}}' {options.format(totals)} --only sigkill-committing"""
     done = shell(f"fencepost test --input orders --json {options} -- {totals} --mistake", 1)
     assert causes(done, "sigkill-committing") == {("value", "reprocessed")}
 

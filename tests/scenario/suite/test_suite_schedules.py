@@ -13,7 +13,7 @@ from fencepost.scenario.errors import ScenarioError
 from fencepost.scenario.language.planner import make_plan
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.run.launch import run_in
-from fencepost.scenario.service.result import Aggregates, Cause, Profile, ServiceFinding, ServiceResult
+from fencepost.scenario.service.result import Aggregates, Cause, Profile, RunningTotal, ServiceFinding, ServiceResult
 from fencepost.scenario.service.startup import foreign_address
 from fencepost.scenario.service.steps import StepProgress
 from fencepost.scenario.suite.naming import service_name
@@ -312,9 +312,12 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
-@pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])
-def test_summary_says_that_a_running_total_is_not_checked(compare, is_named):
-    outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(has_running_total=True)))]
+@pytest.mark.parametrize(
+    ("compare", "total", "is_named"),
+    [("auto", None, True), ("ids", None, False), ("auto", RunningTotal(0, (("", 5),)), False)],
+)
+def test_summary_says_that_a_growing_number_is_not_checked(compare, total, is_named):
+    outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(total=total, has_growing_number=True)))]
     report = SuiteReport("app", Verify(input="in", output=["out"], compare=compare), [], [], outcomes, 1.0)
     assert any("--compare values" in line for line in report.footer(Path())) == is_named
 
@@ -358,3 +361,19 @@ def test_final_values_reach_the_other_schedules_unchanged(suite):
 )
 def test_report_is_named_after_the_service_and_not_the_interpreter(command, name):
     assert service_name(command, Path("/srv/shop")) == name
+
+
+def test_schedule_gets_the_total_that_the_baseline_learned(suite):
+    total = RunningTotal(-1, (("a", 2.5), ("b", 0.0)))
+    document = suite["sigkill-writing"].bind(service_of(input="in", output=["out"]), Profile(total=total))
+    learned = make_plan(document).scenario.programs["service"].verify.learned.total
+    assert (learned.field, tuple(learned.inputs)) == (total.field, total.inputs)
+
+
+def test_summary_tells_findings_of_one_kind_apart_by_their_causes():
+    findings = [
+        ServiceFinding("lost", "fail", 1, "1 record lost", Cause("acks", "")),
+        ServiceFinding("lost", "fail", 2, "2 records lost", Cause("offset-reset", "")),
+        ServiceFinding("crash", "warn", 1, "1 crash", Cause("unknown", "")),
+    ]
+    assert ServiceResult(tuple(findings)).summary == "1 record lost (acks); 2 records lost (offset-reset); 1 crash"

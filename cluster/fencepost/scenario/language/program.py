@@ -87,6 +87,13 @@ class InputTopic(Strict):
     encoding: Encoding | None = None
 
 
+class LearnedTotal(Strict):
+    """A running total in the output: its word in the value, and each input's group and amount. The list repeats."""
+
+    field: int
+    inputs: list[tuple[str, float]] = Field(min_length=1)
+
+
 class Learned(Strict):
     """The baseline measurements that `fencepost test` passes to the other schedules."""
 
@@ -102,6 +109,8 @@ class Learned(Strict):
     final_values: dict[str, str] | None = None
     contents: list[str] = Field(default_factory=list)
     """The output of the first, second, ... input with its IDs masked, or an empty string. The list repeats."""
+
+    total: LearnedTotal | None = None
 
 
 class Verify(Strict):

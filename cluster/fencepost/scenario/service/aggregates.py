@@ -18,6 +18,7 @@ from fencepost.scenario.service.result import ServiceFinding, Severity, counted
 
 _ROW = re.compile(r"(.*)[\s|,;:=](.+)")
 NUMBER = re.compile(r"-?[0-9]{1,30}(?:\.[0-9]{1,30})?")
+IDS_HINT = "If the output may vary, use --compare ids."
 
 
 def final_values(outputs: Sequence[ServiceRecord], records: RecordFormat) -> dict[str, str]:
@@ -56,10 +57,15 @@ def compare_values(
     now, then = (shown(values[names[0]]) if names[0] in values else "no value" for values in (actual, expected))
     evidence = f"{shown(names[0])} ends with {now}, but with {then} in the baseline, which had the same input."
     surplus = sum(_total(actual.get(name, "")) - _total(expected.get(name, "")) for name in names)
+    return [wrong_values(verify, activity, len(names), surplus, evidence)]
+
+
+def wrong_values(verify: Verify, activity: Activity, count: int, surplus: float, evidence: str) -> ServiceFinding:
+    """Return the finding for values that are too high by `surplus` in all, which may be negative."""
     cause = causes.explain_wrong_value(verify, activity, surplus)
     # At-most-once permits a value that lacks records, but only numbers show which way a value is wrong.
     severity: Severity = "warn" if verify.guarantee == "at-most-once" and surplus < 0 else "fail"
-    return [ServiceFinding("value", severity, len(names), counted(len(names), "wrong final value"), cause, evidence)]
+    return ServiceFinding("value", severity, count, counted(count, "wrong final value"), cause, evidence)
 
 
 def _total(value: str) -> float:

@@ -19,6 +19,7 @@ from fencepost.scenario.service.findings import Comparison, crash_findings
 from fencepost.scenario.service.producer_findings import producer_findings
 from fencepost.scenario.service.result import Aggregates, Profile, ServiceFinding, ServiceResult, Span, counted
 from fencepost.scenario.service.steps import StepProgress
+from fencepost.scenario.service.totals import Totals
 from fencepost.scenario.service.tracker import TrackedInput, learn_yields
 from fencepost.scenario.service.traffic import Traffic
 from fencepost.scenario.service.verdict import MissingOutput, lost_or_late
@@ -159,6 +160,7 @@ class Assessment:
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
             profile = replace(profile, capabilities=(*capabilities, "commits"))
         measured, is_learning = traffic.pace, is_matched and self._verify.is_baseline
+        totals = Totals(self._verify, tracker, traffic.records)
         return ServiceResult(
             findings=tuple(findings),
             inconclusive=ending.feed_failure or self._kill_doubt() or self._missing_evidence(missing, ending),
@@ -184,7 +186,8 @@ class Assessment:
                 commit_interval_s=measured.commit_interval_s,
                 aggregates=self._aggregates(),
                 contents=contents.learn_contents(self._verify, tracker, traffic.records) if is_learning else (),
-                has_running_total=is_learning and contents.has_running_total(self._verify, tracker, traffic.records),
+                total=totals.learn() if is_learning else None,
+                has_growing_number=is_learning and totals.has_growing_number(),
             ),
             was_killed=self._activity.was_killed(),
         )
@@ -206,6 +209,7 @@ class Assessment:
                 missing = self.missing(healed_us, ended_us, stalled_us)
             found += self._comparison.findings(missing.lost, expects_aggregates=self._traffic.total is not None)
             found += contents.content_findings(verify, tracker, records, self._activity, healed_us)
+            found += Totals(verify, tracker, records).findings(self._activity)
             if stall is not None and missing.stalled:
                 stall = replace(stall, summary=f"stalled with {counted(len(missing.stalled), 'record')} waiting")
             elif self.fresh_outputs_us(healed_us) and (

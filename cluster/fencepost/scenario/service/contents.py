@@ -13,19 +13,18 @@ One that is explained but lasts is a warning: it may be state that a restart has
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from fencepost.scenario.language.program import Verify
 from fencepost.scenario.service.activity import Activity
-from fencepost.scenario.service.aggregates import NUMBER, compare_values
+from fencepost.scenario.service.aggregates import IDS_HINT, NUMBER, compare_values
 from fencepost.scenario.service.records import MASK, RecordFormat
 from fencepost.scenario.service.result import ServiceFinding
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 
 _LENGTH_MAX = 1_000
-_GROWTH_MIN = 1.5
 
 
 def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat) -> tuple[str, ...]:
@@ -40,23 +39,6 @@ def learn_contents(verify: Verify, tracker: InputTracker, records: RecordFormat)
     if not has_values or max(map(len, cycle)) > _LENGTH_MAX:
         return ()
     return tuple(next(cycle[:size] for size in range(1, len(cycle) + 1) if cycle[size:] + cycle[:size] == cycle))
-
-
-def has_running_total(verify: Verify, tracker: InputTracker, records: RecordFormat) -> bool:
-    """Whether a number in a fault-free run's output accumulates. Only `compare: values` can check such a number.
-
-    The second cycle repeats the first, so it about doubles a total, unlike a timestamp. It also doubles a row number,
-    which may differ after a fault, so the comparison cannot be chosen automatically.
-    """
-    numbers = {entry.number: _numbers(text) for entry, text in _final_outputs(verify, tracker, records)}
-    pairs = [(first, numbers[later]) for at, first in numbers.items() if (later := at + records.cycle) in numbers]
-    grown = Counter(
-        field
-        for first, second in pairs
-        for field, (then, now) in enumerate(zip(first, second, strict=False))
-        if 0 < _GROWTH_MIN * abs(then) <= abs(now)
-    )
-    return any(2 * count > len(pairs) for count in grown.values())
 
 
 def content_findings(
@@ -77,18 +59,17 @@ def content_findings(
         return []
     then, now = ({f"ID {tracker.first_id + one.number}": texts[one] for one in wrong} for texts in (expected, actual))
     (finding,) = compare_values(verify, then, now, activity)
-    evidence = f"{finding.evidence} If the output may vary, use --compare ids."
+    evidence = f"{finding.evidence} {IDS_HINT}"
     return [replace(finding, evidence=evidence, severity=finding.severity if is_temporary else "warn")]
 
 
 def _final_outputs(verify: Verify, tracker: InputTracker, records: RecordFormat) -> Iterator[tuple[TrackedInput, str]]:
-    """Yield the last output of each input that was given once and should yield one. Dead letters do not count."""
+    """Yield the last output of each input that was given once and should yield one."""
     for entry in tracker.inputs[: tracker.required]:
-        outputs = [output for output in entry.outputs if not output.topic or output.topic == verify.main_output]
+        outputs = entry.outputs_in(verify.main_output)
         is_single = all(one.copies == 1 for one in tracker.round_of(entry)) and tracker.expected(entry.number) == 1
         if outputs and is_single:
-            last = max(outputs, key=lambda output: (output.timestamp, output.offset))
-            yield entry, records.without_ids(records.value_text(last))
+            yield entry, records.without_ids(records.value_text(outputs[-1]))
 
 
 def _was_counted_again(activity: Activity, entry: TrackedInput, expected: str, actual: str) -> bool:

@@ -45,6 +45,11 @@ class ServiceRecord:
     offset: int = -1
     timestamp: int = -1
 
+    @property
+    def order(self) -> tuple[int, int]:
+        """Sorts records by when they were written."""
+        return self.timestamp, self.offset
+
 
 def choose_first_id(seed: int, earlier_results: Iterable[str] = ()) -> int:
     """Return the start of a block of IDs that is absent from earlier results, where a stale row could hide a loss."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import Literal
 
@@ -73,6 +74,14 @@ class Aggregates:
 
 
 @dataclass(frozen=True, slots=True)
+class RunningTotal:
+    """The word of each output that is a total, and what each input of the cycle adds to which group's total."""
+
+    field: int
+    inputs: tuple[tuple[str, float], ...]
+
+
+@dataclass(frozen=True, slots=True)
 class Profile:
     """What a run revealed about a service. The suite uses the baseline's profile to adapt the other schedules."""
 
@@ -90,7 +99,8 @@ class Profile:
     commit_interval_s: float = 0.0
     aggregates: Aggregates | None = None
     contents: tuple[str, ...] = ()
-    has_running_total: bool = False
+    total: RunningTotal | None = None
+    has_growing_number: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,7 +143,12 @@ class ServiceResult:
     @property
     def summary(self) -> str:
         """The outcome in one line."""
-        problems = [finding.summary for finding in self.findings if finding.severity != "allowed"]
+        kinds = Counter(finding.kind for finding in self.findings if finding.severity != "allowed")
+        problems = [
+            f"{finding.summary} ({finding.cause.code})" if kinds[finding.kind] > 1 else finding.summary
+            for finding in self.findings
+            if finding.severity != "allowed"
+        ]
         if self.status != "pass":
             return "; ".join(problems if self.status in ("fail", "warn") else [self.skipped or self.inconclusive])
         parts = [] if self.inputs is None else [f"{self.inputs:,} in"]

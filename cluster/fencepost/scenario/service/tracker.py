@@ -56,6 +56,10 @@ class TrackedInput:
         """The number of outputs without exact copies, so that a duplicate cannot make up for a missing sibling."""
         return len({(output.topic, output.key, output.value, output.headers) for output in self.outputs})
 
+    def outputs_in(self, topic: str) -> list[ServiceRecord]:
+        """Return the input's rows and its outputs in one topic, oldest first. This leaves out dead letters."""
+        return sorted((output for output in self.outputs if output.topic in ("", topic)), key=lambda one: one.order)
+
 
 @dataclass(slots=True)
 class InputTracker:
