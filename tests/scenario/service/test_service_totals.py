@@ -129,3 +129,9 @@ def test_total_that_drops_without_a_cause_is_a_warning_and_compare_ids_ignores_i
     total, tracker = baseline().learn(), processed([*range(50), RESET, *range(50, 100)])
     assert check(tracker, total) == [("warn", "unknown")]
     assert check(tracker, total, RESTARTED, compare="ids") == []
+
+
+def test_repeat_that_replaces_the_only_output_of_its_group_is_wrong():
+    tracker = processed([*range(30), 7], groups=60)
+    del tracker.inputs[7].outputs[0]
+    assert check(tracker, baseline(groups=60).learn(), REFETCHED) == [("fail", "reprocessed")]

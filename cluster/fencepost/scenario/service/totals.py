@@ -9,6 +9,7 @@ A single count of all outputs is not checked: it looks like a row number, which 
 
 from __future__ import annotations
 
+import itertools
 import math
 import operator
 import re
@@ -73,20 +74,22 @@ class Totals:
     def _wrong_totals(self) -> Iterator[tuple[str, float, float]]:
         if (total := self._verify.learned.total) is None:
             return
-        groups: dict[str, dict[TrackedInput, float]] = defaultdict(dict)
-        for entry in self._tracker.inputs:
-            group, amount = total.inputs[entry.number % len(total.inputs)]
-            groups[group][entry] = amount
-        for group, amounts in groups.items():
-            found = ((entry, self._numbers(one)) for entry in amounts for one in self._outputs.get(entry, ()))
-            values = [(entry, numbers[total.field]) for entry, numbers in found if total.field in numbers]
-            if not values:
-                continue
-            start = min(value - amounts[entry] for entry, value in values)  # a data store may hold earlier runs
-            least = start + sum(amounts[entry] for entry in dict(values))
-            most = start + sum(amount * self._most_counts(entry) for entry, amount in amounts.items())
-            actual = max(value for _, value in values)
-            if not _is_close(actual, expected := min(max(actual, least), most)):
+        highest: dict[str, float] = defaultdict(float)
+        starts: dict[str, float] = {}
+        least: dict[str, float] = defaultdict(float)
+        most: dict[str, float] = defaultdict(float)
+        for entry, (group, amount) in zip(self._tracker.inputs, itertools.cycle(total.inputs)):
+            most[group] += amount * self._most_counts(entry)
+            numbers = map(self._numbers, self._outputs.get(entry, ()))
+            if values := [each[total.field] for each in numbers if total.field in each]:
+                least[group] += amount
+                highest[group] = max(highest[group], *values)
+                starts[group] = min(starts.get(group, math.inf), min(values) - amount)
+        # A data store that outlives a schedule continues every total from its earlier value.
+        is_new = any(least[group] and _is_close(start, 0) for group, start in starts.items())
+        for group, actual in highest.items():
+            start = 0 if is_new else starts[group]
+            if not _is_close(actual, expected := min(max(actual, start + least[group]), start + most[group])):
                 yield group, actual, expected
 
     def _most_counts(self, entry: TrackedInput) -> int:
