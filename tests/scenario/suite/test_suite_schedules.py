@@ -312,12 +312,9 @@ def test_summary_names_the_setting_that_would_check_more(keys, has_dependencies,
     assert report.blind_spot in report.to_html()
 
 
-@pytest.mark.parametrize(
-    ("compare", "total", "is_named"),
-    [("auto", None, True), ("ids", None, False), ("auto", RunningTotal(0, (("", 5),)), False)],
-)
-def test_summary_says_that_a_growing_number_is_not_checked(compare, total, is_named):
-    outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(total=total, has_growing_number=True)))]
+@pytest.mark.parametrize(("compare", "is_named"), [("auto", True), ("ids", False)])
+def test_summary_says_that_a_running_total_is_not_checked(compare, is_named):
+    outcomes = [ScheduleOutcome("baseline", "", ServiceResult(profile=Profile(has_unchecked_total=True)))]
     report = SuiteReport("app", Verify(input="in", output=["out"], compare=compare), [], [], outcomes, 1.0)
     assert any("--compare values" in line for line in report.footer(Path())) == is_named
 
@@ -364,9 +361,9 @@ def test_report_is_named_after_the_service_and_not_the_interpreter(command, name
 
 
 def test_schedule_gets_the_total_that_the_baseline_learned(suite):
-    total = RunningTotal(-1, (("a", 2.5), ("b", 0.0)))
-    document = suite["sigkill-writing"].bind(service_of(input="in", output=["out"]), Profile(total=total))
-    learned = make_plan(document).scenario.programs["service"].verify.learned.total
+    total = RunningTotal("balance#0", ((0, 2.5), (1, 0.0)))
+    document = suite["sigkill-writing"].bind(service_of(input="in", output=["out"]), Profile(totals=(total,)))
+    (learned,) = make_plan(document).scenario.programs["service"].verify.learned.totals
     assert (learned.field, tuple(learned.inputs)) == (total.field, total.inputs)
 
 

@@ -88,10 +88,10 @@ class InputTopic(Strict):
 
 
 class LearnedTotal(Strict):
-    """A running total in the output: its word in the value, and each input's group and amount. The list repeats."""
+    """A running total in the output: its name among the value's numbers, and each input's group and amount."""
 
-    field: int
-    inputs: list[tuple[str, float]] = Field(min_length=1)
+    field: str
+    inputs: list[tuple[int, float]] = Field(min_length=1)
 
 
 class Learned(Strict):
@@ -110,7 +110,7 @@ class Learned(Strict):
     contents: list[str] = Field(default_factory=list)
     """The output of the first, second, ... input with its IDs masked, or an empty string. The list repeats."""
 
-    total: LearnedTotal | None = None
+    totals: list[LearnedTotal] = Field(default_factory=list)
 
 
 class Verify(Strict):

@@ -18,7 +18,7 @@ from fencepost.scenario.service.result import ServiceFinding, Severity, counted
 
 _ROW = re.compile(r"(.*)[\s|,;:=](.+)")
 NUMBER = re.compile(r"-?[0-9]{1,30}(?:\.[0-9]{1,30})?")
-IDS_HINT = "If the output may vary, use --compare ids."
+IDS_HINT = "If the output may vary, as with a time window, use --compare ids."
 
 
 def final_values(outputs: Sequence[ServiceRecord], records: RecordFormat) -> dict[str, str]:

@@ -19,7 +19,8 @@ from fencepost.scenario.service.findings import Comparison, crash_findings
 from fencepost.scenario.service.producer_findings import producer_findings
 from fencepost.scenario.service.result import Aggregates, Profile, ServiceFinding, ServiceResult, Span, counted
 from fencepost.scenario.service.steps import StepProgress
-from fencepost.scenario.service.totals import Totals
+from fencepost.scenario.service.total_learning import TotalLearner
+from fencepost.scenario.service.totals import total_findings
 from fencepost.scenario.service.tracker import TrackedInput, learn_yields
 from fencepost.scenario.service.traffic import Traffic
 from fencepost.scenario.service.verdict import MissingOutput, lost_or_late
@@ -160,7 +161,7 @@ class Assessment:
             capabilities = [name for name in profile.capabilities if name not in ("commits", "no-commits")]
             profile = replace(profile, capabilities=(*capabilities, "commits"))
         measured, is_learning = traffic.pace, is_matched and self._verify.is_baseline
-        totals = Totals(self._verify, tracker, traffic.records)
+        totals, has_other = TotalLearner(self._verify, tracker, traffic.records).learn() if is_learning else ((), False)
         return ServiceResult(
             findings=tuple(findings),
             inconclusive=ending.feed_failure or self._kill_doubt() or self._missing_evidence(missing, ending),
@@ -186,8 +187,8 @@ class Assessment:
                 commit_interval_s=measured.commit_interval_s,
                 aggregates=self._aggregates(),
                 contents=contents.learn_contents(self._verify, tracker, traffic.records) if is_learning else (),
-                total=totals.learn() if is_learning else None,
-                has_growing_number=is_learning and totals.has_growing_number(),
+                totals=totals,
+                has_unchecked_total=has_other,
             ),
             was_killed=self._activity.was_killed(),
         )
@@ -209,7 +210,7 @@ class Assessment:
                 missing = self.missing(healed_us, ended_us, stalled_us)
             found += self._comparison.findings(missing.lost, expects_aggregates=self._traffic.total is not None)
             found += contents.content_findings(verify, tracker, records, self._activity, healed_us)
-            found += Totals(verify, tracker, records).findings(self._activity)
+            found += total_findings(verify, tracker, records, self._activity, healed_us)
             if stall is not None and missing.stalled:
                 stall = replace(stall, summary=f"stalled with {counted(len(missing.stalled), 'record')} waiting")
             elif self.fresh_outputs_us(healed_us) and (

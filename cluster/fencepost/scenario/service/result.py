@@ -75,10 +75,10 @@ class Aggregates:
 
 @dataclass(frozen=True, slots=True)
 class RunningTotal:
-    """The word of each output that is a total, and what each input of the cycle adds to which group's total."""
+    """A number in the output that is a total, and each input's group and amount. The inputs repeat."""
 
-    field: int
-    inputs: tuple[tuple[str, float], ...]
+    field: str
+    inputs: tuple[tuple[int, float], ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,8 +99,8 @@ class Profile:
     commit_interval_s: float = 0.0
     aggregates: Aggregates | None = None
     contents: tuple[str, ...] = ()
-    total: RunningTotal | None = None
-    has_growing_number: bool = False
+    totals: tuple[RunningTotal, ...] = ()
+    has_unchecked_total: bool = False
 
 
 @dataclass(frozen=True, slots=True)

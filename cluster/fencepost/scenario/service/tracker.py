@@ -38,6 +38,7 @@ class TrackedInput:
     relayed: list[ServiceRecord] = field(default_factory=list)
     """The records with its ID in topics between the parts of the service."""
 
+    first_output: ServiceRecord | None = None
     submissions: int = 1
     """How many times a feed tried to submit the input. The service may have received every attempt."""
 
@@ -90,7 +91,7 @@ class InputTracker:
             entry = self.inputs[number]
             entry.outputs.append(record)
             if entry.output_us is None:
-                entry.output_us, is_new = now_us, True
+                entry.output_us, entry.first_output, is_new = now_us, record, True
         return is_new
 
     def clear_outputs(self, *, rows_only: bool = False) -> None:

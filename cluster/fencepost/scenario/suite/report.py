@@ -133,8 +133,7 @@ class SuiteReport:
             gaps.append("records that the service drops before it sends them. Give it input with --feed.")
         elif self.verify.results is not None and not self.has_dependencies:
             gaps.append("a slow or failing data store. If it is a server, name it with --dependency.")
-        profiles = [each.result.profile for each in self.outcomes]
-        if self.verify.compare == "auto" and any(each.has_growing_number and not each.total for each in profiles):
+        if self.verify.compare == "auto" and any(each.result.profile.has_unchecked_total for each in self.outcomes):
             options = "--compare values" if self.verify.feed is None else "--input and --compare values"
             gaps.append(f"a number that grows in the output. If it is a count or a sum, use {options}.")
         return " ".join(f"Not checked: {gap}" for gap in gaps)

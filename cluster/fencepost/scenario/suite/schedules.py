@@ -142,8 +142,8 @@ def _learned(profile: Profile) -> Document:
     learned: Document = {key: f"{seconds * 1000:.0f}ms" for key, seconds in times_s.items()}
     learned |= {"cycle": profile.cycle} if profile.cycle else {}
     learned |= {"contents": list(profile.contents)} if profile.contents else {}
-    if total := profile.total:
-        learned["total"] = {"field": total.field, "inputs": [list(each) for each in total.inputs]}
+    if profile.totals:
+        learned["totals"] = [{"field": each.field, "inputs": list(map(list, each.inputs))} for each in profile.totals]
     if found := profile.aggregates:
         learned |= {"first-id": found.first_id, "inputs": found.inputs, "final-values": found.final_values}
     return learned
