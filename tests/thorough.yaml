@@ -8,7 +8,6 @@
 
 - {tests: tests/scenario/course/test_lessons.py::test_lesson_verdicts_and_moments_hold, keeps: 13-acks-1-loses-as-written|28-, instead: two lessons}
 - {tests: tests/scenario/workloads/test_compacted_topics.py::test_bundled_scenario_has_expected_verdicts, instead: tests/runtime/sim/test_compaction_in_simulation.py}
-- {tests: tests/scenario/workloads/test_compacted_topics.py::test_the_same_seed_gives, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/scenario/run/test_run_command.py::test_bundled_scenario_has_expected_verdicts_and_same_trace_across_environments, instead: tests/runtime/sim/test_determinism.py}
 - {tests: tests/scenario/run/test_run_command.py::test_explore_shrinks_failure_to_file_that_reproduces_it, instead: tests/scenario/explore/test_shrinking.py}
 - {tests: tests/scenario/explore/test_shrinking.py::test_real_loss_shrinks_to_file_that_reproduces_it, instead: the other tests of that file}
@@ -18,7 +17,6 @@
 - {tests: tests/scenario/assignments/test_assignment_grading.py, named: [correct_rule, wrong_rule_fails, random_failure], keeps: 'election-last|-majority|join-isr-always|truncation-nothing|election-any\]', instead: one answer for each rule}
 - {tests: tests/scenario/assignments/test_assignment_command.py, instead: tests/scenario/assignments/test_assignment_grading.py}
 - {tests: tests/mutants/test_mutants.py, keeps: vote-twice, instead: one mutant}
-- {tests: tests/scenario/workloads/test_share_workloads.py::test_bundled_scenario_replays, instead: shorter share group scenarios}
 - {tests: tests/server/raft/test_raft_planted_bugs.py, instead: tests/mutants has similar bugs}
 - {tests: tests/runtime/sim/test_damaged_batches.py::test_sole_replica, instead: the other test of that file}
 - {tests: tests/runtime/sim/test_damaged_logs.py, keeps: stop-cut-1, instead: one kind of damage}
@@ -117,7 +115,7 @@
 - {tests: tests/ui/test_assignment_page.py, instead: tests/scenario/assignments/test_assignment_grading.py}
 - {tests: tests/ui/test_site_with_simulator.py, instead: tests/base/test_portable_fallbacks.py}
 - {tests: tests/ui/test_jobs_and_sessions.py, named: [disconnect], instead: the other tests of that file}
-- {tests: tests/ui/test_page_in_browser.py, keeps: stays_text, instead: tests/ui/test_page_server.py}
+- {tests: tests/ui/test_page_in_browser.py, instead: tests/ui/test_page_server.py}
 - {tests: tests/lab/faults/test_faults_on_processes.py, instead: tests/lab/faults/test_faults_in_simulation.py}
 - {tests: tests/scenario/run/test_interrupted_runs.py, instead: tests/runtime/live/test_live_processes.py ends whole clusters}
 - {tests: tests/scenario/explore/test_explore_on_workers.py, instead: tests/scenario/explore/test_exploring.py}

@@ -79,7 +79,8 @@ def produced_mb_per_s(peer: Peer, topic: str, load: Load) -> float:
 def java_produced_mb_per_s(peer: Peer, topic: str) -> float:
     """Produce 100 MB with Kafka's Java producer and its defaults: idempotent, acks=all, 16 KiB batches."""
     load = ("--topic", topic, "--num-records", "100000", "--record-size", "1024", "--throughput", "-1")
-    output = JavaTools("4.2.0").run("producer-perf-test", *load, "--bootstrap-server", peer.bootstrap)
+    tools = JavaTools("4.2.0", shares_classes=False)  # or a later run would have an advantage
+    output = tools.run("producer-perf-test", *load, "--bootstrap-server", peer.bootstrap)
     summary = re.search(r"^100000 records sent, ([\d.]+) records/sec.*99th", output, re.MULTILINE)
     if summary is None:
         raise DeliveryFailed(output)

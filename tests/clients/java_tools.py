@@ -9,8 +9,11 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
+import threading
 from collections.abc import Sequence
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
@@ -55,20 +58,37 @@ _OTHERWISE = {"3": {"console-producer": "kafka.tools.ConsoleProducer"}}
 
 
 class JavaTools:
-    """The tools of one Kafka version. Skips the calling test if Java or the jars are missing."""
+    """The tools of one Kafka version. Skips the calling test if Java or the jars are missing.
 
-    def __init__(self, version: str) -> None:
+    With `shares_classes`, the first run saves its loaded classes, and later ones start up to three times as fast.
+    """
+
+    def __init__(self, version: str, *, shares_classes: bool = True) -> None:
         self._classes = {**TOOLS, **_OTHERWISE.get(version.partition(".")[0], {})}
         self._java = java_command("kafka", ("kafka_2.13", "kafka-tools"), version)
+        self._version = version
+        self._shares_classes = shares_classes
 
     def run(self, tool: str, *words: str, lines: str = "", exit_code: int = 0) -> str:
         """Run a tool and return its combined stdout and stderr. An unexpected exit code fails the test."""
+        main_class = self._classes[tool]
+        family = main_class.partition(".")[0]  # the Scala tools load other classes than the Java ones
+        archive = Path(_archives().name) / f"{self._version}-{family}.jsa"
+        partial = archive.with_suffix(f".{threading.get_ident()}")
+        option = f"-XX:SharedArchiveFile={archive}" if archive.exists() else f"-XX:ArchiveClassesAtExit={partial}"
         done = subprocess.run(
-            [*self._java, self._classes[tool], *words],
+            [*self._java, *(["-Xlog:disable", option] if self._shares_classes else []), main_class, *words],
             input=lines, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False, timeout=TIMEOUT_S,
         )  # fmt: skip
+        if partial.exists():
+            partial.replace(archive)
         assert done.returncode == exit_code, f"{tool} {words} ended with {done.returncode}: {done.stdout}"
         return "\n".join(line for line in done.stdout.splitlines() if not _is_slf4j_warning(line)) + "\n"
+
+
+@cache
+def _archives() -> TemporaryDirectory[str]:
+    return TemporaryDirectory()
 
 
 def _is_slf4j_warning(line: str) -> bool:

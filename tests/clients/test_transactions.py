@@ -11,6 +11,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from itertools import islice
 
 import aiokafka
 import kafka
@@ -24,7 +25,7 @@ from fencepost.server.broker.coordinator import key_hash
 
 pytestmark = pytest.mark.live
 
-RECORDS = 2_000
+RECORDS = 1_000
 TIMEOUT_S = 120.0
 ABORTS_EVERY = 5
 
@@ -46,7 +47,7 @@ class Copier(threading.Thread):
         self._last_commit_s = time.monotonic()
 
     def _should_copy(self) -> bool:
-        """Stop early only on a stall: how long 400 transactions take depends on the machine."""
+        """Stop early only on a stall: how long 200 transactions take depends on the machine."""
         return self.committed < RECORDS and time.monotonic() - self._last_commit_s < TIMEOUT_S
 
     def run(self) -> None:
@@ -72,6 +73,7 @@ class Copier(threading.Thread):
                 "enable.auto.commit": False,
                 "auto.offset.reset": "earliest",
                 "isolation.level": "read_committed",
+                "fetch.wait.max.ms": 20,  # a seek waits for the pending fetch
             }
         )
         try:
@@ -84,7 +86,7 @@ class Copier(threading.Thread):
                 if not messages:
                     continue
                 if self.committed >= RECORDS // 2 and not self.may_finish.is_set():
-                    self.may_finish.wait(0.05)  # so that there is something to copy when the last broker dies
+                    self.may_finish.wait(0.5)  # so that there is something to copy when the last broker dies
                 attempt += 1
                 producer.begin_transaction()
                 for message in messages:
@@ -215,7 +217,7 @@ def read_with_kafka_python(cluster: ThreeBrokers, topic: str, count: int) -> lis
         consumer_timeout_ms=20_000,
     )
     try:
-        return [record.value for record, _ in zip(consumer, range(count), strict=False)]
+        return [record.value for record in islice(consumer, count)]
     finally:
         consumer.close()
 

@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import os
-import subprocess
-import sys
 from collections import Counter
 from functools import cache
 from pathlib import Path
@@ -102,15 +98,3 @@ def test_key_and_tombstone_round_trip_to_consumed_event(key: str, tombstone: boo
     assert (written["value"] is None) is tombstone
     record = type("Given", (), {"topic": "prices", "partition": 3, "offset": 9, **written})
     assert consumed(record) == RecordConsumed("prices", 3, 9, "p1-000001", False, False, key, tombstone)
-
-
-def test_the_same_seed_gives_the_same_run_in_two_processes() -> None:
-    program = "from fencepost.cli import main; main()"
-    command = [sys.executable, "-c", program, "run", str(SCENARIO), "--seed", "3", "--json", "--no-report"]
-    hashes = []
-    for hash_seed in ("1", "2"):
-        environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=ROOT, env=environment)
-        assert done.returncode == 0, done.stderr
-        hashes.append(json.loads(done.stdout)["trace_hash"])
-    assert hashes[0] == hashes[1]

@@ -1,7 +1,6 @@
 """Workloads in share groups and KIP-848 groups: their scenario keys, and what they do with records."""
 
 from collections import Counter
-from pathlib import Path
 
 import pytest
 
@@ -9,7 +8,6 @@ from fencepost.base.trace.shares import ShareRecordProcessed
 from fencepost.scenario import ScenarioError, make_plan, read_document, run_in_simulation, try_document
 from fencepost.scenario.explore.trial import missing_evidence
 
-BUNDLED = Path(__file__).parents[3] / "scenarios"
 SCENARIO = """
 lab: v2
 name: shared
@@ -79,13 +77,6 @@ def test_contradictory_keys_are_rejected(keys, problem):
 def test_consumer_has_java_defaults_unless_it_commits_manually(keys, auto_commit, reset):
     properties = plan_with(keys).clients["w1"].consumer_properties
     assert (properties["enable.auto.commit"], properties["auto.offset.reset"]) == (auto_commit, reset)
-
-
-@pytest.mark.parametrize("name", ["kip-848-under-kills", "share-group-under-kills"])
-def test_bundled_scenario_replays_from_its_seed(name):
-    plan = make_plan(read_document((BUNDLED / f"{name}.yaml").read_text()))
-    first, second = (run_in_simulation(plan, 2, "").result for _ in range(2))
-    assert (first.verdict, first.trace_hash) == ("as-expected", second.trace_hash)
 
 
 def test_exploration_counts_the_deliveries_of_a_share_consumer_as_evidence():
