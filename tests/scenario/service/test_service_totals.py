@@ -5,7 +5,7 @@ from collections import Counter
 from dataclasses import asdict
 
 import pytest
-from service_histories import COMMIT, FETCH, activity_of
+from service_histories import COMMIT, FETCH, RESTART, activity_of
 
 from fencepost.base.trace.groups import GroupAssigned, OffsetFetched
 from fencepost.scenario.language.program import Verify
@@ -161,6 +161,11 @@ def test_drop_without_a_cause_or_of_a_single_total_is_a_warning(groups, events, 
     tracker = processed([*range(50), RESET, *range(50, 100)], groups=groups)
     assert check(tracker, {"groups": groups}, events) == [("warn", cause)]
     assert check(tracker, {"groups": groups}, events, compare="ids") == []
+
+
+def test_total_that_a_restart_resets_fails_for_a_service_with_a_feed():
+    tracker = processed([*range(50), RESET, *range(50, 100)])
+    assert check(tracker, {}, RESTART, input=None, feed={"run": ["submit"]}) == [("fail", "state-lost")]
 
 
 @pytest.mark.parametrize("shown", [lambda total: min(total, 800), lambda total: total if total < 800 else "null"])

@@ -267,6 +267,9 @@ def explain_wrong_value(verify: Verify, activity: Activity, surplus: float) -> C
     if surplus < 0 and any(cursor.replaced_us for cursor in cursors):
         text = "the values are too low. A new process continued from offsets that its state did not include."
         return Cause("state-lost", text, "store the state durably with the offsets, and load it on each assignment.")
+    if surplus < 0 and verify.feed is not None and activity.timed(ProgramExited):
+        text = "the values are too low. A new process continued without inputs that the last one had acknowledged."
+        return Cause("state-lost", text, "store the state durably before you acknowledge an input.")
     return UNKNOWN
 
 
