@@ -2,7 +2,7 @@
 
 import random
 from collections import Counter
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 import pytest
 from service_histories import COMMIT, FETCH, RESTART, activity_of
@@ -49,7 +49,9 @@ def processed(
 
 
 def shuffled(count):
-    return random.Random(count).sample(range(count), count)
+    """Return an order in which an input overtakes fewer than fifty others."""
+    delays = random.Random(count)
+    return sorted(range(count), key=lambda number: number + delays.uniform(0, 50))
 
 
 def learn(tracker):
@@ -74,7 +76,7 @@ def check(*arguments, **keys):
         {},
         {"groups": 60},
         {"amount": lambda n: 1},
-        {"amount": lambda n: 10, "groups": 2},
+        {"amount": lambda n: 10, "groups": 3},
         {"amount": lambda n: -0.1 * (n % 60 + 1)},
         {"amount": lambda n: 1 + n % 60 // 10, "shown": lambda total: f'"{5 * total:,.2f}"'},
         {"text": "{id} {total}EUR", "key": "{group}"},
@@ -98,6 +100,7 @@ def test_total_is_right_in_any_order_and_wrong_after_a_repeat_or_a_reset(service
         ({"groups": 1, "amount": lambda n: 10}, True),
         ({"amount": lambda n: n}, True),
         ({"text": "{id} {total}", "amount": lambda n: 1}, True),  # nothing shows the group
+        ({"text": "{id} balance_{group}={total}"}, True),
         ({"shown": lambda total: 1_800_000_000_000 + total}, False),
         ({"text": "{id} a-{group} {amount}"}, False),
         ({"text": "{id} partition {partition} offset {next}"}, True),
@@ -105,6 +108,13 @@ def test_total_is_right_in_any_order_and_wrong_after_a_repeat_or_a_reset(service
 )
 def test_row_number_offset_or_timestamp_is_not_a_total(service, is_named):
     assert learn(processed(range(120), **service)) == ((), is_named)
+
+
+def test_rows_that_all_show_the_current_total_are_named_as_unchecked():
+    tracker = processed(range(120), "{id}|{total}", topic="")
+    for entry in tracker.inputs:
+        entry.outputs[:] = [replace(entry.outputs[0], value=b"%d|900" % (FIRST_ID + entry.number))]
+    assert learn(tracker) == ((), True)
 
 
 def test_total_of_a_service_that_filters_is_named_as_unchecked():
@@ -156,8 +166,10 @@ def test_unprocessed_input_at_the_end_does_not_hide_a_repeat():
     assert check(tracker, {"groups": 1}, REFETCHED) == [("fail", "reprocessed")]
 
 
-@pytest.mark.parametrize(("groups", "events", "cause"), [(5, [], "unknown"), (1, RESTARTED, "state-lost")])
-def test_drop_without_a_cause_or_of_a_single_total_is_a_warning(groups, events, cause):
+@pytest.mark.parametrize(
+    ("groups", "events", "cause"), [(5, [], "unknown"), (1, RESTARTED, "state-lost"), (2, RESTARTED, "state-lost")]
+)
+def test_drop_without_a_cause_or_of_a_total_of_whole_partitions_is_a_warning(groups, events, cause):
     tracker = processed([*range(50), RESET, *range(50, 100)], groups=groups)
     assert check(tracker, {"groups": groups}, events) == [("warn", cause)]
     assert check(tracker, {"groups": groups}, events, compare="ids") == []
@@ -173,6 +185,18 @@ def test_number_that_keeps_deviating_after_the_faults_is_a_warning(shown):
     assert check(processed(range(240), shown=shown), {}, RESTARTED) == [("warn", "state-lost")]
 
 
+@pytest.mark.parametrize(
+    ("amount", "shown"),
+    [
+        (lambda n: 1, lambda total: min(total, 25)),
+        (lambda n: 10 + n % 12, lambda total: min(total, 400 + 0.9 * (total - 400))),
+    ],
+)
+def test_limit_or_discount_on_similar_amounts_is_a_warning(amount, shown):
+    service = {"amount": amount, "shown": shown}
+    assert check(processed(range(240), **service), service, RESTARTED) == [("warn", "state-lost")]
+
+
 def test_rounding_is_not_a_difference():
     service = {"amount": lambda n: 0.29008, "shown": lambda total: f"{total:.2f}"}
     assert check(processed(range(900), **service), service, REFETCHED) == []
@@ -183,6 +207,9 @@ def test_rounding_is_not_a_difference():
     [
         ('{"sum": "$2,352.50", "user": "u-7", "x": {"sum": -1.5E7}}', {"sum#0": 2352.5, "sum#1": 1.5e7}),
         ("a,5,100", {"#0": 5, "#1": 100, "#-2": 5, "#-1": 100}),
+        ("Store 0,100", {"#0": 0, "#1": 100, "#-2": 0, "#-1": 100}),
+        ("11:12,100", {"#0": 11, "#1": 12, "#2": 100, "#-3": 11, "#-2": 12, "#-1": 100}),
+        ("余额135元 sum: -1,234", {"#0": 135, "#-1": 135, "sum#0": 1234}),
         ("v2|1,100|n=3", {"#0": 1100, "#-1": 1100, "n#0": 3}),
     ],
 )

@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 from collections import Counter
 
+from fencepost.scenario.service.records import RecordFormat, ServiceRecord
+
 _NUMBER = re.compile(
     r"""
     (?: \b (?P<label> [^\W\d]\w{0,99} ) ["']? \s? [:=] \s? ["']? [$€£]? )?
-    (?<![\w.]) (?<!\w-) -?
+    (?<![A-Za-z0-9_.]) (?<!\w-) -?
     (?P<digits>
-        (?: (?<=["'|$€£:=\s-]) [0-9]{1,3} (?: ,[0-9]{3} ){1,9} (?![0-9])  # elsewhere a comma separates columns
+        (?: (?: (?<=["'|\t$€£¥₹(>=-]) | (?<=\D:) | (?<=[:=]\s) )  # elsewhere a comma may separate columns
+            [0-9]{1,3} (?: ,[0-9]{3} ){1,9} (?![0-9])
         | [0-9]{1,30} )
         (?: \.[0-9]{1,30} )?
         (?: [eE][+-]?[0-9]{1,2} \b )?
@@ -19,6 +22,13 @@ _NUMBER = re.compile(
     re.VERBOSE,
 )
 _NUMBERS_MAX = 200
+_END_LENGTH = 4_000
+
+
+def output_text(records: RecordFormat, output: ServiceRecord) -> str:
+    """Return an output's value with its IDs masked. Of a long one, only the start and the end are searched."""
+    text = records.value_text(output)
+    return records.without_ids(text if len(text) <= 2 * _END_LENGTH else f"{text[:_END_LENGTH]} {text[-_END_LENGTH:]}")
 
 
 def named_numbers(text: str) -> dict[str, float]:

@@ -16,7 +16,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator, Mapping
 
 from fencepost.scenario.language.program import Verify
-from fencepost.scenario.service.output_numbers import named_numbers
+from fencepost.scenario.service.output_numbers import named_numbers, output_text
 from fencepost.scenario.service.records import RecordFormat
 from fencepost.scenario.service.result import RunningTotal
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
@@ -24,6 +24,7 @@ from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 _WORD = re.compile(r"[\w.@-]+")
 _WORDS_MAX = 200
 _GROWTH_MIN = 1.5
+_PAIRS_MIN = 8
 
 _Values = Mapping[TrackedInput, float]
 _Amounts = tuple[tuple[int, float], ...]
@@ -37,15 +38,17 @@ class TotalLearner:
         self._cycle = records.cycle
         last = ((entry, found[-1]) for entry in tracker.inputs if (found := entry.outputs_in(verify.main_output)))
         self._outputs = dict(sorted(last, key=lambda each: each[1].order))
-        self._texts = {entry: records.value_text(output) for entry, output in self._outputs.items()}
+        self._texts = {entry: output_text(records, output) for entry, output in self._outputs.items()}
+        self._records = records
         fields: dict[str, dict[TrackedInput, float]] = defaultdict(dict)
         for entry, text in self._texts.items():
-            for name, number in named_numbers(records.without_ids(text)).items():
+            for name, number in named_numbers(text).items():
                 fields[name][entry] = number
         self._fields: dict[str, _Values] = {}
         for name, values in fields.items():
-            is_known = any(values.items() <= other.items() for other in self._fields.values())
-            if not is_known and self._mostly(values, operator.ne):
+            if self._mostly(values, operator.lt) and not any(
+                values.items() <= other.items() for other in self._fields.values()
+            ):
                 self._fields[name] = values
 
     def learn(self) -> tuple[tuple[RunningTotal, ...], bool]:
@@ -53,15 +56,23 @@ class TotalLearner:
         totals = {name: total for name, values in self._fields.items() if (total := self._as_total(name, values))}
         others = (values for name, values in self._fields.items() if name not in totals)
         has_other = any(self._mostly(values, lambda one, other: 0 < _GROWTH_MIN * one <= other) for values in others)
-        return tuple(totals.values()), has_other
+        return tuple(totals.values()), has_other or self._has_growing_rows()
 
     def _mostly(self, values: _Values, compare: Callable[[float, float], bool]) -> bool:
-        """Whether most inputs' values in the first and the second cycle satisfy a comparison."""
-        by_number = {entry.number: values.get(entry) for entry in self._outputs}
-        pairs = [(by_number[at], by_number.get(at + self._cycle)) for at in range(self._cycle) if at in by_number]
-        return 2 * sum(one is not None and other is not None and compare(one, other) for one, other in pairs) > len(
-            pairs
-        )
+        """Whether three in four of the values in the first and the second cycle satisfy a comparison."""
+        by_number = {entry.number: value for entry, value in values.items()}
+        both = [at for at in range(self._cycle) if at in by_number and at + self._cycle in by_number]
+        count = sum(compare(by_number[at], by_number[at + self._cycle]) for at in both)
+        return len(both) >= min(_PAIRS_MIN, self._cycle) and 4 * count >= 3 * len(both)
+
+    def _has_growing_rows(self) -> bool:
+        """Whether rows keep changing, as when a query joins each input with the current total."""
+        grown = 0
+        for entry, text in self._texts.items():
+            if entry.first_output and not entry.first_output.topic:
+                first, last = named_numbers(output_text(self._records, entry.first_output)), named_numbers(text)
+                grown += any(0 < _GROWTH_MIN * value <= last.get(name, 0) for name, value in first.items())
+        return 4 * grown > len(self._texts)
 
     def _as_total(self, name: str, values: _Values) -> RunningTotal | None:
         # An input without an output of its own may add to the total of whichever input is processed next.

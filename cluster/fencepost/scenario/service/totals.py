@@ -3,7 +3,7 @@
 A difference is only a warning if the number may not be a total after all:
 
     It keeps deviating after the faults, as with a limit or a bonus.
-    It is too low, and either no restart explains that, or it covers all output, as a statistic of the process does.
+    It is too low, and either no restart explains that, or it covers whole partitions, as a process's statistics do.
 """
 
 from __future__ import annotations
@@ -17,12 +17,13 @@ from fencepost.base.plain_text import shown
 from fencepost.scenario.language.program import LearnedTotal, Verify
 from fencepost.scenario.service.activity import Activity
 from fencepost.scenario.service.aggregates import IDS_HINT, wrong_values
-from fencepost.scenario.service.output_numbers import named_numbers
+from fencepost.scenario.service.output_numbers import named_numbers, output_text
 from fencepost.scenario.service.records import RecordFormat, ServiceRecord
 from fencepost.scenario.service.result import ServiceFinding
 from fencepost.scenario.service.tracker import InputTracker, TrackedInput
 
 _QUOTED_MAX = 200
+_ROUNDING = 0.015
 
 
 @dataclass(slots=True)
@@ -73,7 +74,7 @@ class _TotalCheck:
         evidence = f"{label or 'a total'} peaks at {actual:.12g} in {text}, but its inputs add up to {expected:.12g}."
         surplus = sum(actual - expected for _, actual, expected in wrong)
         finding = wrong_values(self._verify, activity, len(wrong), surplus, f"{evidence} {IDS_HINT}")
-        may_drop = surplus < 0 and (finding.cause.code == "unknown" or len(groups) == 1)
+        may_drop = surplus < 0 and (finding.cause.code == "unknown" or self._covers_whole_partitions())
         yield replace(finding, severity="warn") if may_drop or self._keeps_deviating(groups) else finding
 
     def _groups(self, healed_us: int) -> list[_Group]:
@@ -101,12 +102,20 @@ class _TotalCheck:
 
     def _keeps_deviating(self, groups: list[_Group]) -> bool:
         """Whether most inputs after the faults continue from no other output. The first may follow a fault's effect."""
-        continues = [
-            before is not None and any(abs(before - value) <= self._tolerance for value in (0, *group.values))
+        continued = sum(
+            len({value for value in (0, *group.values) if any(_is_same(value, one) for one in group.later[1:])})
             for group in groups
-            for before in group.later[1:]
-        ]
-        return 2 * sum(continues) < len(continues)
+        )
+        return 2 * continued < sum(len(group.later[1:]) for group in groups)
+
+    def _covers_whole_partitions(self) -> bool:
+        inputs = zip(self._tracker.inputs, itertools.cycle(self._total.inputs))
+        found = {(entry.source, group) for entry, (group, _) in inputs if entry.copies}
+        return len(found) == len(dict(found))
 
     def _value(self, output: ServiceRecord) -> float | None:
-        return named_numbers(self._records.without_ids(self._records.value_text(output))).get(self._total.field)
+        return named_numbers(output_text(self._records, output)).get(self._total.field)
+
+
+def _is_same(value: float, other: float | None) -> bool:
+    return other is not None and abs(value - other) < _ROUNDING
