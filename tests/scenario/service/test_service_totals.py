@@ -114,6 +114,8 @@ def test_rows_that_all_show_the_current_total_are_named_as_unchecked():
     tracker = processed(range(120), "{id}|{total}", topic="")
     for entry in tracker.inputs:
         entry.outputs[:] = [replace(entry.outputs[0], value=b"%d|900" % (FIRST_ID + entry.number))]
+    for entry in tracker.inputs[12:]:
+        entry.first_output = entry.outputs[0]
     assert learn(tracker) == ((), True)
 
 

@@ -25,6 +25,7 @@ _WORD = re.compile(r"[\w.@-]+")
 _WORDS_MAX = 200
 _GROWTH_MIN = 1.5
 _PAIRS_MIN = 8
+_GROWN_ROWS_MIN = 3  # most of the baseline's input is sent at once, so only its first rows are seen to change
 
 _Values = Mapping[TrackedInput, float]
 _Amounts = tuple[tuple[int, float], ...]
@@ -72,7 +73,7 @@ class TotalLearner:
             if entry.first_output and not entry.first_output.topic:
                 first, last = named_numbers(output_text(self._records, entry.first_output)), named_numbers(text)
                 grown += any(0 < _GROWTH_MIN * value <= last.get(name, 0) for name, value in first.items())
-        return 4 * grown > len(self._texts)
+        return grown >= _GROWN_ROWS_MIN
 
     def _as_total(self, name: str, values: _Values) -> RunningTotal | None:
         # An input without an output of its own may add to the total of whichever input is processed next.
