@@ -248,6 +248,22 @@ def test_batch_with_the_same_first_record_is_a_retry_only_if_it_has_grown(count,
     assert evaluate("no-lost-acks", [*steps, commit("b2", count, 1)]).lost == lost_on_page(steps) == lost
 
 
+@pytest.mark.parametrize(
+    ("kept", "count", "lost"),
+    [(1, 1, 0), (1, 3, 2), (0, 1, 1), (0, 3, 3)],
+    ids=["first attempt kept", "kept and rebatched", "both lost", "both lost and rebatched"],
+)
+def test_record_that_was_stored_twice_is_lost_only_with_both_copies(kept, count, lost):
+    first = {"first_record": 9, "first_timestamp": 5}
+    steps = [*write(0, 1, checksum=7, connection=1, **first)]
+    steps += write(1, 1 + count, checksum=6 + count, connection=2, **first)
+    steps += [append("b2", "follower", 0, 0)][:kept]
+    steps += [metadata("b2", 2, 1, (2,), at=2), role("b2", "leader", 1, kept), commit("b2", kept, 1)]
+    result = evaluate("no-lost-acks", steps)
+    assert str(result.records[0]) == f"orders: {kept} stored, {lost} lost"
+    assert (result.checks[0].outcome, lost_on_page(steps)) == ("violated" if lost else "holds", lost)
+
+
 def test_equal_batches_on_one_connection_are_not_taken_for_retries():
     steps = [*write(0, 1, checksum=7), *write(1, 2, checksum=7), *FAILOVER]
     steps += [*write(0, 1, node="b2", epoch=1, checksum=7), *write(1, 2, node="b2", epoch=1, checksum=7)]

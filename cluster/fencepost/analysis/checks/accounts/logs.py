@@ -10,7 +10,7 @@ from fencepost.analysis.checks.history import Doubt, Finding
 from fencepost.analysis.checks.history.versions import KeyVersions
 from fencepost.analysis.checks.loss_causes import LossCauses
 from fencepost.analysis.model.ledger import LedgerBatch
-from fencepost.analysis.model.ledger.attempts import is_retried
+from fencepost.analysis.model.ledger.attempts import counted_elsewhere, is_retried
 from fencepost.analysis.model.outcomes import LogOutcome
 from fencepost.analysis.model.ranges import Ranges
 from fencepost.analysis.model.wording import span
@@ -95,6 +95,8 @@ class LogAccounts:
                     counts[batch.event.topic][outcome] += len(offsets)
                 if batch.acknowledged_us is not None and outcome != "stored":
                     self._report(batch, outcome, offsets)
+            if batch.acknowledged_us is not None and not batch.survives:
+                self._report_reused_offset(batch)
         for name, client in self._model.observed.items():
             for topic, rejected in client.outcomes.rejected.items():
                 if rejected and self._writes.is_observed(name, topic):
@@ -119,7 +121,8 @@ class LogAccounts:
         transactions, offsets = self._transactions, batch.offsets
         gone: LogOutcome = "dropped" if batch.acknowledged_us is None else "lost"
         if absence := transactions.absence(batch, is_final=self._evidence.read_back):
-            yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", offsets
+            if own := offsets[counted_elsewhere(batch, lambda one: one.log is batch.log and one.survives) :]:
+                yield gone if absence == "gone" else "unknown" if absence == "undecided" else "aborted", own
             return
         is_visible = transactions.is_visible(batch)
         log = batch.log
@@ -204,16 +207,23 @@ class LogAccounts:
             unread -= cursor.delivered.get(batch.leader, Ranges())
         return not unread
 
+    def _report_reused_offset(self, batch: LedgerBatch) -> None:
+        """Add a finding if the offset of a batch that left the log was also acknowledged for another."""
+        evidence, key, offsets = self._evidence, batch.log.key, batch.offsets
+        if self._transactions.absence(batch, is_final=evidence.read_back) != "gone":
+            return
+        others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
+        if any(one.acknowledged_us is not None for one in others):
+            client = shown(batch.event.client)
+            message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
+            evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
+
     def _report(self, batch: LedgerBatch, outcome: LogOutcome, offsets: range) -> None:
         evidence, key, client = self._evidence, batch.log.key, shown(batch.event.client)
         place = f"{key}@{span(offsets.start, offsets.stop)}"
         if outcome == "lost":
             message = f"{place} was acknowledged to {client} and is gone"
             evidence.findings.add(batch_finding(evidence, "unseen", message, batch, offsets))
-            others = [one for one in self._writes.at(key, offsets.start) if one is not batch and one.log is batch.log]
-            if not batch.survives and any(one.acknowledged_us is not None for one in others):
-                message = f"{key}@{offsets.start} was acknowledged to {client}, and for another record too"
-                evidence.findings.add(batch_finding(evidence, "inconsistent-offsets", message, batch, offsets[:1]))
         elif outcome == "removed" and offsets.start < batch.deleted_below:
             message = f"{place} was acknowledged to {client} and deleted later"
             evidence.findings.add(batch_finding(evidence, "removed", message, batch, offsets))

@@ -15,6 +15,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from fencepost.analysis.model.epoch_runs import EpochRuns
+from fencepost.analysis.model.ledger.attempts import counted_elsewhere
 from fencepost.analysis.model.ledger.batch import LedgerBatch
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
 from fencepost.analysis.model.ledger.transactions import LedgerTransactions
@@ -96,6 +97,7 @@ class Acknowledgements:
             leader: offsets - log.surviving(leader, elected) - account.aborted_offsets[leader]
             for leader, offsets in account.acknowledged.items()
         }
+        self._remove_other_attempts(log, missing, elected)
         discarded = []
         for batch in account.unsettled_batches():
             first, end = batch.offsets.start, batch.offsets.stop
@@ -111,6 +113,21 @@ class Acknowledgements:
                 missing[batch.leader].remove(first, end)
         found = [LostRange(leader.epoch, gap.start, gap.stop) for leader, gaps in missing.items() for gap in gaps]
         return found + discarded
+
+    def _remove_other_attempts(
+        self, log: PartitionLog, missing: dict[Leadership, Ranges], elected: EpochRuns | None
+    ) -> None:
+        """Leave out the missing records whose outcome is that of another attempt to write them."""
+        if not any(missing.values()):
+            return
+
+        def survives(batch: LedgerBatch) -> bool:
+            return batch.log is log and batch.event.base_offset in log.surviving(batch.leader, elected)
+
+        for batch in {one for retry in self._writes.retries[log] for one in retry.attempts}:
+            if isinstance(batch, LedgerBatch) and batch.event.base_offset in missing.get(batch.leader, ()):
+                first = batch.event.base_offset
+                missing[batch.leader].remove(first, first + counted_elsewhere(batch, survives))
 
     def held_by(self, key: TopicPartition, replica: EpochRuns, first: int) -> int:
         """Count the acknowledged records that a replica has from an offset on.

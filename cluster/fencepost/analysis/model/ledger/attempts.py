@@ -146,6 +146,20 @@ def unanswered(retry: LedgerBatch) -> list[LedgerBatch]:
     ]
 
 
+def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
+    """Return how many of the first records of a batch that left the log get their outcome from another attempt.
+
+    That is a later attempt, for whose response the client waited instead, or an earlier one that is still in the log.
+    """
+    if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
+        return 0
+    others = [one for one in _appended(batch) if one is not batch]
+    if any(_is_later(one, batch) and batch in unanswered(one) for one in others):
+        return batch.event.count
+    stored = (one for one in others if survives(one) and not one.has_twin and includes_all(one.event, batch.event))
+    return max((one.event.count for one in stored), default=0)
+
+
 def _appended(attempt: Attempt) -> list[LedgerBatch]:
     return [one for one in attempt.attempts if isinstance(one, LedgerBatch)]
 

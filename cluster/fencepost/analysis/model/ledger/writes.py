@@ -24,6 +24,9 @@ from fencepost.base.own_clients import PROBE
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 from fencepost.base.trace.events import RecordAcknowledged, Traced
 
+_RETRIES_KEPT = 1000
+"""Per partition, in a running cluster. If an older retry is lost, its records count once for each attempt."""
+
 
 class Writes:
     """Every attempt to write, indexed by leader and offset."""
@@ -42,6 +45,8 @@ class Writes:
         """The batch that was appended last, which is kept even without a history."""
         self.discarded: list[LedgerBatch] = []
         """The part of `batches` that was mistaken for retries."""
+        self.retries: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
+        """The batches that repeat an earlier attempt."""
         self.rejections: list[Rejection] = []
         self.unmatched: list[tuple[int, ProduceCompleted]] = []
         """Acknowledgements whose append is not in the trace."""
@@ -104,6 +109,8 @@ class Writes:
             self._by_leader[leader] = [one for one in self._by_leader[leader] if one.is_pending]
         batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
         self._transactions.compact(batches)
+        for retries in self.retries.values():
+            del retries[:-_RETRIES_KEPT]
         self._transactional.clear()
         self._plain.clear()
         self._connections.compact()
@@ -126,6 +133,7 @@ class Writes:
         if self.is_observed(event.client, event.topic):
             self._attempts.link_resend(batch)
         if batch.attempts:
+            self.retries[batch.log].append(batch)
             self._withdraw_acknowledgements(batch)
         if event.transactional_id:
             self._transactional[batch.leader].append(batch)
