@@ -3,18 +3,21 @@
 An idempotent producer numbers its batches. For any other, the order of sending is that in which brokers first saw the
 records, so a record can be overtaken only after an attempt that failed. Its retry may be batched or compressed
 differently, and is recognized by its content. Two batches are of one producer if they share a connection.
+
+The trace has only the first record of a failed batch. A library retries the others right behind it, but an application
+may resend them in any order, or never. So after such a failure, a record that seems new may be a resend.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from fencepost.analysis.checks.accounts.logs import batch_doubt, batch_finding
 from fencepost.analysis.checks.evidence import Evidence
 from fencepost.analysis.model.ledger import LedgerBatch
-from fencepost.analysis.model.ledger.attempts import Repetition, StoredCopies
+from fencepost.analysis.model.ledger.attempts import Repetition, StoredCopies, StoredCopy
 from fencepost.analysis.model.ledger.batch import Attempt
 from fencepost.analysis.model.ledger.connections import ObservedConnection
 from fencepost.analysis.model.retries import Match, compare
@@ -33,14 +36,25 @@ class Overtaken:
     doubt: str = ""
     repetition: Repetition | None = None
 
+    @property
+    def has_untraced_records(self) -> bool:
+        """Whether other records of the failed batch may have been resent late too, anywhere in the log."""
+        return (
+            self.repetition is not None and self.repetition.kind == "resend" and self.repetition.earlier.event.count > 1
+        )
+
 
 @dataclass(frozen=True, slots=True)
 class _BatchSlice:
-    """Consecutive records of a stored batch. `repetition` is set if an earlier attempt to write them had failed."""
+    """Consecutive records of a stored batch. `repetition` is set if an earlier attempt to write them had failed.
+
+    `is_assumed`: they only follow the resend of a failed batch's first record, as the rest of that batch would.
+    """
 
     batch: LedgerBatch
     offsets: range
     repetition: Repetition | None
+    is_assumed: bool
 
     @property
     def first(self) -> Attempt:
@@ -91,8 +105,10 @@ def overtaken_records(evidence: Evidence) -> Iterator[Overtaken]:
             first_used_us[key].setdefault(one.connection, one.arrived_us)
     for key, batches in stored.items():
         yield from _by_sequence(batches)
-        parts = _parts(evidence, batches, sorted(failed[key], key=_rank))
-        retried = list(_by_attempt(parts))
+        copies = StoredCopies(batches if failed[key] else (), evidence.records)
+        found = {attempt: copies.find(attempt) for attempt in sorted(failed[key], key=_rank)}
+        parts = _parts(batches, filter(None, found.values()))
+        retried = list(_by_attempt(parts, [one for one, copy in found.items() if _has_untraced_records(one, copy)]))
         yield from retried
         known = {(one.batch, one.offsets) for one in retried}
         yield from (one for one in _by_timestamp(parts, first_used_us[key]) if (one.batch, one.offsets) not in known)
@@ -110,39 +126,53 @@ def _by_sequence(batches: Sequence[LedgerBatch]) -> Iterator[Overtaken]:
                 yield Overtaken(batch, batch.offsets, overtaker, overtaker.offsets)
 
 
-def _parts(evidence: Evidence, batches: Sequence[LedgerBatch], failed: Sequence[Attempt]) -> list[_BatchSlice]:
+def _has_untraced_records(failed: Attempt, copy: StoredCopy | None) -> bool:
+    """Whether a failed batch has records whose copies cannot be recognized, because no library retried it."""
+    return failed.event.count > 1 and (copy is None or copy.repetition.kind == "resend")
+
+
+def _parts(batches: Sequence[LedgerBatch], copies: Iterable[StoredCopy]) -> list[_BatchSlice]:
     """Split stored batches by the first attempt of their records."""
-    first: defaultdict[LedgerBatch, dict[int, Repetition]] = defaultdict(dict)
-    copies = StoredCopies(batches if failed else (), evidence.records)
-    for attempt in failed:
-        if found := copies.find(attempt):
-            remaining = attempt.event.count
-            for batch in batches[found.number : found.number + remaining]:  # the retry may have split it
-                taken = batch.offsets[max(0, found.offset - batch.event.base_offset) :][:remaining]
-                if batch.connection is not batches[found.number].connection:
-                    break
-                for each in taken:
-                    first[batch].setdefault(each, found.repetition)
-                remaining -= len(taken)
-                if not remaining or compare(batch.event, attempt.event) is Match.CHECKSUM:
-                    break
+    first: defaultdict[LedgerBatch, dict[int, tuple[Repetition, bool]]] = defaultdict(dict)
+    for copy in copies:
+        for number, (batch, offset) in enumerate(_positions(batches, copy)):
+            is_assumed = number > 0 and copy.repetition.kind == "resend"
+            _, was_assumed = first[batch].setdefault(offset, (copy.repetition, is_assumed))
+            if was_assumed and not is_assumed:
+                first[batch][offset] = copy.repetition, False
     parts: list[_BatchSlice] = []
     for batch in batches:
         known, start = first.get(batch, {}), batch.event.base_offset
         changes = [one for one in batch.offsets[1:] if known.get(one) != known.get(one - 1)] if known else []
         for end in (*changes, batch.offsets.stop):
-            parts.append(_BatchSlice(batch, range(start, end), known.get(start)))
+            parts.append(_BatchSlice(batch, range(start, end), *known.get(start, (None, False))))
             start = end
     return parts
 
 
-def _by_attempt(parts: Sequence[_BatchSlice]) -> Iterator[Overtaken]:
+def _positions(batches: Sequence[LedgerBatch], copy: StoredCopy) -> Iterator[tuple[LedgerBatch, int]]:
+    """Yield where the records of a failed attempt are, if they were stored in a row. A retry may have split them."""
+    failed = copy.repetition.earlier.event
+    remaining = failed.count
+    for batch in batches[copy.number : copy.number + remaining]:
+        if batch.connection is not batches[copy.number].connection:
+            return
+        taken = batch.offsets[max(0, copy.offset - batch.event.base_offset) :][:remaining]
+        yield from ((batch, offset) for offset in taken)
+        remaining -= len(taken)
+        if not remaining or compare(batch.event, failed) is Match.CHECKSUM:
+            return
+
+
+def _by_attempt(parts: Sequence[_BatchSlice], untraced: Sequence[Attempt]) -> Iterator[Overtaken]:
+    """Find the records that overtook a failed attempt. `untraced` are the attempts with unrecognizable records."""
     for number, late in enumerate(parts):
         failed, stored = late.first.event, late.batch.event
         numbering = (failed.producer_id, failed.producer_epoch), (stored.producer_id, stored.producer_epoch)
         is_in_sequence = stored.producer_id >= 0 and numbering[0] == numbering[1] and not late.is_resend
-        if late.repetition is None or is_in_sequence:
+        if late.repetition is None or late.is_assumed or is_in_sequence:
             continue
+        follows_untraced = late.is_resend and any(_rank(one) < _rank(late.first) for one in untraced)
         for earlier in range(number - 1, -1, -1):
             ahead = parts[earlier]
             if ahead.batch.appended_us < late.first.arrived_us:
@@ -150,18 +180,22 @@ def _by_attempt(parts: Sequence[_BatchSlice]) -> Iterator[Overtaken]:
             # An older record that a broker sees later is the retry of a request that was lost on the way.
             is_older = 0 <= ahead.first.event.first_timestamp < failed.first_timestamp
             if ahead.batch.log is late.batch.log and _rank(ahead.first) > _rank(late.first) and not is_older:
-                yield from _of_one_producer(late, ahead)
+                may_be_resend = follows_untraced and (ahead.repetition is None or ahead.is_assumed)
+                yield from _of_one_producer(late, ahead, may_be_resend=may_be_resend)
 
 
-def _of_one_producer(late: _BatchSlice, ahead: _BatchSlice) -> Iterator[Overtaken]:
+def _of_one_producer(late: _BatchSlice, ahead: _BatchSlice, *, may_be_resend: bool) -> Iterator[Overtaken]:
     overtaken = Overtaken(late.batch, late.offsets, ahead.batch, ahead.offsets, repetition=late.repetition)
+    place = f"{late.batch.log.key}@{late.offsets[0]}"
+    if may_be_resend:
+        doubt = f"{place} was overtaken by @{ahead.offsets[0]}, unless that was resent from an earlier failed batch"
+        overtaken = replace(overtaken, doubt=doubt)
     # A resend on another connection may come from a successor, which starts again from an earlier record.
     own = {late.first.connection} if late.is_resend else {late.first.connection, late.batch.connection}
     others = {ahead.first.connection, ahead.batch.connection}
     if own & others:
         yield overtaken
     elif not late.is_resend and not any(one.is_other_instance(other) for one in own for other in others):
-        place = f"{late.batch.log.key}@{late.offsets[0]}"
         client = shown(late.batch.event.client)
         yield replace(overtaken, doubt=f"{place} may have been overtaken, unless several producers are named {client}")
 

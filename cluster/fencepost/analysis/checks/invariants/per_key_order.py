@@ -113,6 +113,10 @@ class PerKeyOrder(Invariant):
             self.doubts.append(replace(doubt, reason=late.doubt or reason))
             return
         ahead = {one.key: one.offset for one in evidence.records[overtaker] if one.offset in late.overtaker_offsets}
+        if late.has_untraced_records and ahead.keys() - {None}:
+            place = f"{batch.log.key}@{late.offsets[0]}"
+            reason = f"{place} was resent late, and the keys of the other records in its failed batch are not known"
+            self.doubts.append(replace(doubt, reason=late.doubt or reason))
         for record in evidence.records[batch]:
             if record.key is None or record.offset not in late.offsets or record.key not in ahead:
                 continue
