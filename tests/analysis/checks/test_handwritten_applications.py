@@ -378,3 +378,57 @@ def test_report_that_fits_no_group_leaves_the_order_undecided():
 
     check = result_of(story, "per-key-order").checks[0]
     assert (check.outcome, check.detail) == ("unknown", "orders-0@1 was reported as processed, but not by which group")
+
+
+@pytest.mark.parametrize(
+    ("failed", "stored", "by_partition", "by_key"),
+    [
+        (["a1 b1"], "a1 b1 c1 c2", "holds", "holds"),
+        (["a1 b1"], "a2 a1 b1", "violated", "violated"),
+        (["a1 b1"], "c1 a1 c2 b1", "violated", "unknown"),
+        (["a1 b1"], "b2 a1 c1 b1", "violated", "unknown"),
+        (["a1 b1", "b2"], "a1 b1 b2", "holds", "holds"),
+        (["a1 b1", "b2"], "b1 b2", "unknown", "unknown"),
+        (["a1 b1", "c1"], "a1 c1 c2", "holds", "holds"),
+    ],
+    ids=[
+        "in order", "first is late", "new record follows", "second is late", "two batches", "first is dropped",
+        "second is dropped",
+    ],
+)  # fmt: skip
+def test_resend_of_a_failed_batch_proves_only_the_position_of_its_first_record(failed, stored, by_partition, by_key):
+    async def story(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, client_id="shop", acks="all") as shop:
+
+            async def send(values):
+                sends = [await shop.send("orders", one.encode(), key=one[:1].encode()) for one in values.split()]
+                await asyncio.gather(*sends, return_exceptions=True)
+                await asyncio.sleep(0.01)
+
+            await send("z0")
+            async with sim.fault("fail", "brokers", apis=["Produce"], error="INVALID_RECORD"):
+                for values in failed:
+                    await send(values)
+            for value in stored.split():
+                await send(value)
+
+    result = result_of(story, "per-partition-order", "per-key-order")
+    assert [check.outcome for check in result.checks[:2]] == [by_partition, by_key], terminal_text(result)
+
+
+@pytest.mark.parametrize("compression", [None, "gzip"])
+@pytest.mark.parametrize(("key", "outcome", "causes"), [(b"a", "holds", ()), (None, "violated", ("compaction",))])
+def test_record_without_a_key_is_lost_in_a_compaction(compression, key, outcome, causes):
+    async def story(sim):
+        async with AIOKafkaProducer(bootstrap_servers=sim.bootstrap, compression_type=compression) as shop:
+            await asyncio.gather(*[await shop.send("orders", b"tea" * 40, key=one) for one in (b"a", key)])
+            await sim.config(topic="orders", set={"cleanup.policy": "compact", "segment.ms": 100})
+            for number in range(6):
+                await shop.send_and_wait("orders", b"%d" % number, key=b"a")
+                await asyncio.sleep(0.2)
+
+    plan = {**document("", "no-lost-acks"), "duration": "5m"}
+    plan["cluster"]["config"]["log.cleaner.backoff.ms"] = 100
+    result = run_story(plan, lambda lab: story(Sim(lab, 1))).result
+    assert_outcome(result, outcome, *causes)
+    assert (result.records[0].lost, result.records[0].removed > 1) == (len(causes), True)

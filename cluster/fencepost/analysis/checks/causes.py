@@ -32,7 +32,7 @@ from fencepost.analysis.model.ledger.timeline import DiskFault
 from fencepost.analysis.model.setting import TopicSetting
 from fencepost.base.ids import TRANSACTION_TOPIC, TopicPartition
 from fencepost.base.trace.clients import ProduceCompleted
-from fencepost.base.trace.events import LogCompacted, RecordSent, StepFired
+from fencepost.base.trace.events import KeylessRecordsCompacted, RecordSent, StepFired
 from fencepost.base.trace.faults import FaultHits
 from fencepost.base.trace.selection import select
 from fencepost.base.trace.transactions import TransactionDecided, TransactionEnded, TransactionStateChanged
@@ -144,7 +144,7 @@ class Causes:
                 found = self._producers.dropped(batch, offset)
             else:
                 found = self._losses.deleted(batch, offset, self._evidence.time_us)
-                found = found or self._compacted_without_key(finding, batch, offset)
+                found = found or self._compacted_without_key(batch, offset)
                 is_blocked = offset >= self._evidence.stable_offsets.get(batch.log.key, offset + 1)
                 if found is None and (is_blocked or not self._transactions.is_visible(batch)):
                     may_be_earlier = is_blocked or self._transactions.missed_commit_marker(batch)
@@ -153,17 +153,13 @@ class Causes:
                 return found
         return None
 
-    def _compacted_without_key(self, finding: Finding, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
-        """Explain a workload's record without a key, in a topic that was changed to compaction afterwards."""
-        sender = None if finding.batch else self._versions[finding.key].senders.get(finding.value)
-        if sender is None or sender.record_keys or offset >= batch.log.compacted_below:
+    def _compacted_without_key(self, batch: LedgerBatch, offset: int) -> PermittedAnomaly | None:
+        """Explain a record without a key, in a topic that was changed to compaction afterwards."""
+        key, found = batch.log.key, batch.compaction_without_key(offset)
+        if found is None:
             return None
-        for one in select(self._evidence.trace, LogCompacted):
-            event, key = one.event, batch.log.key
-            if (event.topic, event.partition) == key and event.end_offset > offset and one.time_us >= batch.appended_us:
-                when = self._losses.at(one.time_us, LogCompacted, node=one.node, **key._asdict())
-                return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, key, event.end_offset))
-        return None
+        when = self._losses.at(found.time_us, KeylessRecordsCompacted, node=found.node, **key._asdict())
+        return contract.KEYLESS_COMPACTED.because(facts.Compacted(when, key, found.below))
 
     def _blocked(self, finding: Finding) -> PermittedAnomaly | None:
         """Explain records behind a transaction that its producer has left open, or that hangs."""

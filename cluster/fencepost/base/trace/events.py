@@ -267,6 +267,14 @@ class CompactionAbandoned(TraceEvent, frozen=True):
     partition: int
 
 
+class KeylessRecordsCompacted(TraceEvent, frozen=True):
+    """A compaction leaves out the records at some offsets, because they have no key. It may still be abandoned."""
+
+    topic: str
+    partition: int
+    offsets: tuple[int, ...]
+
+
 class LogCompacted(TraceEvent, frozen=True):
     """A replica compacted its log, which was dirty from `first_dirty_offset` on, up to `end_offset`.
 

@@ -12,7 +12,13 @@ from fencepost.base.config.configs import Configs
 from fencepost.base.errors import KafkaError
 from fencepost.base.ids import TopicId
 from fencepost.base.ports import DiskError
-from fencepost.base.trace.events import CompactionAbandoned, CompactionBegan, LogCompacted, TraceEvent
+from fencepost.base.trace.events import (
+    CompactionAbandoned,
+    CompactionBegan,
+    KeylessRecordsCompacted,
+    LogCompacted,
+    TraceEvent,
+)
 from fencepost.server.node.runtime import Runtime
 from fencepost.server.replication import Partition, Replicas
 from fencepost.server.storage import DirtyRange, KeptOffsets, compact, dirty_range
@@ -84,6 +90,9 @@ class LogCleaner:
             # The topic may be deleted, or the log may move or fail between steps, after which it must not be used.
             while partition.is_online and log is partition.log:
                 path = next(steps, _DONE)
+                if kept.keyless:
+                    self._trace(KeylessRecordsCompacted(*partition.topic_partition, tuple(kept.keyless)))
+                    kept.keyless.clear()
                 if path is _DONE:
                     break
                 if path is not None:

@@ -55,6 +55,8 @@ class KeptOffsets:
     def __init__(self) -> None:
         self.ranges: deque[list[int]] = deque()
         self.complete_from = 0
+        self.keyless: list[int] = []
+        """The offsets that were left out for having no key. The caller empties it between steps."""
 
     def add(self, offset: int) -> None:
         """Add an offset above all earlier ones."""
@@ -266,6 +268,8 @@ class _SegmentCleaner:
                     count += 1
                     self._kept.add(record.offset)
                     has_tombstones = has_tombstones or record.value is None
+                elif record.key is None:
+                    self._kept.keyless.append(record.offset)
         if not count:
             is_needed = is_last or header.last_offset in self._last_offsets
             return (bytes(rebuild_batch(header, ())) if header.record_count else batch) if is_needed else None

@@ -132,7 +132,9 @@ class LogAccounts:
                 yield "removed" if self.is_removed(batch, deleted[-1]) else gone, deleted
             rest = rest.within(batch.deleted_below)
             compacted = self._compacted(batch, rest)
-            yield from (("removed", one) for one in compacted)
+            keyless = Ranges.of(one for run in compacted for one in run if batch.compaction_without_key(one))
+            yield from ((gone, one) for one in keyless)  # no later record replaces them
+            yield from (("removed", one) for one in compacted - keyless)
             rest -= compacted
         if rest and is_visible and (missing := self._not_read_back(batch)):
             yield from ((gone, one) for one in missing)

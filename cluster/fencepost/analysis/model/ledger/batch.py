@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from fencepost.analysis.model.ledger.connections import ObservedConnection
-from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog
+from fencepost.analysis.model.ledger.timeline import Deletion, Leadership, PartitionLog
 from fencepost.base.trace.clients import ProduceAppended, ProduceCompleted
 
 
@@ -84,6 +84,11 @@ class LedgerBatch(_Linked):
         """The offset below which retention or an operator has deleted its log since it was appended."""
         later = [one for one in self.log.deletions if one.time_us >= self.appended_us]
         return max(map(self.log.still_deleted_below, filter(None, [*later, self.log.removal])), default=0)
+
+    def compaction_without_key(self, offset: int) -> Deletion | None:
+        """Return the compaction that left out one of its records for having no key."""
+        found = self.log.keyless.get(offset)
+        return found if found is not None and found.time_us >= self.appended_us else None
 
     def is_cleaned(self, offset: int) -> bool:
         """Whether deletion or compaction, and not an election, may have removed one of its records."""

@@ -27,6 +27,7 @@ from fencepost.base.trace.events import (
     ElectionRequested,
     FeatureApplied,
     HighWatermarkAdvanced,
+    KeylessRecordsCompacted,
     LogStartMoved,
     NodeFaulted,
     NodeStarted,
@@ -76,7 +77,7 @@ class MetadataVersion:
 
 @dataclass(frozen=True, slots=True)
 class Deletion:
-    """A node deleted the records below an offset. `reason` is that of `LogStartMoved`, or topic-deleted."""
+    """A node deleted the records below an offset. `reason` is that of `LogStartMoved`, topic-deleted or keyless."""
 
     time_us: int
     node: str
@@ -125,6 +126,8 @@ class PartitionLog:
     deletions: list[Deletion] = field(default_factory=list)
     removal: Deletion | None = None
     compacted_below: int = 0
+    keyless: dict[int, Deletion] = field(default_factory=dict)
+    """By offset: the latest compaction that left out a record for having no key."""
     restored_from: dict[Deletion, int] = field(default_factory=dict)
     """The deletions that the latest leader had not applied in full, as after a power loss, with its start offset."""
     _surviving: dict[tuple[Leadership, int], Ranges] = field(default_factory=dict)
@@ -259,6 +262,7 @@ class Timeline:
             HighWatermarkAdvanced.kind: self._on_high_watermark,
             LogStartMoved.kind: self._on_log_start,
             CompactionBegan.kind: self._on_compaction,
+            KeylessRecordsCompacted.kind: self._on_keyless,
             TopicDeleted.kind: self._on_topic_deleted,
             ElectionRequested.kind: self._on_election_request,
             FeatureApplied.kind: self._on_feature,
@@ -287,9 +291,11 @@ class Timeline:
         return self._leading.get((node, topic, partition))
 
     def compact(self) -> None:
-        """Release the times of appends, which only reads and causes need."""
+        """Release the times of appends and the keyless records, which only reads, outcomes and causes need."""
         for leader in (one for logs in self.logs.values() for log in logs for one in log.leaders):
             del leader.batch_ends[:-1], leader.batch_times_us[:-1]
+        for log in (one for logs in self.logs.values() for one in logs):
+            log.keyless.clear()
 
     def has_elr(self, since_us: int, until_us: int) -> bool:
         """Whether eligible leader replicas (KIP-966) were enabled throughout a period."""
@@ -405,6 +411,10 @@ class Timeline:
         if any(one.is_compacted for one in self.configs.during(event.topic, traced.node, *[traced.time_us] * 2)):
             log = self._log(event.topic, event.partition, traced.node)
             log.compacted_below = max(log.compacted_below, event.end_offset)
+
+    def _on_keyless(self, traced: Traced, event: KeylessRecordsCompacted) -> None:
+        deletion = Deletion(traced.time_us, traced.node, event.offsets[-1] + 1, "keyless")
+        self._log(event.topic, event.partition, traced.node).keyless |= dict.fromkeys(event.offsets, deletion)
 
     def _on_topic_deleted(self, traced: Traced, event: TopicDeleted) -> None:
         for key, logs in self.logs.items():
