@@ -264,6 +264,28 @@ def test_record_that_was_stored_twice_is_lost_only_with_both_copies(kept, count,
     assert (result.checks[0].outcome, lost_on_page(steps)) == ("violated" if lost else "holds", lost)
 
 
+@pytest.mark.parametrize("is_after_election", [True, False])
+@pytest.mark.parametrize(
+    ("connection", "is_first", "lost"),
+    [(2, False, 0), (1, False, 1), (2, True, 1)],
+    ids=["retry", "same connection", "first attempt"],
+)
+def test_rejected_retry_shows_that_an_acknowledgement_did_not_arrive(is_after_election, connection, is_first, lost):
+    batch = "shop", "orders", 0, -1, 1, -1, 1, 7
+    rejected = [("b1", clients.ProduceCompleted(*batch, error="NOT_LEADER_OR_FOLLOWER", connection=connection))]
+    appended = write(0, 1, checksum=7, connection=1)
+    attempts = rejected + appended if is_first else appended + rejected
+    steps = FAILOVER + attempts if is_after_election else attempts + FAILOVER
+    assert evaluate("no-lost-acks", steps).lost == lost_on_page(steps) == lost
+
+
+def test_retry_that_is_acknowledged_after_a_rejection_is_lost_with_its_first_attempt():
+    rejected = clients.ProduceCompleted("shop", "orders", 0, -1, 1, -1, 1, 7, error="NOT_ENOUGH_REPLICAS", connection=2)
+    accepted = replace(rejected, base_offset=0, leader_epoch=0, error="NONE", duplicate=True)
+    steps = [*write(0, 1, checksum=7, connection=1), ("b1", rejected), ("b1", accepted), *FAILOVER]
+    assert evaluate("no-lost-acks", steps).lost == lost_on_page(steps) == 1
+
+
 def test_equal_batches_on_one_connection_are_not_taken_for_retries():
     steps = [*write(0, 1, checksum=7), *write(1, 2, checksum=7), *FAILOVER]
     steps += [*write(0, 1, node="b2", epoch=1, checksum=7), *write(1, 2, node="b2", epoch=1, checksum=7)]

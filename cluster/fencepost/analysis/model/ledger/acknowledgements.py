@@ -124,8 +124,8 @@ class Acknowledgements:
         def survives(batch: LedgerBatch) -> bool:
             return batch.log is log and batch.event.base_offset in log.surviving(batch.leader, elected)
 
-        for batch in {one for retry in self._writes.retries[log] for one in retry.attempts}:
-            if isinstance(batch, LedgerBatch) and batch.event.base_offset in missing.get(batch.leader, ()):
+        for batch in self._writes.retried[log]:
+            if batch.event.base_offset in missing.get(batch.leader, ()):
                 first = batch.event.base_offset
                 missing[batch.leader].remove(first, first + counted_elsewhere(batch, survives))
 

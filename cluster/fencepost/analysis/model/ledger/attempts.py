@@ -21,6 +21,7 @@ from zlib import crc32
 
 from fencepost.analysis.model.ledger.batch import Attempt, LedgerBatch, Rejection
 from fencepost.analysis.model.retries import RETRYABLE_BATCHES_MAX, Match, compare, includes_all
+from fencepost.base.trace.clients import ProduceCompleted
 from fencepost.protocol.records import Record
 
 _CONTENTS_KEPT = 10_000
@@ -44,6 +45,10 @@ class _Recent(Generic[A]):
     def __init__(self, limit: int | None) -> None:
         self._limit = limit
         self._by_key: OrderedDict[Hashable, list[A]] = OrderedDict()
+
+    def get(self, key: Hashable) -> Sequence[A]:
+        """Return the attempts with a key."""
+        return self._by_key.get(key, ())
 
     def add(self, key: Hashable, attempt: A) -> list[A]:
         """Add an attempt, and return the list of all with its key."""
@@ -87,6 +92,11 @@ class Attempts:
                 joined = [*(earlier.attempts or [earlier]), attempt]
                 for one in joined:
                     one.attempts = joined
+
+    def repeats_acknowledged(self, event: ProduceCompleted) -> bool:
+        """Whether a rejected batch is identical to a recent one that was acknowledged."""
+        equals = self._by_stream[event.client, event.topic, event.partition].get(event.checksum)
+        return any(isinstance(one, LedgerBatch) and one.acknowledged_us is not None for one in equals[-1:])
 
     def link_resend(self, batch: LedgerBatch) -> None:
         """Link a batch to the earlier ones of its topic that begin with the same key and value."""
@@ -136,14 +146,16 @@ def is_superseded(batch: LedgerBatch) -> bool:
     return any(includes_all(batch.event, one.event) for one in later)
 
 
-def unanswered(retry: LedgerBatch) -> list[LedgerBatch]:
+def unanswered(retry: Attempt) -> list[LedgerBatch]:
     """Return the earlier attempts whose responses cannot have arrived, because the client retried all their records."""
-    return [
-        one
-        for one in _appended(retry)
-        if one.route != retry.route and one.event.leader_epoch <= retry.event.leader_epoch
-        if not one.has_twin and includes_all(one.event, retry.event)
-    ]
+
+    def is_earlier(one: LedgerBatch) -> bool:
+        if isinstance(retry, Rejection):
+            return one.connection is not retry.connection and one.appended_us <= retry.arrived_us
+        return one.route != retry.route and one.event.leader_epoch <= retry.event.leader_epoch
+
+    earlier = (one for one in _appended(retry) if is_earlier(one) and one.deduplicated_us < retry.arrived_us)
+    return [one for one in earlier if not one.has_twin and includes_all(one.event, retry.event)]
 
 
 def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool]) -> int:
@@ -153,9 +165,9 @@ def counted_elsewhere(batch: LedgerBatch, survives: Callable[[LedgerBatch], bool
     """
     if batch.event.transactional_id:  # its retry is appended only if the log has already lost it
         return 0
-    others = [one for one in _appended(batch) if one is not batch]
-    if any(_is_later(one, batch) and batch in unanswered(one) for one in others):
+    if any(_is_later(one, batch) and batch in unanswered(one) for one in batch.attempts):
         return batch.event.count
+    others = (one for one in _appended(batch) if one is not batch)
     stored = (one for one in others if survives(one) and not one.has_twin and includes_all(one.event, batch.event))
     return max((one.event.count for one in stored), default=0)
 

@@ -42,6 +42,8 @@ class LedgerBatch(_Linked):
     connection: ObservedConnection
     transaction: int
     acknowledged_us: int | None = None
+    deduplicated_us: int = -1
+    """When a leader last acknowledged an idempotent retry of it."""
     is_discarded: bool = False
     """Whether the leader took it for a retry of the batch at these offsets, and acknowledged it without an append."""
     is_failed: bool = False

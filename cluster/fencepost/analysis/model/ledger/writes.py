@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from fencepost.analysis.model.built_in import is_users_write
 from fencepost.analysis.model.ledger.attempts import Attempts, is_superseded, unanswered
-from fencepost.analysis.model.ledger.batch import LedgerBatch, Rejection
+from fencepost.analysis.model.ledger.batch import Attempt, LedgerBatch, Rejection
 from fencepost.analysis.model.ledger.connections import Connections
 from fencepost.analysis.model.ledger.timeline import Leadership, PartitionLog, Timeline
 from fencepost.analysis.model.ledger.transactions import LedgerTransactions
@@ -45,8 +45,8 @@ class Writes:
         """The batch that was appended last, which is kept even without a history."""
         self.discarded: list[LedgerBatch] = []
         """The part of `batches` that was mistaken for retries."""
-        self.retries: defaultdict[PartitionLog, list[LedgerBatch]] = defaultdict(list)
-        """The batches that repeat an earlier attempt."""
+        self.retried: defaultdict[PartitionLog, dict[LedgerBatch, None]] = defaultdict(dict)
+        """The batches whose records had several attempts."""
         self.rejections: list[Rejection] = []
         self.unmatched: list[tuple[int, ProduceCompleted]] = []
         """Acknowledgements whose append is not in the trace."""
@@ -109,8 +109,8 @@ class Writes:
             self._by_leader[leader] = [one for one in self._by_leader[leader] if one.is_pending]
         batches = [*kept, *(batch for batches in self._by_leader.values() for batch in batches)]
         self._transactions.compact(batches)
-        for retries in self.retries.values():
-            del retries[:-_RETRIES_KEPT]
+        for log, retried in self.retried.items():
+            self.retried[log] = dict.fromkeys(list(retried)[-_RETRIES_KEPT:])
         self._transactional.clear()
         self._plain.clear()
         self._connections.compact()
@@ -129,12 +129,9 @@ class Writes:
             self.batches.append(batch)
         elif len(own) % (4 * RETRYABLE_BATCHES_MAX) == 0:
             self._trim(own)
-        self._attempts.link_retry(batch)
+        self._link_retry(batch)
         if self.is_observed(event.client, event.topic):
             self._attempts.link_resend(batch)
-        if batch.attempts:
-            self.retries[batch.log].append(batch)
-            self._withdraw_acknowledgements(batch)
         if event.transactional_id:
             self._transactional[batch.leader].append(batch)
         elif event.client != PROBE:
@@ -145,19 +142,22 @@ class Writes:
         middle = slice(RETRYABLE_BATCHES_MAX, -RETRYABLE_BATCHES_MAX)
         batches[middle] = [one for one in batches[middle] if one.is_pending]
 
-    def _withdraw_acknowledgements(self, retry: LedgerBatch) -> None:
+    def _link_retry(self, attempt: Attempt) -> None:
         """A client that retries a former leader's batch did not get that leader's response."""
-        for earlier in unanswered(retry):
+        self._attempts.link_retry(attempt)
+        if not attempt.attempts:
+            return
+        for one in attempt.attempts:
+            if isinstance(one, LedgerBatch):
+                self.retried[one.log][one] = None
+        for earlier in unanswered(attempt):
             if earlier.acknowledged_us is not None and not earlier.survives:
                 earlier.acknowledged_us = None
                 self.on_acknowledgement(earlier)
 
     def _on_completed(self, traced: Traced, event: ProduceCompleted) -> None:
         if event.base_offset < 0:
-            if self._keeps_history:
-                connection = self._connections.get(traced.node, event.connection, event.client)
-                self.rejections.append(Rejection(event, traced.time_us - event.latency_us, connection))
-                self._attempts.link_retry(self.rejections[-1])
+            self._on_rejected(traced, event)
             return
         batches = reversed(self.at(partition_key(event.topic, event.partition), event.base_offset))
         batch = next((one for one in batches if one.event.leader_epoch == event.leader_epoch), None)
@@ -170,11 +170,21 @@ class Writes:
             return
         if event.duplicate and self._is_mistaken_for_retry(batch, event):
             self._discard(traced, event, batch)
-        elif not (self._keeps_history or event.duplicate or _is_whole(batch, event)):
+            return
+        if event.duplicate:
+            batch.deduplicated_us = traced.time_us
+        if not (self._keeps_history or event.duplicate or _is_whole(batch, event)):
             self._acknowledge_merged(traced, event, batch)
         elif batch.acknowledged_us is None and (event.duplicate or not is_superseded(batch)):
             batch.acknowledged_us = traced.time_us
             self.on_acknowledgement(batch)
+
+    def _on_rejected(self, traced: Traced, event: ProduceCompleted) -> None:
+        if self._keeps_history or self._attempts.repeats_acknowledged(event):
+            connection = self._connections.get(traced.node, event.connection, event.client)
+            rejection = Rejection(event, traced.time_us - event.latency_us, connection)
+            self.rejections += [rejection] if self._keeps_history else []
+            self._link_retry(rejection)
 
     def _acknowledge_merged(self, traced: Traced, event: ProduceCompleted, batch: LedgerBatch) -> None:
         """A cluster that is traced only for the web UI merges appends and responses, at different boundaries."""
